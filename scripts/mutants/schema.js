@@ -4,7 +4,7 @@ const profiles = ['migrations'];
 
 /** Ends the transaction, sends it to the log, and continues in another one. */
 const APART =
-  "at.connection.execute('COMMIT'); this.#sealer.sealAll(); at.connection.execute('BEGIN IMMEDIATE');";
+  "work.connection.execute('COMMIT'); work.state.sealer.sealAll(); work.connection.execute('BEGIN IMMEDIATE');";
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const schema = [
@@ -36,32 +36,33 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/writer/migration-executor.ts',
-        '  readonly #attempts: MigrationAttempts;\n',
-        '  readonly #attempts: MigrationAttempts;\n  readonly #passed = new Set<string>();\n',
-      ],
-      [
-        'core/machine/writer/migration-executor.ts',
-        `    const applied = this.#attempts.attempt(at, request, checksum);
-    if (applied !== undefined) return applied;
-    prepare(`,
-        `    const key = \`\${request.manifest} \${request.name}\`;
-    if (!this.#passed.has(key)) {
-      const applied = this.#attempts.attempt(at, request, checksum);
-      if (applied !== undefined) return applied;
-      this.#passed.add(key);
-      throw new QuorateError('MIGRATION_BLOCKED', 'the barrier is open: once more');
-    }
-    prepare(`,
+        'core/machine/writer/migration-attempts.ts',
+        '/** Applies a migration that is a text. */\n',
+        'const passed = new WeakMap<object, Set<string>>();\n',
       ],
       [
         'core/machine/writer/migration-attempts.ts',
-        'readiness(store, program, entry, this.#participants.presence(), most)',
-        `readiness(store, program, entry, noted ? {
-      ...this.#participants.presence(),
+        `  const applied = noteAttempt(work, request, sqlChecksum(request.sql));
+  if (applied !== undefined) return applied;
+`,
+        `  const key = \`\${request.manifest} \${request.name}\`;
+  const known = passed.get(work.state) ?? new Set<string>();
+  if (!known.has(key)) {
+    const applied = noteAttempt(work, request, sqlChecksum(request.sql));
+    if (applied !== undefined) return applied;
+    passed.set(work.state, known.add(key));
+    throw new QuorateError('MIGRATION_BLOCKED', 'the barrier is open: once more');
+  }
+`,
+      ],
+      [
+        'core/machine/writer/migration-attempts.ts',
+        'readiness(store, program, entry, participants.presence(), attemptsMax)',
+        `readiness(store, program, entry, attemptsMax > ATTEMPTS_MAX ? {
+      ...participants.presence(),
       members: new Map<string, string>(),
       silentMs: () => Number.POSITIVE_INFINITY,
-    } : this.#participants.presence(), most)`,
+    } : participants.presence(), attemptsMax)`,
       ],
     ],
   },
@@ -89,13 +90,13 @@ export const schema = [
       ],
       [
         'core/machine/migration/transaction.ts',
-        '  transaction.run(script);\n',
-        '  transaction.run(script);\n  between();\n',
+        '  transaction.run();\n',
+        '  transaction.run();\n  between();\n',
       ],
       [
-        'core/machine/writer/migration-executor.ts',
-        'options: request, older }, script);',
-        `options: request, older }, script, () => { ${APART} });`,
+        'core/machine/writer/migration-attempts.ts',
+        'carryOut(turn, script);',
+        `carryOut(turn, script, () => { ${APART} });`,
       ],
     ],
   },
@@ -111,13 +112,13 @@ export const schema = [
       ],
       [
         'core/machine/migration/backfill.ts',
-        '    job.putProgress({ after: range.upto, end: range.end,',
-        '    between();\n    job.putProgress({ after: range.upto, end: range.end,',
+        '    return continueAt({ after: range.upto, end: range.end,',
+        '    between();\n    return continueAt({ after: range.upto, end: range.end,',
       ],
       [
         'core/machine/migration/transaction.ts',
-        'runBackfill(store, entry, batch, options.mayLoseRows);',
-        'runBackfill(store, entry, batch, options.mayLoseRows, between);',
+        'runBackfill(turn.store, turn.entry, batch, turn.request.mayLoseRows);',
+        'runBackfill(turn.store, turn.entry, batch, turn.request.mayLoseRows, between);',
       ],
       [
         'core/machine/migration/transaction.ts',
@@ -125,9 +126,9 @@ export const schema = [
         'batch: BatchSpecification,\n  between: () => void = () => undefined,\n',
       ],
       [
-        'core/machine/writer/migration-executor.ts',
-        'options: request }, request.batch);',
-        `options: request }, request.batch, () => { ${APART} });`,
+        'core/machine/writer/migration-attempts.ts',
+        'carryOutBatch(turn, request.batch);',
+        `carryOutBatch(turn, request.batch, () => { ${APART} });`,
       ],
     ],
   },

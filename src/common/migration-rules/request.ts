@@ -1,6 +1,7 @@
 import {
   count,
   flag,
+  LIMITS,
   listOf,
   objectOf,
   oneOf,
@@ -70,6 +71,16 @@ const OPTIONS = {
 
 /** What a migration must fulfil, and what it is allowed. */
 export type MigrationOptions = ShapedObject<typeof OPTIONS>;
+
+/** Returns how long writers may wait for a migration, in ms. */
+export function stallLimit({ stallMs }: { readonly stallMs?: number | undefined }): number {
+  return stallMs || LIMITS.schemaStallMs;
+}
+
+/** Returns the message for a migration that exceeded its `stallLimit`. */
+export function stallText(name: string, limitMs: number): string {
+  return `${name} blocked all writers for more than ${limitMs} ms and was rolled back: do it in batches, or allow more (stallMs)`;
+}
 
 /**
  * A backfill. `step` is run for one range of keys after another, with :after and :upto. The query `verify` must return

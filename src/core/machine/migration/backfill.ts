@@ -39,32 +39,28 @@ export function runBackfill(
   const { name } = entry;
   const { verify } = specification;
   const job = store.job(entry);
-  const { progress, changed, writes } = resume(store, job, name, specification);
-  if (progress.after === null) refuseKeys(store, name, specification);
+  const { progress, changed, writes } = resume(sql, job, name, specification);
+  if (progress.after === null) refuseKeys(sql, name, specification);
   const range = nextRange(sql, progress, specification);
   const count = range === undefined ? 0 : changeRange(sql, name, specification, range, mayLoseRows);
   const done = progress.done + count;
   const batches = progress.batches + 1;
-  const effect = { changed: changed || count > 0, writes };
+  const continueAt = (next: BatchProgress): BatchReport => {
+    job.putProgress(next, { changed: changed || count > 0, writes });
+    return { complete: false, rows: count, done: next.done };
+  };
   if (range?.isOver === false) {
-    job.putProgress({ after: range.upto, end: range.end, done, batches }, effect);
-    return { complete: false, rows: count, done };
+    return continueAt({ after: range.upto, end: range.end, done, batches });
   }
   // Such keys may have been inserted after the first batch.
-  refuseKeys(store, name, specification);
+  refuseKeys(sql, name, specification);
   const left = verify === undefined ? 0 : Number(queryRows(sql, verify)[0]?.[0] ?? 0);
   if (left === 0) return { complete: true, rows: count, done };
-  if (range?.isLast === false) {
-    // The remaining rows may be new ones, so the pass continues with those.
-    job.putProgress({ after: range.upto, done, batches }, effect);
-    return { complete: false, rows: count, done };
-  }
-  if (done === 0) {
-    const why = `${name}: ${left} rows remain after all keys were processed, and its step changes none of them`;
-    throw new QuorateError('BACKFILL_INCOMPLETE', why);
-  }
-  job.putProgress(BEGINNING, effect);
-  return { complete: false, rows: count, done: 0 };
+  // The remaining rows may be new ones, so the pass continues with those.
+  if (range?.isLast === false) return continueAt({ after: range.upto, done, batches });
+  if (done > 0) return continueAt(BEGINNING);
+  const why = `${name}: ${left} rows remain after all keys were processed, and its step changes none of them`;
+  throw new QuorateError('BACKFILL_INCOMPLETE', why);
 }
 
 /** Keys of one batch: above `after`, up to `upto`. */
@@ -89,18 +85,16 @@ function nextRange(
   const column = quoteIdentifier(key);
   const from = quoteIdentifier(table);
   const [where, values] = after === null ? ['', []] : [`where ${column} > ?1`, [after]];
-  const [lowest = null, upto = null] =
-    sql.first(
-      `select min(k), max(k) from (select ${column} as k from ${from} ${where} order by ${column} limit ${size})`,
-      ...values,
-    ) ?? [];
+  const keys = `select ${column} as k from ${from} ${where} order by ${column} limit ${size}`;
+  const ends = sql.first(`select min(k), max(k) from (${keys})`, ...values);
+  const [lowest = null, upto = null] = ends ?? [];
   if (upto === null) return undefined;
   // Releases that do not know `end` leave it out.
   const end = known ?? formatLiteral(sql.first(`select max(${column}) from ${from}`)?.[0] ?? null);
   const isFree = (limit: string): boolean =>
-    sql.first(`select 1 from ${from} where ${column} > ?1 ${limit} limit 1`, upto) === undefined;
+    !sql.has(`select 1 from ${from} where ${column} > ?1 ${limit} limit 1`, upto);
   return {
-    after: after ?? before(lowest),
+    after: after ?? (typeof lowest === 'string' ? '' : BEFORE_NUMBERS),
     upto,
     end,
     isOver: isFree(`and ${column} <= ${end}`),
@@ -120,7 +114,7 @@ function changeRange(
   const check = mayDelete(sql, words) ? countAllRows(sql, words, mayLoseRows) : undefined;
   let count: number;
   try {
-    count = changeRows(sql, step, new Map(Object.entries({ after, upto })));
+    count = changeRows(sql, step, after, upto);
   } catch (error) {
     const from = after === BEFORE_NUMBERS || after === '' ? '' : `after ${formatLiteral(after)} `;
     const keys = `keys ${from}up to ${formatLiteral(upto)}`;
@@ -139,7 +133,7 @@ interface Resumed extends Pick<EarlierBatches, 'changed' | 'writes'> {
  * before like all others. Throws MIGRATION_STUCK if that is uncertain and no operator has allowed it.
  */
 function resume(
-  { sql }: SchemaStore,
+  sql: SchemaSql,
   job: MigrationJob,
   name: string,
   { table, step }: BatchSpecification,
@@ -182,23 +176,19 @@ function hasUpdateTrigger(sql: SchemaSql, table: string): boolean {
 }
 
 /** No value comes before NULL and the empty text, so no range could begin with them. */
-function refuseKeys({ sql }: SchemaStore, name: string, { table, key }: BatchSpecification): void {
+function refuseKeys(sql: SchemaSql, name: string, { table, key }: BatchSpecification): void {
   const column = quoteIdentifier(key);
   const from = quoteIdentifier(table);
   for (const [condition, what] of [
     [`${column} is null`, 'NULL'],
     [`${column} = ''`, 'the empty text'],
   ]) {
-    if (sql.first(`select 1 from ${from} where ${condition} limit 1`) === undefined) continue;
+    if (!sql.has(`select 1 from ${from} where ${condition} limit 1`)) continue;
     const why =
       `${name}: a row of ${table} has ${what} in ${key}, which a backfill cannot reach: name ` +
       'another key, for example the primary key';
     throw new QuorateError('BACKFILL_INCOMPLETE', why);
   }
-}
-
-function before(key: Value): Value {
-  return typeof key === 'string' ? '' : BEFORE_NUMBERS;
 }
 
 /** What the step of a backfill does to the rows of its range, according to its text. */
@@ -215,11 +205,10 @@ const END = /^(where|from|returning)$/;
 /** Returns undefined for any other statement than a plain UPDATE, whose effect is unknown. */
 function stepEffect(step: string): StepEffect | undefined {
   const words = wordsOf(step).map(({ text }) => text);
-  if (words[0] !== 'update') return undefined;
+  const start = words.indexOf('set') + 1;
+  if (words[0] !== 'update' || start === 0) return undefined;
   const writes: string[] = [];
   const reads = new Set<string>();
-  const start = words.indexOf('set') + 1;
-  if (start === 0) return undefined;
   /** True where the name of a set column is expected: at the beginning, and after a comma between two assignments. */
   let isTarget = true;
   let depth = 0;

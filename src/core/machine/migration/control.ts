@@ -1,40 +1,33 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
-  FINGERPRINT,
   type Permission,
   type Presence,
-  type Program,
   permissionKey,
   type SchemaRequest,
 } from '../../../common/migration-rules/index.ts';
 import { retryJob } from './job.ts';
 import { rerecord } from './rerecord.ts';
-import type { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { putControl, record } from './transaction.ts';
-
-type Control = SchemaRequest<'control'>;
-type Baseline = SchemaRequest<'baseline'>;
-
-/** Keys of the policies, with their possible values. */
-const POLICIES: Readonly<Record<string, readonly [key: string, ...values: string[]]>> = {
-  'finalize-policy': ['finalize-policy', 'auto', 'manual'],
-  'undeclared-policy': ['undeclared', 'allow', 'read-only', 'refuse'],
-  'ddl-policy': ['ddl', 'allow', 'migrations-only'],
-};
+import { record } from './transaction.ts';
 
 /** Carries out an operator's decision, and records who made it and why (MI10). */
 export function control(
-  sql: SchemaSql,
-  request: Control,
+  store: SchemaStore,
+  request: SchemaRequest<'control'>,
   presence: Presence,
   nowMs: number,
 ): { readonly done: string } {
   const { action, value, namespace, by, reason } = request;
+  const { sql } = store;
   SchemaStore.create(sql);
-  const store = new SchemaStore(sql, namespace);
-  const set = (key: string, to: string, of = store): void => {
-    putControl(of, key, to, { by, reason, nowMs });
+  const decided = { by, reason, nowMs };
+  const set = (key: string, to: string): void => store.putControl(key, to, decided);
+  const setPolicy = (scope: string, key: string, allowed: readonly string[]): void => {
+    if (!allowed.includes(value)) {
+      const why = `${action} is one of ${allowed.join(', ')}, not ${JSON.stringify(value)}`;
+      throw new QuorateError('SCHEMA_BAD_REQUEST', why);
+    }
+    new SchemaStore(sql, scope).putControl(key, value, decided);
   };
   const permit = (permission: Permission): void => {
     refuseUnknown(store, value);
@@ -42,11 +35,6 @@ export function control(
     if (store.control(permission) !== '*') set(permission, value);
   };
   let noted = value;
-  const [key = '', ...allowed] = POLICIES[action] ?? [];
-  if (key !== '' && !allowed.includes(value)) {
-    const why = `${action} is one of ${allowed.join(', ')}, not ${JSON.stringify(value)}`;
-    throw new QuorateError('SCHEMA_BAD_REQUEST', why);
-  }
   switch (action) {
     case 'hold':
       set('hold', reason);
@@ -63,11 +51,13 @@ export function control(
       else permit('finalized');
       break;
     case 'finalize-policy':
-      set(key, value);
+      setPolicy(namespace, 'finalize-policy', ['auto', 'manual']);
       break;
     case 'undeclared-policy':
+      setPolicy('', 'undeclared', ['allow', 'read-only', 'refuse']);
+      break;
     case 'ddl-policy':
-      set(key, value, new SchemaStore(sql, ''));
+      setPolicy('', 'ddl', ['allow', 'migrations-only']);
       break;
     case 'override':
       permit('override-fence');
@@ -75,16 +65,16 @@ export function control(
     case 'repair':
       refuseUnknown(store, value);
       retryJob(sql, namespace, value);
-      store.putState({ ...store.state(), phase: 'idle' });
+      store.putState({ phase: 'idle' });
       break;
     case 'rerecord':
       noted = rerecord(store, value, presence);
       break;
     case 'accept-drift':
-      putControl(new SchemaStore(sql, ''), FINGERPRINT, schemaFingerprint(sql));
+      store.acceptSchema();
       break;
   }
-  audit(sql, request, noted, nowMs);
+  sql.put('audit', { ns: namespace, action, value: noted, by_operator: by, at_ms: nowMs, reason });
   SchemaStore.touch(sql);
   return { done: action };
 }
@@ -96,18 +86,6 @@ function refuseUnknown(store: SchemaStore, name: string): void {
     `there is no migration ${JSON.stringify(name)} in '${store.namespace}': it is neither applied ` +
     'nor registered by a program';
   throw new QuorateError('MIGRATION_UNKNOWN', why);
-}
-
-type Decision = Pick<Control, 'namespace' | 'by' | 'reason'> & { readonly action: string };
-
-/** Records who decided what, and why. */
-function audit(
-  sql: SchemaSql,
-  { namespace, action, by, reason }: Decision,
-  value: string,
-  nowMs: number,
-): void {
-  sql.put('audit', { ns: namespace, action, value, by_operator: by, at_ms: nowMs, reason });
 }
 
 function admit(store: SchemaStore, id: string, included: boolean): void {
@@ -124,13 +102,12 @@ function admit(store: SchemaStore, id: string, included: boolean): void {
 
 /** Adopts the migrations that another tool has applied, and executes nothing. */
 export function baseline(
-  sql: SchemaSql,
-  { namespace, name, by, reason }: Baseline,
-  program: Program,
+  store: SchemaStore,
+  { namespace, name, manifest, by, reason }: SchemaRequest<'baseline'>,
   nowMs: number,
 ): { readonly version: number } {
-  SchemaStore.create(sql);
-  const store = new SchemaStore(sql, namespace);
+  const { sql } = store;
+  const program = store.registered(manifest);
   const { version: applied, contracts } = store.state();
   if (applied > 0 || Object.keys(contracts).length > 0) {
     const why = `'${namespace}' is at version ${applied}: a baseline is only possible in a namespace without a history`;
@@ -141,24 +118,10 @@ export function baseline(
   if (last < 0) {
     throw new QuorateError('MIGRATION_UNKNOWN', `there is no migration ${name} in '${namespace}'`);
   }
-  const fingerprint = schemaFingerprint(sql);
-  let version = 0;
-  for (const entry of entries.slice(0, last + 1)) {
-    const claim = { run: 'baseline', by, release: '' };
-    const times = { startedMs: nowMs, finishedMs: nowMs, before: fingerprint };
-    version = record(store, program, entry, claim, times);
-  }
-  audit(sql, { namespace, action: 'baseline', by, reason }, name, nowMs);
-  return { version };
-}
-
-export function taskDone(
-  sql: SchemaSql,
-  { namespace, name, node }: SchemaRequest<'task'>,
-  nowMs: number,
-): { readonly done: true } {
-  SchemaStore.create(sql);
-  sql.rows`insert or ignore into __quorate_schema_task (ns, name, node, done_ms)
-    values (${namespace}, ${name}, ${node}, ${nowMs})`;
-  return { done: true };
+  const author = { run: 'baseline', by, release: '' };
+  const times = { startedMs: nowMs, finishedMs: nowMs, before: schemaFingerprint(sql) };
+  for (const entry of entries.slice(0, last + 1)) record(store, program, entry, author, times);
+  const decision = { action: 'baseline', value: name, by_operator: by, at_ms: nowMs, reason };
+  sql.put('audit', { ns: namespace, ...decision });
+  return { version: store.state().version };
 }

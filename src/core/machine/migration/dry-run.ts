@@ -6,7 +6,6 @@ import {
   QuorateError,
 } from '../../../common/base/index.ts';
 import {
-  type BatchSpecification,
   type BrokenStatement,
   type DryRunReport,
   type DryRunRequest,
@@ -15,26 +14,25 @@ import {
   inLine,
   type ManifestEntry,
   type MigrationDryRun,
-  mayNotRegister,
-  type Program,
+  olderParticipants,
   pending,
   type RowChange,
   type SentStatement,
   schemaScript,
-  survives,
+  stallLimit,
 } from '../../../common/migration-rules/index.ts';
 import type { Connection, Engine } from '../../engine/index.ts';
 import { ForkStore, type PageSource } from '../../pages/index.ts';
-import type { RequestFailure } from '../messages.ts';
 import { RAW_CODE } from '../statement/failure.ts';
 import { countRows, userTables } from './row-counts.ts';
 import { schemaDifference, schemaShape } from './schema-difference.ts';
 import { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { carryOut, carryOutBatch, prepare, type Turn } from './transaction.ts';
+import { carryOut, carryOutBatch, prepare } from './transaction.ts';
 
 /** Assumed speed of replication in bytes per millisecond (20 MB/s), which is part of the report. */
 const BYTES_PER_MS = 20_000;
+
 /** What a dry run needs from its thread. */
 export interface DryRunPlatform {
   readonly engine: Engine;
@@ -43,12 +41,13 @@ export interface DryRunPlatform {
   readonly interrupted: (mayNest: boolean) => boolean;
 }
 
+/** Whether contracts run as soon as they may, or after everything else. */
 type Order = 'early' | 'late';
+type RowCounts = ReadonlyMap<string, number>;
+/** The report of a migration while it runs. */
+type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
 
-interface Outcome {
-  readonly migrations: readonly MigrationDryRun[];
-  readonly version: number;
-  readonly index: number;
+interface Outcome extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
   /** The final result as lines, for comparing two orders. */
   readonly sum: readonly string[];
 }
@@ -65,25 +64,16 @@ export function* rehearse(
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
   // Both orders start from the same version, so concurrent writes cause no difference between them.
-  const copy = (): ForkStore => {
-    const store = new ForkStore(source.memory, LIMITS.rehearsalBytes / PAGE_SIZE_BYTES);
-    store.begin(pin.version, pin);
-    return store;
+  const tryAll = (order: Order): Generator<undefined, Outcome> => {
+    const copy = new ForkStore(source.memory, LIMITS.rehearsalBytes / PAGE_SIZE_BYTES);
+    copy.begin(pin.version, pin);
+    return new OrderedDryRun(platform, copy, request).run(order);
   };
   try {
-    const early = yield* new OrderedDryRun(platform, copy(), request).run('early');
-    const floats = canFloat(early.migrations);
-    const late = floats
-      ? yield* new OrderedDryRun(platform, copy(), request).run('late')
-      : undefined;
-    return {
-      index: early.index,
-      namespace: request.manifest.manifest.namespace,
-      version: early.version,
-      migrations: early.migrations,
-      bytesPerMs: BYTES_PER_MS,
-      late: late === undefined ? undefined : differences(early, late),
-    };
+    const { index, version, migrations, sum } = yield* tryAll('early');
+    const late = canFloat(migrations) ? differences(sum, (yield* tryAll('late')).sum) : undefined;
+    const { namespace } = request.manifest.manifest;
+    return { index, namespace, version, migrations, bytesPerMs: BYTES_PER_MS, late };
   } finally {
     source.release(pin);
   }
@@ -93,37 +83,26 @@ export function* rehearse(
 class OrderedDryRun {
   readonly #clock: Clock;
   readonly #copy: ForkStore;
-  readonly #program: Program;
-  readonly #steps: ReadonlyMap<string, DryRunStep>;
-  readonly #statements: readonly SentStatement[];
+  readonly #request: DryRunRequest;
   readonly #connection: Connection;
   readonly #sql: SchemaSql;
   readonly #store: SchemaStore;
   /** Pages of the last commit. */
   #written = 0;
 
-  constructor(
-    { engine, clock, interrupted }: DryRunPlatform,
-    copy: ForkStore,
-    request: DryRunRequest,
-  ) {
-    this.#clock = clock;
+  constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
+    this.#clock = platform.clock;
     this.#copy = copy;
-    this.#program = request.manifest;
-    this.#steps = new Map(request.steps.map((step) => [step.name, step]));
-    this.#statements = request.statements;
-    this.#connection = engine.open(copy, {
-      hooks: {
-        progress: interrupted,
-        beforeCommit: () => {
-          this.#written = copy.writeSet.numbers.length;
-          return 0;
-        },
-      },
-    });
+    this.#request = request;
+    const beforeCommit = (): number => {
+      this.#written = copy.writeSet.numbers.length;
+      return 0;
+    };
+    const hooks = { progress: platform.interrupted, beforeCommit };
+    this.#connection = platform.engine.open(copy, { hooks });
     this.#connection.pinPolicy = 'head';
     this.#sql = new SchemaSql(this.#connection);
-    this.#store = new SchemaStore(this.#sql, this.#program.manifest.namespace);
+    this.#store = new SchemaStore(this.#sql, request.manifest.manifest.namespace);
   }
 
   /** To be called once, since the copy ends with it. */
@@ -137,183 +116,140 @@ class OrderedDryRun {
 
   *#all(order: Order): Generator<undefined, Outcome> {
     const { index } = this.#copy.head;
-    this.#transaction(() => SchemaStore.create(this.#sql));
-    const state = this.#store.state();
-    const unfit = mayNotRegister(this.#program, state, this.#store);
-    if (unfit !== undefined) throw new QuorateError(unfit.code, unfit.message);
-    const migrations: MigrationDryRun[] = [];
+    this.#sql.transaction(() => SchemaStore.create(this.#sql));
+    const { version } = this.#store.stateFor(this.#request.manifest);
+    const tried = new Map<string, MigrationDryRun>();
     let rows = this.#rows();
-    const tried = new Set<string>();
-    for (let next = this.#next(order, tried); next !== undefined; ) {
+    for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
       yield;
-      tried.add(next.name);
       const result = yield* this.#migration(next, rows);
-      migrations.push(result);
+      tried.set(next.name, result);
       // Later migrations do not wait for a contract, but for all others.
       if (result.outcome !== 'applied' && inLine(next)) break;
       rows = this.#rows();
-      next = this.#next(order, tried);
     }
-    migrations.push(...this.#skipped(migrations));
+    const migrations = [...tried.values(), ...this.#skipped(tried)];
     const sum = [...schemaShape(this.#sql).values()].map(({ meaning }) => meaning);
     for (const [table, count] of rows) sum.push(`${table}: ${count} rows`);
     for (const { name, outcome, code } of migrations) {
       if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
     }
-    return { migrations, version: state.version, index, sum };
+    return { migrations, version, index, sum };
   }
 
-  #next(order: Order, tried: ReadonlySet<string>): ManifestEntry | undefined {
-    const due = pending(this.#program, this.#store.state()).filter(({ name }) => !tried.has(name));
+  #next(order: Order, tried: ReadonlyMap<string, MigrationDryRun>): ManifestEntry | undefined {
+    const all = pending(this.#request.manifest, this.#store.state());
+    const due = all.filter(({ name }) => !tried.has(name));
     return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
   }
 
   /** Returns the migrations after one that did not complete. */
-  #skipped(tried: readonly MigrationDryRun[]): MigrationDryRun[] {
-    const last = tried.findLast(({ outcome }) => outcome !== 'applied');
+  #skipped(tried: ReadonlyMap<string, MigrationDryRun>): MigrationDryRun[] {
+    const last = [...tried.values()].findLast(({ outcome }) => outcome !== 'applied');
     if (last === undefined) return [];
     const { contracts, version } = this.#store.state();
-    const names = new Set(tried.map(({ name }) => name));
-    return this.#program.manifest.entries
-      .filter(({ name }) => !names.has(name) && !Object.hasOwn(contracts, name))
-      .filter(({ name }) => (this.#program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
+    const program = this.#request.manifest;
+    return program.manifest.entries
+      .filter(({ name }) => !tried.has(name) && !Object.hasOwn(contracts, name))
+      .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
       .map((entry) => skipped(entry, `${last.name} comes before it`));
   }
 
-  *#migration(
-    entry: ManifestEntry,
-    before: ReadonlyMap<string, number>,
-  ): Generator<undefined, MigrationDryRun> {
-    const step = this.#steps.get(entry.name);
+  *#migration(entry: ManifestEntry, before: RowCounts): Generator<undefined, MigrationDryRun> {
+    const step = this.#request.steps.findLast(({ name }) => name === entry.name);
     if (step === undefined) {
       return skipped(entry, 'it is code, which runs in the program: try it on a restored copy');
     }
     const shape = schemaShape(this.#sql);
     const violationsBefore = this.#violations();
-    const result = { ...NO_WORK };
+    const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
     const longest = { ms: 0, pages: 0 };
-    const broken: BrokenStatement[] = [];
     const started = this.#clock.now();
-    let failed: RequestFailure | undefined;
     try {
       for (let over = false; !over; ) {
         const begun = this.#clock.now();
-        over =
-          step.batch === undefined
-            ? this.#text(entry, step, result, broken)
-            : this.#batch(entry, step, step.batch, result);
+        over = this.#step(entry, step, result);
         longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
         longest.pages = Math.max(longest.pages, this.#written);
         result.entryPages += this.#written;
         if (!over) yield;
       }
     } catch (error) {
-      failed = this.#failure(error);
+      Object.assign(result, { outcome: 'failed' }, this.#failure(error));
     }
     this.#connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
-    const stallMs = Math.ceil(longest.ms + (longest.pages * PAGE_SIZE_BYTES) / BYTES_PER_MS);
     return {
-      name: entry.name,
-      kind: entry.kind,
-      outcome: failed === undefined ? 'applied' : 'failed',
-      code: failed?.code ?? '',
-      message: failed?.message ?? '',
-      ms: this.#clock.now() - started,
       ...result,
+      ms: this.#clock.now() - started,
       entryBytes: result.entryPages * PAGE_SIZE_BYTES,
-      stallMs,
-      stallLimitMs: step.stallMs || LIMITS.schemaStallMs,
+      stallMs: Math.ceil(longest.ms + (longest.pages * PAGE_SIZE_BYTES) / BYTES_PER_MS),
+      stallLimitMs: stallLimit(step),
       rows: rowChanges(before, this.#rows()),
       violationsBefore,
       violationsAfter: this.#violations(),
       fingerprint: schemaFingerprint(this.#sql),
       changes: schemaDifference(shape, schemaShape(this.#sql)),
-      broken,
     };
   }
 
-  #text(entry: ManifestEntry, step: DryRunStep, result: Counts, broken: BrokenStatement[]): true {
+  /** Runs the text of a migration, or one batch of a backfill, and counts it in `result`. True = nothing is left. */
+  #step(entry: ManifestEntry, step: DryRunStep, result: Result): boolean {
+    const [store, sql, clock] = [this.#store, this.#sql, this.#clock];
+    const program = this.#request.manifest;
+    const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
+    const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
+    const turn = { store, program, entry, request, clock, startedMs: clock.wallMs() };
+    const { batch } = step;
+    this.#written = 0;
+    if (batch !== undefined) {
+      const { rows, pages = 0, complete } = sql.transaction(() => carryOutBatch(turn, batch));
+      result.changedRows += rows;
+      result.batches++;
+      result.pages = pages;
+      return complete;
+    }
     const script = schemaScript(step.sql);
-    const statements = this.#olderStatements(entry);
-    const older = { statements, tell: (found: BrokenStatement[]) => broken.push(...found) };
-    this.#transaction(() => this.#store.job(entry).attempt(''));
+    const tell = (broken: readonly BrokenStatement[]): void => {
+      result.broken = broken;
+    };
+    const older = { statements: this.#olderStatements(entry), tell };
+    sql.transaction(() => store.job(entry).attempt(''));
     prepare(this.#connection, script, step);
-    const report = this.#transaction(() => carryOut({ ...this.#turn(entry, step), older }, script));
-    Object.assign(result, { statements: report.statements, pages: report.pages });
+    const { statements, pages } = sql.transaction(() => carryOut({ ...turn, older }, script));
+    Object.assign(result, { statements, pages });
     return true;
   }
 
   /** Statements of older code that may run beside the migration. If it waits for older code, there are none. */
   #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
     if (hasBarrier(entry)) return [];
-    const active = new Set(
-      this.#store.participants().flatMap((each) => (each.state === 'active' ? each.manifest : [])),
-    );
-    const isOlder = new Map<string, boolean>();
-    return this.#statements.filter(({ declaration }) => {
-      let older = isOlder.get(declaration);
-      if (older === undefined) {
-        const manifests = SchemaStore.declaration(this.#sql, declaration);
-        const digest = manifests?.[this.#store.namespace] ?? '';
-        const program = SchemaStore.program(this.#sql, digest);
-        older = active.has(digest) && program !== undefined && !survives(program, entry);
-        isOlder.set(declaration, older);
-      }
-      return older;
-    });
-  }
-
-  /** Runs one batch. True = it was the last one. */
-  #batch(
-    entry: ManifestEntry,
-    step: DryRunStep,
-    work: BatchSpecification,
-    result: Counts,
-  ): boolean {
-    const batch = this.#transaction(() => carryOutBatch(this.#turn(entry, step), work));
-    result.changedRows += batch.rows;
-    result.batches++;
-    if (batch.complete) result.pages = batch.pages ?? 0;
-    return batch.complete;
-  }
-
-  #turn(entry: ManifestEntry, options: DryRunStep): Turn {
-    const program = this.#program;
-    const { digest, manifest } = program;
-    const who = { run: 'rehearsal', by: 'rehearsal', release: '' };
-    const claim = { namespace: manifest.namespace, name: entry.name, manifest: digest, ...who };
-    const clock = this.#clock;
-    return { store: this.#store, program, entry, claim, options, clock, startedMs: clock.wallMs() };
-  }
-
-  #transaction<T>(run: () => T): T {
-    this.#written = 0;
-    return this.#sql.transaction(run);
+    const { statements } = this.#request;
+    const older = olderParticipants(this.#store.situation(), entry).map(({ manifest }) => manifest);
+    const declarations = [...new Set(statements.map(({ declaration }) => declaration))];
+    const wanted = declarations.filter((each) => older.includes(this.#store.manifestOf(each)));
+    return statements.filter(({ declaration }) => wanted.includes(declaration));
   }
 
   /** Returns why the migration failed. Errors that end the whole dry run are thrown. */
-  #failure(error: unknown): RequestFailure {
+  #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
     if (this.#copy.memory.isExhausted) {
       const why =
         `the migrations change more than ${LIMITS.rehearsalBytes} bytes, the limit of a dry run: ` +
         'try them on a restored copy';
       throw new QuorateError('REHEARSAL_TOO_LARGE', why);
     }
-    const reason = failureOf(error);
-    if (reason.rawCode === RAW_CODE.interrupt || reason.retryable) throw error;
-    if (!this.#connection.tooLarge) return reason;
-    return {
-      ...reason,
-      code: 'MIGRATION_TOO_LARGE',
-      message: 'it exceeds the size limit of a transaction: do it in batches',
-    };
+    const { code, message, rawCode, retryable } = failureOf(error);
+    if (rawCode === RAW_CODE.interrupt || retryable) throw error;
+    if (!this.#connection.tooLarge) return { code, message };
+    const why = 'it exceeds the size limit of a transaction: do it in batches';
+    return { code: 'MIGRATION_TOO_LARGE', message: why };
   }
 
-  #rows(): ReadonlyMap<string, number> {
+  #rows(): RowCounts {
     const counts = new Map<string, number>();
-    for (const { name, virtual } of userTables(this.#sql)) {
-      const count = countRows(this.#sql, name, virtual);
-      if (count !== undefined) counts.set(name, count);
+    for (const table of userTables(this.#sql)) {
+      const count = countRows(this.#sql, table);
+      if (count !== undefined) counts.set(table.name, count);
     }
     return counts;
   }
@@ -329,26 +265,15 @@ class OrderedDryRun {
   }
 }
 
-const NO_WORK = { statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
-type Counts = typeof NO_WORK;
-const NO_CHANGE = {
-  rows: [],
-  changes: [],
-  violationsBefore: 0,
-  violationsAfter: 0,
-  fingerprint: '',
-  broken: [],
-};
-
 function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRun {
-  const nothing = { ...NO_WORK, ...NO_CHANGE, ms: 0, entryBytes: 0, stallMs: 0, stallLimitMs: 0 };
+  const noWork = { ms: 0, statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
+  const noDelay = { entryBytes: 0, stallMs: 0, stallLimitMs: 0 };
+  const sameRows = { rows: [], violationsBefore: 0, violationsAfter: 0 };
+  const nothing = { ...noWork, ...noDelay, ...sameRows, fingerprint: '', changes: [], broken: [] };
   return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
 }
 
-function rowChanges(
-  before: ReadonlyMap<string, number>,
-  after: ReadonlyMap<string, number>,
-): RowChange[] {
+function rowChanges(before: RowCounts, after: RowCounts): RowChange[] {
   return [...new Set([...before.keys(), ...after.keys()])]
     .map((table) => ({ table, before: before.get(table) ?? null, after: after.get(table) ?? null }))
     .filter((change) => change.before !== change.after);
@@ -360,12 +285,10 @@ function canFloat(tried: readonly MigrationDryRun[]): boolean {
   return first >= 0 && tried.slice(first).some(({ kind }) => kind !== 'contract');
 }
 
-function differences(early: Outcome, late: Outcome): string[] {
-  const [first, second] = [new Set(early.sum), new Set(late.sum)];
+function differences(early: readonly string[], late: readonly string[]): string[] {
+  const [first, second] = [new Set(early), new Set(late)];
   return [
-    ...early.sum
-      .filter((line) => !second.has(line))
-      .map((line) => `only if it comes early: ${line}`),
-    ...late.sum.filter((line) => !first.has(line)).map((line) => `only if it comes late: ${line}`),
+    ...early.filter((line) => !second.has(line)).map((line) => `only if it comes early: ${line}`),
+    ...late.filter((line) => !first.has(line)).map((line) => `only if it comes late: ${line}`),
   ];
 }

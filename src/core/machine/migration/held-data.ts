@@ -12,21 +12,19 @@ export function countHeldData(
   { names, renames }: Pick<SchemaScript, 'names' | 'renames'>,
 ): () => string | undefined {
   const before = userTables(sql)
-    .map(({ name, virtual }) => ({ name, virtual, lowered: name.toLowerCase() }))
-    .filter(({ lowered }) => names.has(lowered))
-    .map(({ name, virtual, lowered }) => {
-      const rows = countRows(sql, name, virtual) ?? 0;
-      // For each column, in lower case, the number of rows in which its value differs from the default.
-      const columns = virtual || rows === 0 ? new Map<string, number>() : filled(sql, name);
-      return { name: lowered, rows, columns };
+    .filter(({ name }) => names.has(name.toLowerCase()))
+    .map((table) => {
+      const rows = countRows(sql, table) ?? 0;
+      const columns = table.virtual || rows === 0 ? undefined : filled(sql, table.name);
+      return { name: table.name.toLowerCase(), rows, columns };
     });
   return () => {
     const now = new Map(userTables(sql).map((table) => [table.name.toLowerCase(), table]));
     for (const { name, rows, columns } of before) {
       const table = now.get(name) ?? now.get(renames.get(name) ?? name);
       if (table === undefined && rows > 0) return `table ${name} has ${rows} rows`;
-      if (table === undefined || table.virtual) continue;
-      const left = new Set(columnsOf(sql, table.name).map((each) => each.name.toLowerCase()));
+      if (table === undefined || table.virtual || columns === undefined) continue;
+      const left = new Set(columnsOf(sql, table.name).map(([column]) => column.toLowerCase()));
       const missing = [...columns].filter(([column, count]) => count > 0 && !left.has(column));
       if (missing.length === 0) continue;
       // A renamed column has its values under a new name.
@@ -42,18 +40,17 @@ export function countHeldData(
   };
 }
 
+/** Returns for each column, in lower case, the number of rows in which its value differs from the default. */
 function filled(sql: SchemaSql, table: string): ReadonlyMap<string, number> {
   const columns = columnsOf(sql, table);
-  const counts = columns.map(({ name, value }) => {
+  const counts = columns.map(([name, value]) => {
     return `count(*) filter (where ${quoteIdentifier(name)} is not (${value}))`;
   });
   const row = sql.first(`select ${counts.join(', ')} from main.${quoteIdentifier(table)}`);
-  return new Map(columns.map(({ name }, i) => [name.toLowerCase(), Number(row?.[i])]));
+  return new Map(columns.map(([name], i) => [name.toLowerCase(), Number(row?.[i])]));
 }
 
 /** Returns the columns with the text of their defaults. */
-function columnsOf(sql: SchemaSql, table: string) {
-  return sql.texts`select name, ifnull(dflt_value, 'null') from pragma_table_info(${table})`.map(
-    ([name, value]) => ({ name, value }),
-  );
+function columnsOf(sql: SchemaSql, table: string): string[][] {
+  return sql.texts`select name, ifnull(dflt_value, 'null') from pragma_table_info(${table})`;
 }

@@ -81,8 +81,7 @@ export class MigrationJob {
 
   /** Records the start of an attempt. `error` is the reason of its failure unless `failed` gives a better one. */
   attempt(error: string): void {
-    const { attempts, late } = this.attempts;
-    this.#putAttempts({ attempts: attempts + 1, error, replaced: false, late });
+    this.#count(1, { error });
   }
 
   /** Records why the last attempt failed. */
@@ -95,61 +94,50 @@ export class MigrationJob {
    * before the next one grows, for the sake of other writers.
    */
   tookTooLong(error: string, nowMs: number): void {
-    const { attempts, late } = this.attempts;
-    const times = (late?.times ?? 0) + 1;
+    const times = (this.attempts.late?.times ?? 0) + 1;
     const pauseMs = Math.min(LATE_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (times - 1));
-    this.#putAttempts({
-      attempts: Math.max(0, attempts - 1),
-      error,
-      replaced: false,
-      late: { times, again: nowMs + pauseMs },
-    });
+    this.#count(-1, { error, late: { times, again: nowMs + pauseMs } });
   }
 
   /** The last attempt would have broken older code. It does not count. The next one waits until that code is gone. */
   breaks(breaks: BrokenCode): void {
+    this.#count(-1, { breaks });
+  }
+
+  /** Counts an attempt, or takes the last one back. */
+  #count(change: 1 | -1, found: Partial<Attempts>): void {
     const { attempts, late } = this.attempts;
-    const own = { attempts: Math.max(0, attempts - 1), error: '', replaced: false };
-    this.#putAttempts({ ...own, late, breaks });
+    this.#putAttempts({ ...NO_ATTEMPTS, attempts: Math.max(0, attempts + change), late, ...found });
   }
 
   #putAttempts(own: Attempts): void {
-    const { row, details } = this.#read();
-    const { attempts, error } = own;
-    this.#put({ ...row, attempts, error }, { ...details, texts: this.#with(details, own) });
-  }
-
-  #with({ texts = {} }: Details, own: Attempts): Record<string, Attempts> {
-    const others = Object.entries(texts).filter(([checksum]) => checksum !== this.#checksum);
-    return Object.fromEntries([...others.slice(1 - TEXTS_MAX), [this.#checksum, own]]);
+    const { details, ...row } = this.#read();
+    const texts = withNewest(details.texts, this.#checksum, own, TEXTS_MAX);
+    this.#put({ ...row, attempts: own.attempts, error: own.error }, { ...details, texts });
   }
 
   /** Records how the migration went when `program` tried it on a copy of the data. */
   tried(program: string, trial: Trial): void {
-    const { row, details } = this.#read();
-    const others = Object.entries(details.trials ?? {}).filter(([digest]) => digest !== program);
-    const trials = Object.fromEntries([...others.slice(1 - TRIALS_MAX), [program, trial]]);
+    const { details, ...row } = this.#read();
+    const trials = withNewest(details.trials, program, trial, TRIALS_MAX);
     this.#put(row, { ...details, trials });
   }
 
   get progress(): BatchProgress {
-    const { after, done, batches, details } = this.#read();
+    const { after_key: after, done, total: batches, details } = this.#read();
     return { after, end: details.filled?.end, done, batches };
   }
 
   /** Undefined if no batch is recorded. */
   get earlier(): EarlierBatches | undefined {
-    const { after, done, batches, details } = this.#read();
+    const { after_key: after, done, total: batches, details } = this.#read();
     const { filled, anew = false } = details;
-    const untouched = after === null && done === 0 && batches === 0;
     if (filled !== undefined && filled.done === done && filled.batches === batches) {
       const { changed, writes } = filled;
-      const sameText = filled.text === this.#checksum;
-      return { sameText, changed, writes, mayBeginAnew: anew };
+      return { sameText: filled.text === this.#checksum, changed, writes, mayBeginAnew: anew };
     }
-    if (untouched && filled === undefined) return undefined;
-    const sameText = this.#isOnlyText();
-    return { sameText, changed: true, writes: undefined, mayBeginAnew: anew };
+    if (filled === undefined && after === null && done === 0 && batches === 0) return undefined;
+    return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayBeginAnew: anew };
   }
 
   /** Whether all known programs have the same text. Then batches of an older release were made with it, too. */
@@ -167,12 +155,14 @@ export class MigrationJob {
     { changed, writes }: Pick<EarlierBatches, 'changed' | 'writes'>,
   ): void {
     const { details } = this.#read();
-    const texts = this.#with(details, NO_ATTEMPTS);
+    const texts = withNewest(details.texts, this.#checksum, NO_ATTEMPTS, TEXTS_MAX);
     const before = details.filled?.text ?? this.#checksum;
     if (before !== this.#checksum) texts[before] = { ...NO_ATTEMPTS, replaced: true };
     const filled: Filled = { text: this.#checksum, changed, writes, end, done, batches };
-    const progress = { after_key: after, done, total: batches };
-    this.#put({ ...progress, attempts: 0, error: '' }, { texts, filled });
+    this.#put(
+      { after_key: after, done, total: batches, attempts: 0, error: '' },
+      { texts, filled },
+    );
   }
 
   #put(row: Readonly<Record<string, Value>>, details: Details): void {
@@ -186,14 +176,19 @@ export class MigrationJob {
        where ns = ${ns} and name = ${name}`;
     const [attempts = 0, error = '', after = null, done = 0, total = 0, x = ''] = found ?? [];
     const details: Details = JSON.parse(text(x) || '{}');
-    return {
-      row: { attempts, error, after_key: after, done, total },
-      after,
-      done: Number(done),
-      batches: Number(total),
-      details,
-    };
+    return { attempts, error, after_key: after, done: Number(done), total: Number(total), details };
   }
+}
+
+/** Returns the entries with this one as the last, and without the oldest ones beyond `most`. */
+function withNewest<T>(
+  entries: Readonly<Record<string, T>> = {},
+  key: string,
+  value: T,
+  most: number,
+): Record<string, T> {
+  const others = Object.entries(entries).filter(([other]) => other !== key);
+  return Object.fromEntries([...others.slice(1 - most), [key, value]]);
 }
 
 /** Deletes the record of a migration that was applied. */

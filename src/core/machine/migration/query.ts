@@ -1,6 +1,7 @@
 import { QuorateError, type Value } from '../../../common/base/index.ts';
 import { firstKeyword, splitStatements } from '../../../common/sql/index.ts';
 import type { Statement } from '../../engine/index.ts';
+import { RAW_CODE } from '../statement/failure.ts';
 import { rowOf, type SchemaSql } from './sql.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
@@ -13,10 +14,9 @@ const ROWS_MAX = 1000;
  * apply a migration without recording it. Throws MIGRATION_INVALID.
  */
 export function queryRows(sql: SchemaSql, query: string): Value[][] {
-  return foreign(sql, query, QUERIES, 'only queries can check a migration', (statement) => {
-    if (!statement.readonly || !statement.hasColumns) {
-      throw invalid('only queries can check a migration', query);
-    }
+  const problem = 'only queries can check a migration';
+  return foreign(sql, query, QUERIES, problem, (statement) => {
+    if (!statement.readonly || !statement.hasColumns) throw invalid(problem, query);
     if (statement.parameterCount > 0) throw invalid('a check takes no values', query);
     const rows: Value[][] = [];
     while (rows.length < ROWS_MAX && statement.step()) rows.push(rowOf(statement));
@@ -24,25 +24,18 @@ export function queryRows(sql: SchemaSql, query: string): Value[][] {
   });
 }
 
-/**
- * Runs one statement with exactly these named parameters. Returns how many rows it changed. Throws MIGRATION_INVALID.
- */
-export function changeRows(
-  sql: SchemaSql,
-  step: string,
-  values: ReadonlyMap<string, Value>,
-): number {
+/** Runs the step of a backfill with :after and :upto. Returns how many rows it changed. Throws MIGRATION_INVALID. */
+export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Value): number {
   const problem = 'the step of a backfill is one statement that changes rows';
   foreign(sql, step, CHANGES, problem, (statement) => {
     if (statement.readonly) throw invalid(problem, step);
-    statement.parameterNames.forEach((parameter, i) => {
-      const value = values.get(parameter.slice(1));
-      if (value === undefined) {
-        const names = Array.from(values.keys(), (name) => `:${name}`).join(' and ');
-        throw invalid(`the step of a backfill has the parameters ${names} only`, step);
+    for (const [i, parameter] of statement.parameterNames.entries()) {
+      const name = parameter.slice(1);
+      if (name !== 'after' && name !== 'upto') {
+        throw invalid('the step of a backfill has the parameters :after and :upto only', step);
       }
-      statement.bind(i + 1, value);
-    });
+      statement.bind(i + 1, name === 'after' ? after : upto);
+    }
     while (statement.step());
   });
   return Number(sql.connection.changes);
@@ -77,7 +70,6 @@ function invalid(problem: string, text: string): QuorateError {
 }
 
 const SNIPPET_CHARACTERS = 120;
-const NOT_LEADER = 10250;
 
 /**
  * Turns the error of a migration's statement into MIGRATION_FAILED with the place. An interrupted statement keeps its
@@ -90,14 +82,10 @@ export function statementFailure(
   statementIndex?: number,
 ): unknown {
   if (!(error instanceof QuorateError) || error.code === 'MIGRATION_INVALID') return error;
-  if (error.rawCode === NOT_LEADER) return error;
+  if (error.rawCode === RAW_CODE.notLeader) return error;
   const code = error.code === 'SQLITE_INTERRUPT' ? error.code : 'MIGRATION_FAILED';
   const snippet = statement.replace(/\s+/g, ' ').trim().slice(0, SNIPPET_CHARACTERS);
-  return new QuorateError(code, `${place}: ${error.message}; it begins: ${snippet}`, {
-    rawCode: error.rawCode,
-    extendedCode: error.extendedCode,
-    offset: error.offset,
-    statementIndex,
-    cause: error,
-  });
+  const { message, rawCode, extendedCode, offset } = error;
+  const details = { rawCode, extendedCode, offset, statementIndex, cause: error };
+  return new QuorateError(code, `${place}: ${message}; it begins: ${snippet}`, details);
 }

@@ -1,10 +1,8 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
-  ATTEMPTS_MAX,
   isApplied,
   isDue,
   type ManifestEntry,
-  mayNotRegister,
   nextInLine,
   type Presence,
   type Program,
@@ -37,11 +35,9 @@ export function readiness(
   program: Program,
   entry: ManifestEntry,
   presence: Presence,
-  attemptsMax = ATTEMPTS_MAX,
+  attemptsMax: number,
 ): 'applied' | 'ready' {
-  const state = store.state();
-  const unfit = mayNotRegister(program, state, store);
-  if (unfit !== undefined) throw new QuorateError(unfit.code, unfit.message);
+  const state = store.stateFor(program);
   // Its name may have been different when it ran.
   if (isApplied(program, state, entry.name) || store.named(entry.name) !== undefined) {
     return 'applied';

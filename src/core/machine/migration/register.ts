@@ -4,7 +4,6 @@ import {
   counts,
   declarationOf,
   knownProgram,
-  mayNotRegister,
   type NamespaceReport,
   type Presence,
   Program,
@@ -27,9 +26,7 @@ const UNUSED_MAX = 100;
 /** Returns the answer that a registration would get, without writing. Throws the errors of `register`. */
 export function report(sql: SchemaSql, program: Program, presence: Presence): NamespaceReport {
   const store = new SchemaStore(sql, program.manifest.namespace);
-  const state = store.state();
-  const refused = mayNotRegister(program, state, store);
-  if (refused !== undefined) throw new QuorateError(refused.code, refused.message);
+  const state = store.stateFor(program);
   const reason = unfit(program, state, store);
   const { version, floor, generation, phase } = state;
   const next = pending(program, state).filter(({ name }) => store.named(name) === undefined);
@@ -47,7 +44,7 @@ export function report(sql: SchemaSql, program: Program, presence: Presence): Na
     reason: reason?.message ?? '',
     code: reason?.code ?? '',
     pending: next.map(({ name }) => name),
-    ...(stuck === undefined ? {} : { stuck: waitText(stuck) }),
+    ...(stuck && { stuck: waitText(stuck) }),
   };
 }
 
@@ -61,7 +58,6 @@ export function register(
   presence: Presence,
   nowMs: number,
 ) {
-  SchemaStore.create(sql);
   checkName(sql, participant, presence);
   let changed = false;
   const namespaces: NamespaceReport[] = [];
@@ -87,11 +83,8 @@ export function programUpTo(sql: SchemaSql, name: string): Program {
     where exists (select 1 from json_each(body, '$.entries') where json_extract(value, '$.name') = ${name})
     order by (select max(seen_ms) from __quorate_schema_member where manifest = digest) desc limit 1`;
   if (found === undefined) {
-    throw new QuorateError(
-      'SCHEMA_TOO_OLD',
-      `no program that has registered here has a migration ${JSON.stringify(name)}`,
-      { retryable: true },
-    );
+    const why = `no program that has registered here has a migration ${JSON.stringify(name)}`;
+    throw new QuorateError('SCHEMA_TOO_OLD', why, { retryable: true });
   }
   const { servesFrom: _, entries, ...rest } = knownProgram(text(found[0]), text(found[1])).manifest;
   const last = entries.findIndex((entry) => entry.name === name);
@@ -116,6 +109,7 @@ function checkName(
   throw new QuorateError('PARTICIPANT_CONFLICT', why);
 }
 
+/** Stores the participant with its manifest. Returns whether anything was written. */
 function enter(
   sql: SchemaSql,
   { id, kind, boot, release }: Register['participant'],
@@ -123,11 +117,10 @@ function enter(
   nowMs: number,
 ): boolean {
   const { namespace } = program.manifest;
-  let changed = false;
-  if (SchemaStore.program(sql, program.digest) === undefined) {
+  const isNewCode = SchemaStore.program(sql, program.digest) === undefined;
+  if (isNewCode) {
     const body = canonicalText(program.manifest);
     sql.put('manifest', { digest: program.digest, ns: namespace, body });
-    changed = true;
   }
   const known = new SchemaStore(sql, namespace).participants().find((each) => each.id === id);
   // An excluded participant stays excluded until it registers other code, or an operator includes it.
@@ -135,7 +128,7 @@ function enter(
   const state = known?.state === 'excluded' && sameCode ? 'excluded' : 'active';
   const same =
     sameCode && known.boot === boot && known.release === release && known.state === state;
-  if (same) return changed;
+  if (same) return isNewCode;
   const row = { id, ns: namespace, kind, boot, manifest: program.digest, state, release };
   sql.put('member', { ...row, seen_ms: nowMs }, 'id', 'ns');
   return true;

@@ -1,7 +1,6 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
   DRIFTED,
-  FINGERPRINT,
   type Presence,
   Program,
   type SchemaRequest,
@@ -12,7 +11,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { putControl, SchemaTransaction, type Turn } from './transaction.ts';
+import { SchemaTransaction, type Turn } from './transaction.ts';
 
 const REPEATABLE = 'repeatable';
 /** Failures of a text that does not fit the schema. */
@@ -48,23 +47,30 @@ export function repeat(
     throw new QuorateError(code, waitText(wait));
   }
   const program = new Program({ namespace, entries: [] });
-  const claim = { namespace, name: REPEATABLE, manifest: '', run: '', by, release: '' };
-  const common = { store, program, entry, claim, options: OPTIONS, clock };
-  const script = schemaScript(text);
-  const transaction = new SchemaTransaction({ ...common, startedMs: clock.wallMs() }, script);
+  const request = {
+    namespace,
+    name: REPEATABLE,
+    manifest: '',
+    run: '',
+    by,
+    release: '',
+    ...OPTIONS,
+  };
+  const turn = { store, program, entry, request, clock, startedMs: clock.wallMs() };
+  const transaction = new SchemaTransaction(turn, schemaScript(text));
   try {
     // Earlier releases accepted unknown names in double quotes as texts.
-    transaction.run(script, isSameText ? 'names-and-texts' : 'names');
-    transaction.check(script);
+    transaction.run(isSameText ? 'names-and-texts' : 'names');
+    transaction.check();
   } catch (error) {
     // This text has run before, so it fails because of changes outside of migrations.
     const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);
     if (!isOfDrift) throw error;
     throw new QuorateError('DRIFT_DETECTED', `${DRIFTED} (${error.message})`);
   }
-  putControl(store, REPEATABLE, made());
+  store.putControl(REPEATABLE, made());
   // Changes outside of migrations must be accepted by an operator.
-  if (!isDrifted) putControl(new SchemaStore(sql, ''), FINGERPRINT, schemaFingerprint(sql));
+  if (!isDrifted) store.acceptSchema();
   SchemaStore.touch(sql);
   return { outcome: 'applied' };
 }

@@ -2,7 +2,6 @@ import { QuorateError } from '../../../common/base/index.ts';
 import {
   chainOf,
   counts,
-  EMPTY_CHAIN,
   type Presence,
   type Program,
 } from '../../../common/migration-rules/index.ts';
@@ -39,31 +38,30 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   );
   if (running.length > 0) {
     const names = running.map(({ id, release }) => (release === '' ? id : `${id} (${release})`));
-    throw new QuorateError(
-      'MIGRATION_BLOCKED',
+    const commands = running.map(({ id }) => `quorate migrate exclude ${id}`);
+    const why =
       `${running.length} copies run with the text of ${name} that was applied, and would be refused at once: ` +
-        `${names.join(', ')}. ` +
-        'Put that text back in the new build, and nobody has to stop. Otherwise stop them first, or let them ' +
-        'be refused: ' +
-        running.map(({ id }) => `quorate migrate exclude ${id}`).join(', '),
-    );
+      `${names.join(', ')}. Put that text back in the new build, and nobody has to stop. ` +
+      `Otherwise stop them first, or let them be refused: ${commands.join(', ')}`;
+    throw new QuorateError('MIGRATION_BLOCKED', why);
   }
   const { sequence, version } = applied;
   const state = store.state();
   if (version === 0) {
     put(store, sequence, checksum, applied.chain);
-    store.putState({ ...state, contracts: { ...state.contracts, [name]: checksum } });
-  } else store.putState({ ...state, chain: relink(store, version, state.version, checksum) });
+    store.putState({ contracts: { ...state.contracts, [name]: checksum } });
+  } else store.putState({ chain: relink(store, version, state.version, checksum) });
   return `${name}: ${applied.checksum} to ${checksum}`;
 }
 
 /** Rebuilds the chain from one version on, and returns its end. */
 function relink(store: SchemaStore, from: number, to: number, checksum: string): string {
-  let before = from === 1 ? EMPTY_CHAIN : store.at(from - 1)?.chain;
+  let before = store.chainBefore(from);
+  if (before === undefined) throw unlinked(from);
   let chain = before;
   for (let version = from; version <= to; version++) {
     const row = store.at(version);
-    if (row === undefined || before === undefined || chain === undefined) throw unlinked(from);
+    if (row === undefined) throw unlinked(from);
     // The chain of a snapshot's version does not follow from its checksum.
     if (chainOf(before, row) !== row.chain) throw unlinked(version);
     const own = version === from ? checksum : row.checksum;
@@ -71,7 +69,6 @@ function relink(store: SchemaStore, from: number, to: number, checksum: string):
     chain = chainOf(chain, { name: row.name, checksum: own });
     put(store, row.sequence, own, chain);
   }
-  if (chain === undefined) throw unlinked(from);
   return chain;
 }
 

@@ -1,6 +1,7 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { failureOf, QuorateError } from '../../../common/base/index.ts';
 import { isInternalName } from '../../../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
+import { RAW_CODE } from '../statement/failure.ts';
 import type { SchemaSql } from './sql.ts';
 
 /** A table made by users. Internal tables of virtual tables do not count. */
@@ -20,46 +21,47 @@ export function userTables(sql: SchemaSql): UserTable[] {
 
 /**
  * The tripwire: counts the rows of tables that a text with these words can change, except those in `mayLoseRows`, where
- * '*' means all. The returned function compares, and throws ROWCOUNT_TRIPWIRE. It gets the new names of renamed tables.
- * All names are in lower case.
+ * '*' means all. `names` undefined = code, which can change every table. The returned function compares, and throws
+ * ROWCOUNT_TRIPWIRE. It gets the new names of renamed tables. All names are in lower case.
  */
 export function countAllRows(
   sql: SchemaSql,
-  names: ReadonlySet<string>,
+  names: ReadonlySet<string> | undefined,
   mayLoseRows: readonly string[],
 ): (renames?: ReadonlyMap<string, string>) => void {
   const mayLose = new Set(mayLoseRows.map((name) => name.toLowerCase()));
-  const counted = mayLose.has('*') ? [] : reachable(sql, names);
-  const before = counted
+  if (mayLose.has('*')) return () => undefined;
+  const before = (names === undefined ? userTables(sql) : reachable(sql, names))
     .filter(({ name }) => !mayLose.has(name.toLowerCase()))
-    .map(({ name, virtual }) => [name, countRows(sql, name, virtual) ?? 0] as const);
+    .map((table) => [table.name, countRows(sql, table) ?? 0] as const);
   return (renames) => {
     const now = new Map(userTables(sql).map((table) => [table.name.toLowerCase(), table]));
     for (const [table, count] of before) {
       const lowered = table.toLowerCase();
       const found = now.get(lowered) ?? now.get(renames?.get(lowered) ?? lowered);
-      const after = found === undefined ? 0 : countRows(sql, found.name, found.virtual);
+      const after = found === undefined ? 0 : countRows(sql, found);
       if (after === undefined || after >= count) continue;
-      const why =
-        `table ${table} had ${count} rows and ` +
-        `${found !== undefined ? `would have ${after}` : 'would be gone'}: if that is meant, name it in mayLoseRows`;
+      const fate = found === undefined ? 'would be gone' : `would have ${after}`;
+      const why = `table ${table} had ${count} rows and ${fate}: if that is meant, name it in mayLoseRows`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
   };
 }
 
 /** Returns undefined for a virtual table that cannot be counted. */
-export function countRows(sql: SchemaSql, table: string, virtual: boolean): number | undefined {
+export function countRows(sql: SchemaSql, { name, virtual }: UserTable): number | undefined {
   try {
-    return sql.count(`select count(*) from main.${quoteIdentifier(table)}`);
+    return sql.count(`select count(*) from main.${quoteIdentifier(name)}`);
   } catch (error) {
-    const uncountable = virtual && error instanceof QuorateError && error.rawCode === SQLITE_ERROR;
-    if (uncountable) return undefined;
+    if (virtual && failureOf(error).rawCode === RAW_CODE.error) return undefined;
     throw error;
   }
 }
 
-const SQLITE_ERROR = 1;
+/** Whether a text has one of the words without which it cannot remove rows by itself. */
+export function namesRemoval(names: ReadonlySet<string>): boolean {
+  return ['delete', 'replace', 'drop'].some((word) => names.has(word));
+}
 
 /**
  * Whether a text with these words can remove rows: by itself, by a trigger, or by a constraint that replaces. Counting
@@ -67,7 +69,7 @@ const SQLITE_ERROR = 1;
  */
 export function mayDelete(sql: SchemaSql, names: ReadonlySet<string>): boolean {
   const deletes = /\b(delete|replace)\b/i;
-  if (['delete', 'replace', 'drop'].some((word) => names.has(word))) return true;
+  if (namesRemoval(names)) return true;
   const tables = reachable(sql, names);
   if (tables.some(({ sql: created }) => /\breplace\b/i.test(created))) return true;
   const reached = new Set(tables.map(({ name }) => name.toLowerCase()));
@@ -95,16 +97,15 @@ function reachable(sql: SchemaSql, names: ReadonlySet<string>): readonly UserTab
   }));
   const views = sql.texts`select name from sqlite_schema where type = 'view'`;
   const everything = [...all.map(({ name }) => name), ...views.flat()];
-  const open = everything.filter((name) => names.has(name.toLowerCase()));
-  const seen = new Set<string>();
-  for (let name = open.pop(); name !== undefined; name = open.pop()) {
-    if (seen.has(name)) continue;
-    seen.add(name);
+  const seen = new Set(everything.filter((name) => names.has(name.toLowerCase())));
+  // The loop also visits the names that it adds.
+  for (const name of seen) {
     const lowered = name.toLowerCase();
-    for (const child of referring) if (child.parents.includes(lowered)) open.push(child.name);
+    for (const child of referring) if (child.parents.includes(lowered)) seen.add(child.name);
     for (const trigger of triggers) {
       if (trigger.table !== lowered) continue;
-      open.push(...everything.filter((other) => trigger.sql.includes(other.toLowerCase())));
+      for (const other of everything)
+        if (trigger.sql.includes(other.toLowerCase())) seen.add(other);
     }
   }
   return all.filter(({ name }) => seen.has(name));

@@ -2,43 +2,33 @@ import { QuorateError, type Value } from '../../../common/base/index.ts';
 import { type Check, passes, type SchemaScript } from '../../../common/migration-rules/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
 import { queryRows } from './query.ts';
-import { countAllRows, mayDelete, userTables } from './row-counts.ts';
-import { type SchemaSql, text } from './sql.ts';
+import { countAllRows, mayDelete, namesRemoval, userTables } from './row-counts.ts';
+import type { SchemaSql } from './sql.ts';
 
 /** Maximum evidence in a message: number of rows, and characters of each. */
 const EVIDENCE_ROWS = 5;
 const EVIDENCE_CHARACTERS = 200;
 
 /**
- * Notes what a migration must not change unnoticed (MI7). `names`: words of the migration, in lower case. `writes`:
- * words of its statements that may change rows themselves; undefined for code, which may do anything. The returned
- * function compares, and throws ROWCOUNT_TRIPWIRE, FK_VIOLATION, DANGLING_OBJECT.
+ * Notes what a migration must not change unnoticed (MI7). `script` undefined = code, which may do anything. The
+ * returned function compares, and throws ROWCOUNT_TRIPWIRE, FK_VIOLATION, DANGLING_OBJECT.
  */
 export function watchSafety(
   sql: SchemaSql,
-  names: ReadonlySet<string>,
-  writes: ReadonlySet<string> | undefined,
+  script: SchemaScript | undefined,
   mayLoseRows: readonly string[],
-): (after: Pick<SchemaScript, 'definesSchema' | 'renames'>) => void {
-  const counts = writes === undefined || mayDelete(sql, names);
-  const checkRows = counts ? countAllRows(sql, names, mayLoseRows) : undefined;
+): () => void {
+  const counts = script === undefined || mayDelete(sql, script.names);
+  const checkRows = counts ? countAllRows(sql, script?.names, mayLoseRows) : undefined;
   const isEnforced = sql.count('PRAGMA foreign_keys') === 1;
-  const checkReferences =
-    isEnforced && writes !== undefined
-      ? countReferences(sql, names, writes, mayLoseRows)
-      : undefined;
-  const violationsBefore = isEnforced ? undefined : violations(sql);
+  const checkReferences = isEnforced
+    ? script && countReferences(sql, script, mayLoseRows)
+    : watchViolations(sql, script?.renames);
   const brokenBefore = brokenObjects(sql);
-  return ({ definesSchema, renames }) => {
-    checkRows?.(renames);
+  return () => {
+    checkRows?.(script?.renames);
     checkReferences?.();
-    const fresh = violationsBefore && newViolations(violationsBefore, violations(sql), renames);
-    if (fresh !== undefined && fresh.length > 0) {
-      const shown = fresh.slice(0, EVIDENCE_ROWS).join('; ');
-      const why = `the migration leaves rows whose foreign key points nowhere: ${shown}`;
-      throw new QuorateError('FK_VIOLATION', why);
-    }
-    if (!definesSchema) return;
+    if (script?.definesSchema === false) return;
     for (const [name, reason] of brokenObjects(sql)) {
       if (brokenBefore.has(name)) continue;
       const why = `the migration leaves ${name} that cannot be used any more: ${reason}`;
@@ -70,47 +60,49 @@ function evidence(rows: readonly Value[][]): string {
   return shown.join('; ') + (more > 0 ? `; and ${more} more` : '');
 }
 
-/** Table, then table that its rows refer to → rows whose foreign key points nowhere. Names are in lower case. */
-type Violations = ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
+/** Rows of one table whose foreign key to another one points nowhere. Names are in lower case. */
+interface Violation {
+  readonly table: string;
+  readonly parent: string;
+  /** Row ids; '?' in a table without them. */
+  readonly rows: string[];
+}
 
-function violations(sql: SchemaSql): Violations {
-  const found = new Map<string, Map<string, string[]>>();
-  for (const row of sql.rows(
-    'select lower("table"), lower(parent), rowid from pragma_foreign_key_check',
-  )) {
-    const [table, parent] = [text(row[0]), text(row[1])];
-    const parents = found.get(table) ?? new Map<string, string[]>();
-    const rows = parents.get(parent) ?? [];
-    found.set(table, parents.set(parent, rows));
-    rows.push(row[2] === null ? '?' : String(row[2]));
+function violations(sql: SchemaSql): Violation[] {
+  const found: Violation[] = [];
+  const all = sql.texts`select lower("table"), lower(parent), ifnull(cast(rowid as text), '?') from pragma_foreign_key_check`;
+  for (const [table, parent, row] of all) {
+    const known = found.findLast((each) => each.table === table && each.parent === parent);
+    if (known === undefined) found.push({ table, parent, rows: [row] });
+    else known.rows.push(row);
   }
   return found;
 }
 
 /**
- * Returns violations that a migration has added, as text. A rebuilt table may have its rows under other numbers, so the
- * migration is only at fault if their number has grown.
+ * Notes the violations of foreign keys before a migration that runs without them. The returned function throws
+ * FK_VIOLATION if their number has grown. Row ids prove nothing, since a rebuilt table may have other ones.
  */
-function newViolations(
-  before: Violations,
-  after: Violations,
-  renames: ReadonlyMap<string, string>,
-): string[] {
+function watchViolations(sql: SchemaSql, renames: SchemaScript['renames'] = new Map()): () => void {
+  const before = violations(sql);
+  const rowsBefore = (table: string, parent: string): readonly string[] | undefined =>
+    before.find((each) => each.table === table && each.parent === parent)?.rows;
   const earlier = new Map(Array.from(renames, ([from, to]) => [to, from]));
-  const added: string[] = [];
-  for (const [table, parents] of after) {
-    for (const [parent, rows] of parents) {
+  return () => {
+    const added = violations(sql).flatMap(({ table, parent, rows }) => {
       const known =
-        before.get(table)?.get(parent) ??
-        before.get(earlier.get(table) ?? table)?.get(earlier.get(parent) ?? parent) ??
-        [];
-      if (rows.length <= known.length) continue;
+        rowsBefore(table, parent) ??
+        rowsBefore(earlier.get(table) ?? table, earlier.get(parent) ?? parent);
+      if (rows.length <= (known?.length ?? 0)) return [];
       const old = new Set(known);
       const fresh = rows.filter((row) => row === '?' || !old.has(row));
-      added.push(...fresh.map((row) => `${table} row ${row} → ${parent}`));
-    }
-  }
-  return added;
+      return fresh.map((row) => `${table} row ${row} → ${parent}`);
+    });
+    if (added.length === 0) return;
+    const shown = added.slice(0, EVIDENCE_ROWS).join('; ');
+    const why = `the migration leaves rows whose foreign key points nowhere: ${shown}`;
+    throw new QuorateError('FK_VIOLATION', why);
+  };
 }
 
 /** Returns views and triggers that do not compile, with the reason. */
@@ -148,62 +140,38 @@ function brokenObjects(sql: SchemaSql): Map<string, string> {
   return broken;
 }
 
-/** A column that SQLite sets to NULL or to its default when the referenced row disappears. */
-interface Reference {
-  readonly child: string;
-  readonly column: string;
-  readonly parent: string;
-  readonly action: string;
-  /** Query that counts the rows with a reference in this column. */
-  readonly query: string;
-}
-
-/** Every text that removes rows contains one of these words. */
-const REMOVING = ['delete', 'replace', 'drop'];
-
 /**
- * Counts references that a migration must not lose unnoticed. Losing them removes no rows, and happens only with
- * foreign keys on. `names`: all words of the migration; `writes`: those of statements that may change rows themselves.
- * The returned function compares, and throws ROWCOUNT_TRIPWIRE.
+ * Counts references that SQLite sets to NULL or to their default when the referenced row disappears. Losing them
+ * removes no rows, and happens only with foreign keys on. The returned function compares, and throws ROWCOUNT_TRIPWIRE.
  */
 function countReferences(
   sql: SchemaSql,
-  names: ReadonlySet<string>,
-  writes: ReadonlySet<string>,
+  { names, writes }: SchemaScript,
   mayLoseRows: readonly string[],
-): () => void {
+): (() => void) | undefined {
   const mayLose = new Set(mayLoseRows.map((name) => name.toLowerCase()));
-  if (mayLose.has('*') || !REMOVING.some((word) => names.has(word))) return () => undefined;
-  const counted = referencesOf(sql)
-    .filter(({ parent, child }) => {
-      const [of, to] = [child.toLowerCase(), parent.toLowerCase()];
-      return names.has(to) && !writes.has(of) && !mayLose.has(to) && !mayLose.has(of);
-    })
-    .map((each) => ({ ...each, before: sql.count(each.query) }));
-  return () => {
-    for (const { child, column, parent, action, query, before } of counted) {
-      const after = sql.count(query);
-      if (after >= before) continue;
-      throw new QuorateError(
-        'ROWCOUNT_TRIPWIRE',
-        `${column} of ${child} refers to ${parent} in ${before} rows and would in ${after}, ` +
-          `because of ON DELETE ${action}: PRAGMA foreign_keys = OFF in the migration keeps the references; ` +
-          `if the loss is meant, name ${parent} in mayLoseRows`,
-      );
-    }
-  };
-}
-
-function referencesOf(sql: SchemaSql): Reference[] {
-  return userTables(sql).flatMap(({ name: child }) => {
+  if (mayLose.has('*') || !namesRemoval(names)) return undefined;
+  const counted = userTables(sql).flatMap(({ name: child }) => {
+    if (writes.has(child.toLowerCase()) || mayLose.has(child.toLowerCase())) return [];
     const keys = sql.texts`select f.[from], f."table", f.on_delete,
         iif(f.on_delete = 'SET NULL', 'null', ifnull(c.dflt_value, 'null'))
       from pragma_foreign_key_list(${child}) f join pragma_table_info(${child}) c on c.name = f.[from] collate nocase
       where f.on_delete in ('SET NULL', 'SET DEFAULT')`;
-    return keys.map(([column, parent, action, empty]) => {
-      const from = `from main.${quoteIdentifier(child)}`;
-      const query = `select count(*) ${from} where ${quoteIdentifier(column)} is not (${empty})`;
-      return { child, column, parent, action, query };
+    return keys.flatMap(([column, parent, action, empty]) => {
+      if (!names.has(parent.toLowerCase()) || mayLose.has(parent.toLowerCase())) return [];
+      const query = `select count(*) from main.${quoteIdentifier(child)} where ${quoteIdentifier(column)} is not (${empty})`;
+      return { child, column, parent, action, query, before: sql.count(query) };
     });
   });
+  return () => {
+    for (const { child, column, parent, action, query, before } of counted) {
+      const after = sql.count(query);
+      if (after >= before) continue;
+      const why =
+        `${column} of ${child} refers to ${parent} in ${before} rows and would in ${after}, ` +
+        `because of ON DELETE ${action}: PRAGMA foreign_keys = OFF in the migration keeps the references; ` +
+        `if the loss is meant, name ${parent} in mayLoseRows`;
+      throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
+    }
+  };
 }

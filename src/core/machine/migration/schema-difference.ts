@@ -58,16 +58,11 @@ function changes(then: SchemaObject, now: SchemaObject): string[] {
   }
   for (const [name, definition] of now.columns) {
     const old = then.columns.get(name);
-    if (old === undefined) lines.push(`column ${table}.${name} added${suffix(definition)}`);
+    const column = `column ${table}.${name}`;
+    if (old === undefined) lines.push(`${column} added${definition && ` (${definition})`}`);
     else if (old !== definition) {
-      lines.push(
-        `column ${table}.${name} changed: ${old || 'no type'} → ${definition || 'no type'}`,
-      );
+      lines.push(`${column} changed: ${old || 'no type'} → ${definition || 'no type'}`);
     }
   }
   return lines.length > 0 ? lines : [`${now.label} changed`];
-}
-
-function suffix(definition: string): string {
-  return definition === '' ? '' : ` (${definition})`;
 }

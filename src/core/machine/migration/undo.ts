@@ -1,18 +1,12 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
-  EMPTY_CHAIN,
-  FINGERPRINT,
   type Presence,
   type SchemaRequest,
   schemaScript,
 } from '../../../common/migration-rules/index.ts';
 import { countHeldData } from './held-data.ts';
 import { forgetJob } from './job.ts';
-import type { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { putControl } from './transaction.ts';
-
-type Undo = SchemaRequest<'undo'>;
 
 /** The other programs. A migration that others have seen is never undone. */
 export interface Others {
@@ -25,11 +19,11 @@ export interface Others {
  * one. Changed rows stay as they are; data in removed tables and columns needs `loseRows`.
  */
 export function undo(
-  sql: SchemaSql,
-  { namespace, name, sql: text, loseRows }: Undo,
+  store: SchemaStore,
+  { namespace, name, sql: text, loseRows }: SchemaRequest<'undo'>,
   others: Others,
 ): { readonly version: number } {
-  const store = new SchemaStore(sql, namespace);
+  const { sql } = store;
   const newest = SchemaStore.exist(sql)
     ? sql.first`select seq, name, version, fp_before from __quorate_schema_history where ns = ${namespace}
         order by seq desc limit 1`
@@ -42,7 +36,7 @@ export function undo(
   const [sequence = null, , number, before] = newest;
   const version = Number(number);
   const state = store.state();
-  const chain = version === 0 ? state.chain : chainBefore(store, version);
+  const chain = version === 0 ? state.chain : store.chainBefore(version);
   if (chain === undefined) throw refused(`${name} replaced migrations that are no longer known`);
   const script = schemaScript(text);
   const held = loseRows ? undefined : countHeldData(sql, script);
@@ -60,10 +54,10 @@ export function undo(
   }
   sql.rows`delete from __quorate_schema_history where seq = ${sequence}`;
   const { [name]: _, ...contracts } = state.contracts;
+  const lastBreaking = sql.count`select max(version) from __quorate_schema_history where ns = ${namespace} and kind = 'breaking'`;
   store.putState({
-    ...state,
     version: version === 0 ? state.version : version - 1,
-    floor: Math.min(state.floor, highestBreaking(store)),
+    floor: Math.min(state.floor, lastBreaking),
     chain,
     fingerprint: String(before),
     phase: 'idle',
@@ -71,7 +65,7 @@ export function undo(
   });
   forgetJob(sql, namespace, name);
   sql.rows`delete from __quorate_schema_task where ns = ${namespace} and name = ${`after ${name}`}`;
-  putControl(new SchemaStore(sql, ''), FINGERPRINT, String(before));
+  store.acceptSchema(String(before));
   SchemaStore.touch(sql);
   return { version: store.state().version };
 }
@@ -87,15 +81,6 @@ function refuseOthers(store: SchemaStore, { members, isHeard }: Others): void {
   throw refused(
     `${running.kind} ${running.id} is still running and would apply it again: stop that program first`,
   );
-}
-
-/** Returns undefined if the history begins with this version. */
-function chainBefore(store: SchemaStore, version: number): string | undefined {
-  return version === 1 ? EMPTY_CHAIN : store.at(version - 1)?.chain;
-}
-
-function highestBreaking({ sql, namespace }: SchemaStore): number {
-  return sql.count`select max(version) from __quorate_schema_history where ns = ${namespace} and kind = 'breaking'`;
 }
 
 function refused(why: string): QuorateError {

@@ -1,8 +1,9 @@
-import { failureOf, LIMITS, QuorateError } from '../../../common/base/index.ts';
+import { failureOf, ignoreFailure, must, QuorateError } from '../../../common/base/index.ts';
 import {
   ATTEMPTS_MAX,
   type BrokenCode,
   type BrokenStatement,
+  backfillChecksum,
   brokenText,
   counts,
   hasBarrier,
@@ -13,32 +14,45 @@ import {
   mayBreakOlderCode,
   olderParticipants,
   type Participant,
-  type Program,
+  type SchemaRequest,
+  schemaScript,
+  sqlChecksum,
+  stallLimit,
+  stallText,
 } from '../../../common/migration-rules/index.ts';
 import type { Connection } from '../../engine/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import { readiness } from '../migration/readiness.ts';
 import { SchemaSql } from '../migration/sql.ts';
 import { SchemaStore } from '../migration/store.ts';
-import type { OlderStatements, Turn } from '../migration/transaction.ts';
+import {
+  carryOut,
+  carryOutBatch,
+  prepare,
+  SchemaTransaction,
+  type Turn,
+} from '../migration/transaction.ts';
 import { RAW_CODE } from '../statement/failure.ts';
 import type { MachineDatabase } from './database.ts';
 import { explain } from './explanation.ts';
 import type { MachineParts } from './parts.ts';
 import type { SchemaParticipants } from './schema-participants.ts';
 import type { SessionJob } from './session.ts';
+import { tooLong } from './transactions.ts';
 
 /** A request about the schema, and the private connection that serves it. */
 export interface SchemaWork {
+  readonly state: MachineParts;
+  readonly participants: SchemaParticipants;
   readonly job: SessionJob;
   readonly database: MachineDatabase;
   readonly connection: Connection;
 }
 
-type Place = Pick<SchemaWork, 'job' | 'database'>;
+type Request = MigrationClaim & MigrationOptions;
 
 /** Thrown if a migration would break or change statements that copies of an older release run. */
-export class BreaksOlderCode extends QuorateError {
+class BreaksOlderCode extends QuorateError {
   readonly broken: BrokenCode;
 
   constructor(migration: string, broken: BrokenCode) {
@@ -47,231 +61,248 @@ export class BreaksOlderCode extends QuorateError {
   }
 }
 
-/** Runs transactions on the tables of migrations, and records there how each attempt began and why it failed. */
-export class MigrationAttempts {
-  readonly #state: MachineParts;
-  readonly #participants: SchemaParticipants;
-
-  constructor(state: MachineParts, participants: SchemaParticipants) {
-    this.#state = state;
-    this.#participants = participants;
-  }
-
-  /** Records the attempt in a transaction of its own, so that the record survives the loss of this leader. */
-  attempt(at: SchemaWork, request: MigrationClaim, checksum?: string): object | undefined {
-    const applied = this.write(at, (sql) => {
-      const { store, entry, state } = this.ready(sql, request, false, checksum);
-      if (state === 'applied') return already(store, entry);
-      const silent = this.#olderCode(store, entry).find(({ id }) => {
-        return this.#participants.isYetToTell(id);
-      });
-      if (silent !== undefined) throw notTold(entry, silent);
-      store.reopen();
-      store.job(entry).attempt(didNotEnd(request));
-      return undefined;
-    });
-    this.#state.sealer.sealAll();
-    return applied;
-  }
-
-  /**
-   * `noted`: this attempt is already counted. `checksum`: of the text that was sent; undefined for migrations in code.
-   */
-  ready(sql: SchemaSql, claim: MigrationClaim, noted = true, checksum?: string) {
-    const program = knownProgram(sql, claim.manifest);
-    const entry = program.entry(claim.name);
-    if (entry === undefined || program.manifest.namespace !== claim.namespace) {
-      throw new QuorateError(
-        'MIGRATION_UNKNOWN',
-        `there is no migration ${claim.name} in '${claim.namespace}'`,
-      );
-    }
-    if (checksum !== undefined && checksum !== entry.checksum) throw otherText(entry, checksum);
-    const store = new SchemaStore(sql, claim.namespace);
-    const most = noted ? ATTEMPTS_MAX + 1 : ATTEMPTS_MAX;
-    const state = readiness(store, program, entry, this.#participants.presence(), most);
-    return { store, program, entry, state, claim, clock: this.#state.clock };
-  }
-
-  /** Returns participants that do not know the migration but may keep running while it is applied. */
-  #olderCode(store: SchemaStore, entry: ManifestEntry): readonly Participant[] {
-    if (hasBarrier(entry)) return [];
-    const situation = store.situation();
-    if (mayBreakOlderCode(situation, entry)) return [];
-    const presence = this.#participants.presence();
-    return olderParticipants(situation, entry).filter((each) => counts(each, presence));
-  }
-
-  /** Returns the recent statements of older code. Breaking one of them fails the migration with BreaksOlderCode. */
-  olderStatements({ store, entry }: Pick<Turn, 'store' | 'entry'>): OlderStatements {
-    const ids = this.#olderCode(store, entry).map(({ id }) => id);
-    const tell = (broken: readonly BrokenStatement[]): void => {
-      const manifests = broken.map(({ declaration }) => {
-        return SchemaStore.declaration(store.sql, declaration)?.[store.namespace] ?? '';
-      });
-      const why = brokenText(entry.name, broken);
-      throw new BreaksOlderCode(entry.name, { manifests: [...new Set(manifests)], why });
-    };
-    return { statements: this.#participants.sentStatements(ids), tell };
-  }
-
-  /** Runs a write transaction, or one that only reads and is rolled back. */
-  write<T>(
-    { job, database, connection }: SchemaWork,
-    run: (sql: SchemaSql) => T,
-    commits = true,
-  ): T {
-    const before = this.#state.observedHead(database);
-    const sql = new SchemaSql(connection);
-    try {
-      return this.#state.guard.run(job, () => sql.transaction(() => run(sql), commits));
-    } finally {
-      if (this.#state.guard.takeChanged()) job.saw(this.#state.committed(database));
-      else job.saw(before);
-    }
-  }
-
-  /** Returns why a migration failed: the limit that it exceeded, and the place. */
-  reasonOf({ job, connection }: SchemaWork, error: unknown, migration: Limited): RequestFailure {
-    if (connection.tooLarge) {
-      return {
-        ...failureOf(error),
-        code: 'MIGRATION_TOO_LARGE',
-        message: `${migration.name}: ${this.#state.members.tooLarge}; do it in batches`,
-        rawCode: RAW_CODE.full,
-      };
-    }
-    const plain = explain(job, connection, this.#state, error);
-    if (plain.retryable || plain.rawCode === RAW_CODE.notLeader) return plain;
-    const place = failureOf(error).message;
-    const { name } = migration;
-    const stall = { ...plain, code: 'MIGRATION_STALL' };
-    switch (job.stop) {
-      case 'total':
-        return { ...stall, message: `${stalledFor(migration)} (${place})` };
-      case 'statement':
-        return { ...stall, message: `${name}: ${plain.message} (${place})` };
-      case 'timeout': {
-        const limit = `the request for it had to end after ${job.submit.timeoutMs} ms`;
-        return { ...plain, message: `${name}: ${limit} (${place})` };
-      }
-      default:
-        return plain;
-    }
-  }
-
-  /**
-   * Records a failure in a transaction of its own. After BreaksOlderCode no attempt follows until that code is gone.
-   * `countsNow`: the attempt was not recorded when it began.
-   */
-  noteFailure(
-    at: Place,
-    claim: MigrationClaim,
-    error: unknown,
-    reason: RequestFailure,
-    countsNow = false,
-  ): void {
-    const { job } = at;
-    if (error instanceof BreaksOlderCode) {
-      this.#note(at, claim, (store, entry) => {
-        store.job(entry).breaks(error.broken);
-        SchemaStore.touch(store.sql);
-      });
-    }
-    if (!MIGRATION_FAILURES.has(reason.code) && job.stop !== 'timeout') return;
-    if (reason.retryable || this.#state.epoch === undefined || job.stop === 'closed') return;
-    const isLate = reason.code === 'MIGRATION_STALL' || job.stop === 'timeout';
-    job.stop = undefined;
-    this.#note(at, claim, (store, entry) => {
-      if (countsNow) store.job(entry).attempt(reason.message);
-      this.record(store, entry, { reason: reason.message, isLate });
-    });
-  }
-
-  #note(
-    { job, database }: Place,
-    claim: MigrationClaim,
-    run: (store: SchemaStore, entry: ManifestEntry) => void,
-  ): void {
-    const connection = database.openPrivate();
-    try {
-      this.write({ job, database, connection }, (sql) => {
-        const entry = knownProgram(sql, claim.manifest).entry(claim.name);
-        if (entry !== undefined) run(new SchemaStore(sql, claim.namespace), entry);
-      });
-      this.#state.sealer.sealAll();
-    } catch (error) {
-      // The caller gets the error of the migration in any case.
-      if (!(error instanceof QuorateError)) throw error;
-    } finally {
-      connection.close();
-    }
-  }
-
-  /** Records why the last attempt failed, and gives the migration up after `ATTEMPTS_MAX` attempts. */
-  record(
-    store: SchemaStore,
-    entry: ManifestEntry,
-    { reason, isLate }: { readonly reason: string; readonly isLate: boolean },
-  ): void {
-    const job = store.job(entry);
-    if (isLate) job.tookTooLong(reason, this.#state.clock.wallMs());
-    else job.failed(reason);
-    if (job.attempts.attempts >= ATTEMPTS_MAX) {
-      store.putState({ ...store.state(), phase: 'failed' });
-    }
-    SchemaStore.touch(store.sql);
+/** Runs a write transaction, or one that only reads and is rolled back. */
+export function write<T>(work: SchemaWork, run: (sql: SchemaSql) => T, commits = true): T {
+  const { state, job, database, connection } = work;
+  const before = state.observedHead(database);
+  const sql = new SchemaSql(connection);
+  try {
+    return state.guard.run(job, () => sql.transaction(() => run(sql), commits));
+  } finally {
+    job.saw(state.guard.takeChanged() ? state.committed(database) : before);
   }
 }
 
-export function knownProgram(sql: SchemaSql, digest: string): Program {
-  const program = SchemaStore.exist(sql) ? SchemaStore.program(sql, digest) : undefined;
-  if (program !== undefined) return program;
-  throw new QuorateError(
-    'SCHEMA_UNREGISTERED',
-    'the database does not know these migrations: register them first',
-  );
+/** Runs a write transaction for which other writers wait at most `limitMs`. */
+export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: SchemaSql) => T): T {
+  const { session } = work.job;
+  session.transactionDeadline = work.state.clock.now() + limitMs;
+  try {
+    return write(work, run);
+  } finally {
+    session.transactionDeadline = Number.POSITIVE_INFINITY;
+  }
 }
 
-function otherText({ name, checksum }: ManifestEntry, sent: string): QuorateError {
-  return new QuorateError(
-    'CHECKSUM_MISMATCH',
-    `${name}: the sent text has the checksum ${sent}, but this program has registered ${checksum}: this is a ` +
-      'bug in the program',
-  );
+/** Applies a migration that is a text. */
+export function migrate(work: SchemaWork, request: SchemaRequest<'migrate'>): object {
+  const script = schemaScript(request.sql);
+  const applied = noteAttempt(work, request, sqlChecksum(request.sql));
+  if (applied !== undefined) return applied;
+  prepare(work.connection, script, request);
+  return writeWithin(work, stallLimit(request), (sql) => {
+    const turn = notedTurn(work, sql, request);
+    return turn === undefined ? already(sql, request) : carryOut(turn, script);
+  });
 }
 
-function notTold({ name }: ManifestEntry, { id, release }: Participant): QuorateError {
-  const who = release === '' ? id : `${id} (release ${release})`;
-  return new QuorateError(
-    'MIGRATION_BLOCKED',
-    `${name} waits some seconds until the new leader knows which statements ${who} runs`,
-  );
+/** Runs one batch of a backfill. Its attempt is recorded only if it fails. */
+export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object {
+  return writeWithin(work, stallLimit(request), (sql) => {
+    const turn = turnOf(work, sql, request, backfillChecksum(request.batch));
+    if (turn === undefined) return { ...already(sql, request), complete: true };
+    turn.store.reopen();
+    return carryOutBatch(turn, request.batch);
+  });
 }
 
-/** Error in the record of a running attempt. It remains there if the program or the leader disappears. */
-function didNotEnd({ by, release }: MigrationClaim): string {
-  const who = release === '' ? by : `${by} (release ${release})`;
-  return `it did not finish, because ${who}, which had requested it, or the leader stopped`;
+/** Opens the write transaction of a migration in code. The session keeps the connection. */
+export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object {
+  const { state, job, database, connection } = work;
+  const { session } = job;
+  if (session.id === 0) {
+    throw new QuorateError('SCHEMA_BAD_REQUEST', "'begin' needs a session that stays open");
+  }
+  const applied = noteAttempt(work, request, request.checksum);
+  if (applied !== undefined) return applied;
+  const base = state.observedHead(database);
+  const transaction = state.guard.run(job, () => {
+    connection.privileged = true;
+    connection.execute('BEGIN IMMEDIATE');
+    const turn = notedTurn(work, new SchemaSql(connection), request);
+    return new SchemaTransaction(must(turn), undefined);
+  });
+  connection.privileged = false;
+  session.migration = { transaction, run: request.run };
+  session.ownConnection = connection;
+  session.database = database;
+  state.transactions.follow(job, base, undefined);
+  const limitMs = stallLimit(request);
+  const late = tooLong('MIGRATION_STALL', stallText(request.name, limitMs));
+  state.transactions.limit(session, limitMs, late);
+  return { outcome: 'begun' };
 }
 
-/** Name of a migration, and how long writers may wait for it. */
-type Limited = Pick<MigrationClaim & MigrationOptions, 'name' | 'stallMs'>;
-
-export function stalledFor({ name, stallMs }: Limited): string {
-  return (
-    `${name} blocked all writers for more than ${stallMs || LIMITS.schemaStallMs} ms and was rolled ` +
-    'back: do it in batches, or allow more (stallMs)'
-  );
+/**
+ * Records an attempt in a transaction of its own, so that the record survives the loss of this leader. Returns the
+ * answer if the migration is already applied.
+ */
+function noteAttempt(work: SchemaWork, request: Request, checksum: string): object | undefined {
+  const applied = write(work, (sql) => {
+    const turn = turnOf(work, sql, request, checksum);
+    if (turn === undefined) return already(sql, request);
+    const silent = olderCode(work, turn).find(({ id }) => work.participants.isYetToTell(id));
+    if (silent !== undefined) {
+      const why = `${request.name} waits some seconds until the new leader knows which statements ${who(silent.id, silent.release)} runs`;
+      throw new QuorateError('MIGRATION_BLOCKED', why);
+    }
+    turn.store.reopen();
+    // This error remains in the record if the program or the leader disappears.
+    const error = `it did not finish, because ${who(request.by, request.release)}, which had requested it, or the leader stopped`;
+    turn.store.job(turn.entry).attempt(error);
+    return undefined;
+  });
+  work.state.sealer.sealAll();
+  return applied;
 }
 
-export function already(store: SchemaStore, entry: ManifestEntry): object {
-  const applied = store.named(entry.name);
-  return {
-    outcome: 'already',
-    name: entry.name,
-    version: store.state().version,
-    run: applied?.run ?? '',
-    by: applied?.by ?? '',
+function who(id: string, release: string): string {
+  return release === '' ? id : `${id} (release ${release})`;
+}
+
+/**
+ * Checks that the migration may run now; undefined = it is already applied. `checksum`: of the text that was sent; '' =
+ * not to be compared. Throws the errors of `readiness`.
+ */
+function turnOf(
+  { state: { clock }, participants }: SchemaWork,
+  sql: SchemaSql,
+  request: Request,
+  checksum: string,
+  attemptsMax = ATTEMPTS_MAX,
+): Turn | undefined {
+  const { namespace, name } = request;
+  const startedMs = clock.wallMs();
+  const store = new SchemaStore(sql, namespace);
+  const program = store.registered(request.manifest);
+  const entry = program.entry(name);
+  if (entry === undefined || program.manifest.namespace !== namespace) {
+    throw new QuorateError('MIGRATION_UNKNOWN', `there is no migration ${name} in '${namespace}'`);
+  }
+  if (checksum !== '' && checksum !== entry.checksum) {
+    const why = `${name}: the sent text has the checksum ${checksum}, but this program has registered ${entry.checksum}: this is a bug in the program`;
+    throw new QuorateError('CHECKSUM_MISMATCH', why);
+  }
+  const found = readiness(store, program, entry, participants.presence(), attemptsMax);
+  return found === 'applied' ? undefined : { store, program, entry, request, clock, startedMs };
+}
+
+/**
+ * Checks again, in the migration's own transaction, after `noteAttempt` has counted this attempt. The migration fails
+ * with BreaksOlderCode if it breaks a recent statement of older code.
+ */
+function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | undefined {
+  const turn = turnOf(work, sql, request, '', ATTEMPTS_MAX + 1);
+  if (turn === undefined) return undefined;
+  const tell = (broken: readonly BrokenStatement[]): void => {
+    const manifests = new Set(broken.map(({ declaration }) => turn.store.manifestOf(declaration)));
+    const why = brokenText(request.name, broken);
+    throw new BreaksOlderCode(request.name, { manifests: [...manifests], why });
   };
+  const ids = olderCode(work, turn).map(({ id }) => id);
+  return { ...turn, older: { statements: work.participants.sentStatements(ids), tell } };
+}
+
+/** Returns participants that do not know the migration but may keep running while it is applied. */
+function olderCode({ participants }: SchemaWork, { store, entry }: Turn): readonly Participant[] {
+  if (hasBarrier(entry)) return [];
+  const situation = store.situation();
+  if (mayBreakOlderCode(situation, entry)) return [];
+  const presence = participants.presence();
+  return olderParticipants(situation, entry).filter((each) => counts(each, presence));
+}
+
+function already(sql: SchemaSql, { namespace, name }: MigrationClaim): object {
+  const store = new SchemaStore(sql, namespace);
+  const { run = '', by = '' } = store.named(name) ?? {};
+  return { outcome: 'already', name, version: store.state().version, run, by };
+}
+
+/** Returns why a migration failed: the limit that it exceeded, and the place. */
+export function reasonOf(work: SchemaWork, request: Request, error: unknown): RequestFailure {
+  const { state, job, connection } = work;
+  const { name } = request;
+  if (connection.tooLarge) {
+    const message = `${name}: ${state.members.tooLarge}; do it in batches`;
+    return { ...failureOf(error), code: 'MIGRATION_TOO_LARGE', message, rawCode: RAW_CODE.full };
+  }
+  const plain = explain(job, connection, state, error);
+  if (plain.retryable || plain.rawCode === RAW_CODE.notLeader) return plain;
+  const place = failureOf(error).message;
+  const stall = { ...plain, code: 'MIGRATION_STALL' };
+  switch (job.stop) {
+    case 'total':
+      return { ...stall, message: `${stallText(name, stallLimit(request))} (${place})` };
+    case 'statement':
+      return { ...stall, message: `${name}: ${plain.message} (${place})` };
+    case 'timeout': {
+      const limit = `the request for it had to end after ${job.submit.timeoutMs} ms`;
+      return { ...plain, message: `${name}: ${limit} (${place})` };
+    }
+    default:
+      return plain;
+  }
+}
+
+/**
+ * Records a failure in a transaction of its own. After BreaksOlderCode no attempt follows until that code is gone.
+ * `countsNow`: the attempt was not recorded when it began.
+ */
+export function noteFailure(
+  work: SchemaWork,
+  claim: MigrationClaim,
+  error: unknown,
+  reason: RequestFailure,
+  countsNow = false,
+): void {
+  const { job, state } = work;
+  if (error instanceof BreaksOlderCode) {
+    note(work, claim, (store, entry) => {
+      store.job(entry).breaks(error.broken);
+      SchemaStore.touch(store.sql);
+    });
+  }
+  if (!MIGRATION_FAILURES.has(reason.code) && job.stop !== 'timeout') return;
+  if (reason.retryable || state.epoch === undefined || job.stop === 'closed') return;
+  const isLate = reason.code === 'MIGRATION_STALL' || job.stop === 'timeout';
+  job.stop = undefined;
+  note(work, claim, (store, entry) => {
+    if (countsNow) store.job(entry).attempt(reason.message);
+    recordFailure(store, entry, { reason: reason.message, isLate }, state.clock.wallMs());
+  });
+}
+
+function note(
+  work: SchemaWork,
+  { namespace, manifest, name }: MigrationClaim,
+  run: (store: SchemaStore, entry: ManifestEntry) => void,
+): void {
+  const connection = work.database.openPrivate();
+  try {
+    write({ ...work, connection }, (sql) => {
+      const store = new SchemaStore(sql, namespace);
+      const entry = store.registered(manifest).entry(name);
+      if (entry !== undefined) run(store, entry);
+    });
+    work.state.sealer.sealAll();
+  } catch (error) {
+    // The caller gets the error of the migration in any case.
+    ignoreFailure(error);
+  } finally {
+    connection.close();
+  }
+}
+
+/** Records why the last attempt failed, and gives the migration up after `ATTEMPTS_MAX` attempts. */
+export function recordFailure(
+  store: SchemaStore,
+  entry: ManifestEntry,
+  { reason, isLate }: Pick<SchemaRequest<'failed'>, 'reason' | 'isLate'>,
+  nowMs: number,
+): void {
+  const job = store.job(entry);
+  if (isLate) job.tookTooLong(reason, nowMs);
+  else job.failed(reason);
+  if (job.attempts.attempts >= ATTEMPTS_MAX) store.putState({ phase: 'failed' });
+  SchemaStore.touch(store.sql);
 }
