@@ -1,13 +1,9 @@
 import type { AnyDatabase, CallOptions } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import { TABLES_EXIST } from '../common/migration-rules/index.ts';
+import type { Migrations } from './define.ts';
+import { ignoring } from './ignoring.ts';
 import type { SchemaClient } from './schema-client.ts';
-
-/** A backfill that may be unfinished. */
-export interface Backfill {
-  readonly namespace: string;
-  readonly name: string;
-}
 
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';
@@ -22,7 +18,8 @@ const CORRECTED = `${BEGUN} and exists (select 1 from __quorate_schema_manifest 
 export async function refuseToForgetProgress(
   database: AnyDatabase,
   client: SchemaClient,
-  { namespace, name }: Backfill,
+  namespace: string,
+  name: string,
   options?: CallOptions,
 ): Promise<void> {
   if (!(await isOfRelease1(client, options))) return;
@@ -38,22 +35,18 @@ export async function refuseToForgetProgress(
 export async function refuseToGoOnInTheMiddle(
   database: AnyDatabase,
   client: SchemaClient,
-  { namespace, name, checksum }: Backfill & { readonly checksum: string },
+  { namespace, program }: Migrations,
+  name: string,
 ): Promise<void> {
   if (!(await isOfRelease1(client))) return;
+  const { checksum = '' } = program.entry(name) ?? {};
   if ((await database.first(CORRECTED, [namespace, name, checksum])) === undefined) return;
   throw blocked(`would let ${name} go on in the middle, although its text was corrected`);
 }
 
 /** A leader of release 1 does not know when participants were last heard. */
 async function isOfRelease1(client: SchemaClient, options?: CallOptions): Promise<boolean> {
-  try {
-    await client.presence(options);
-    return false;
-  } catch (error) {
-    if (error instanceof QuorateError && error.code === 'SCHEMA_BAD_REQUEST') return true;
-    throw error;
-  }
+  return !(await client.presence(options).catch(ignoring('SCHEMA_BAD_REQUEST')));
 }
 
 function blocked(why: string): QuorateError {

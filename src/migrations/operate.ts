@@ -43,8 +43,7 @@ export async function operate(
     throw new QuorateError('INVALID_ARGUMENT', `${action} needs to be told what: see --help`);
   }
   const client = new SchemaClient(schemaAccess(database));
-  if (action === 'repair') {
-    await refuseToForgetProgress(database, client, { namespace, name: value }, options);
-  }
+  if (action === 'repair')
+    await refuseToForgetProgress(database, client, namespace, value, options);
   await client.ask({ op: 'control', ...decision }, options);
 }

@@ -1,7 +1,7 @@
 import type { AnyDatabase, CallOptions, PlainRow } from '../client/index.ts';
-import { QuorateError } from '../common/base/index.ts';
 import { MIGRATION_KINDS, TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations, RecordedMigration } from './define.ts';
+import { ignoring } from './ignoring.ts';
 
 /** Columns that `recordedMigration` reads. */
 export const RECORDED = `name, kind, version, checksum, json_extract(x, '$.bare."' || checksum || '"') as bare`;
@@ -26,13 +26,8 @@ export class RecordedHistory {
    */
   async token(): Promise<string | undefined> {
     const near = { consistency: 'local', timeoutMs: TOKEN_MS } as const;
-    try {
-      const row = await this.#database.first<{ token: string }>(TOKEN, [], near);
-      return row?.token;
-    } catch (error) {
-      if (error instanceof QuorateError) return undefined;
-      throw error;
-    }
+    const row = await this.#database.first<{ token: string }>(TOKEN, [], near).catch(ignoring());
+    return row?.token;
   }
 
   /**
@@ -59,13 +54,8 @@ export async function historyOf(
   return await database.query(HISTORY, [namespace, after], call);
 }
 
-export function recordedMigration({
-  name,
-  kind,
-  version,
-  checksum,
-  bare,
-}: PlainRow): RecordedMigration {
+export function recordedMigration(row: PlainRow): RecordedMigration {
+  const { name, kind, version, checksum, bare } = row;
   return {
     name: String(name),
     kind: MIGRATION_KINDS.find((each) => each === kind) ?? 'breaking',

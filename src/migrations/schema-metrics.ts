@@ -62,12 +62,12 @@ export class SchemaMeter {
     this.#blocked.delete(key);
   }
 
-  /**
-   * `pending`: NAMESPACE NAME of each migration that is not applied yet. All others no longer wait, whoever has applied
-   * them.
-   */
-  counts(pending: ReadonlySet<string>): SchemaCounts {
-    for (const key of [...this.#blocked.keys()]) if (!pending.has(key)) this.#over(key);
+  /** Migrations that are not pending in `statuses` no longer wait, whoever has applied them. */
+  counts(statuses: readonly NamespaceStatus[]): SchemaCounts {
+    const keys = statuses.flatMap((each) =>
+      each.pending.map(({ name }) => `${each.namespace} ${name}`),
+    );
+    for (const key of this.#blocked.keys()) if (!keys.includes(key)) this.#over(key);
     const now = this.#clock.now();
     const open = [...this.#blocked.values()].reduce((sum, since) => sum + now - since, 0);
     return { ...this.#counts, blockedSeconds: (this.#blockedMs + open) / 1000 };

@@ -1,22 +1,31 @@
 import {
-  type Clock,
   ignoreFailure,
-  LIMITS,
   QuorateError,
   type Random,
-  type Timer,
+  withResolvers,
 } from '../../common/base/index.ts';
-import type { Migrations } from '../define.ts';
-import { type Applied, type Claim, claimOf, REASON_MAX } from '../schema-client.ts';
+import { type MigrationClaim, stallLimit, stallText } from '../../common/migration-rules/index.ts';
+import { checksumOf, type Migrations } from '../define.ts';
+import { claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
 import type { Program } from './reconciliation.ts';
 
-export interface ApplierOptions extends Pick<Program, 'client' | 'participant' | 'onEvent'> {
-  readonly clock: Pick<Clock, 'now' | 'after'>;
+export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant' | 'onEvent'> {
   readonly random: Random;
   /** Pauses between two batches; ends early when the program closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
+}
+
+interface Applied {
+  readonly outcome: 'applied' | 'already' | 'begun';
+  readonly version: number;
+  readonly pages: number;
+  readonly ms: number;
+  /** For a backfill: whether nothing is left. */
+  readonly complete: boolean;
+  /** For a backfill: number of rows changed in this pass. */
+  readonly done: number;
 }
 
 /** Extra time of a request, for its place in the queue of writers. */
@@ -40,111 +49,103 @@ const ELSEWHERE = new Set([
   'INTERNAL',
 ]);
 
-/** Applies one migration: an SQL text, a backfill in batches, or code. */
-export class Applier {
-  readonly #options: ApplierOptions;
+/**
+ * Applies one migration: an SQL text, a backfill in batches, or code. Returns true if this program applied it, false if
+ * another program had done so or if a backfill stopped because the program closes. Throws the error of the migration.
+ */
+export async function applyMigration(
+  applier: Applier,
+  migrations: Migrations,
+  step: Step,
+): Promise<boolean> {
+  const { participant, random, onEvent } = applier;
+  const claim = claimOf(migrations, step.name, participant, runId(random));
+  const { namespace, name } = claim;
+  const result = await (step.step === 'code'
+    ? runCode(applier, step, claim)
+    : send(applier, step, claim));
+  if (!result.complete) return false;
+  if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
+  else onEvent({ kind: 'committed', namespace, name, ...result });
+  return result.outcome !== 'already';
+}
 
-  constructor(options: ApplierOptions) {
-    this.#options = options;
-  }
-
-  /**
-   * Applies the whole migration. Returns true if this program applied it, false if another program had done so or if a
-   * backfill stopped because the program closes. Throws the error of the migration.
-   */
-  async apply(migrations: Migrations, step: Step): Promise<boolean> {
-    const { client, participant, onEvent } = this.#options;
-    const { namespace } = migrations;
-    const claim = { migrations, participant, run: this.#runId() };
-    const { name } = step;
-    if (step.step === 'code') return await this.#code(step, claim);
-    for (;;) {
-      const startedAt = this.#options.clock.now();
-      const result = await client.apply(step, claim, callFor(step)).catch((error: unknown) => {
-        // Leaders of release 1 return the SQLite error of a backfill's step unchanged.
-        const plain = error instanceof QuorateError && error.code.startsWith('SQLITE_');
-        throw plain ? codeFailure(name, error) : error;
-      });
-      if (result.complete) {
-        return this.#ended(namespace, name, result);
-      }
-      onEvent({ kind: 'batch', namespace, name, done: result.done });
-      if (this.#options.isClosed()) return false;
-      const pauseMs = step.step === 'batch' ? step.pauseMs : 0;
-      await this.#options.sleep(pauseMs ?? this.#options.clock.now() - startedAt);
-    }
-  }
-
-  #ended(namespace: string, name: string, result: Applied): boolean {
-    const { onEvent } = this.#options;
-    if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
-    else onEvent({ kind: 'committed', namespace, name, ...result });
-    return result.outcome !== 'already';
-  }
-
-  async #code(step: CodeStep, claim: Claim): Promise<boolean> {
-    const { client, onEvent } = this.#options;
-    const { namespace } = claim.migrations;
-    const { idleMs, name } = step;
-    const { begun, open } = await client.begin(step, claim, { ...callFor(step), idleMs });
-    if (begun.outcome === 'already') {
-      open.close();
-      return this.#ended(namespace, name, begun);
-    }
-    onEvent({ kind: 'started', namespace, name });
-    try {
-      await this.#within(stallOf(step), name, step.run(open));
-      return this.#ended(namespace, name, await client.end(open, claim.run, callFor(step)));
-    } catch (error) {
-      open.close();
-      const failure = codeFailure(name, error);
-      // The leader saw only the statements, not what failed in the code around them.
-      if (!isElsewhere(failure) && !this.#options.isClosed()) {
-        const reason = failure.message.slice(0, REASON_MAX);
-        const isLate = failure.code === 'MIGRATION_STALL';
-        const request = { op: 'failed', ...claimOf(step, claim), reason, isLate } as const;
-        await client.ask(request, { timeoutMs: TELL_MS }).catch(ignoreFailure);
-      }
-      throw failure;
-    }
-  }
-
-  /** Ends code that runs longer than `stallMs`, as for any migration, because writers wait meanwhile. */
-  async #within(stallMs: number, name: string, running: Promise<void>): Promise<void> {
-    let timer: Timer | undefined;
-    const late = new Promise<never>((_, reject) => {
-      timer = this.#options.clock.after(stallMs, () =>
-        reject(
-          new QuorateError(
-            'MIGRATION_STALL',
-            `${name} blocked all writers for more than ${stallMs} ms and was rolled back: do it in batches, or allow more (stallMs)`,
-          ),
-        ),
-      );
+/** Lets the leader run a text, or one batch after another until the backfill is complete or the program closes. */
+async function send(
+  { client, clock, onEvent, sleep, isClosed }: Applier,
+  step: Exclude<Step, CodeStep>,
+  claim: MigrationClaim,
+): Promise<Applied> {
+  const { namespace, name } = claim;
+  const op = step.step === 'sql' ? 'migrate' : 'batch';
+  const request = JSON.stringify({ op, ...claim, ...optionsOf(step), ...workOf(step) });
+  for (;;) {
+    const startedAt = clock.now();
+    const answer = await client.access.schemaRequest(request, callFor(step)).catch((error) => {
+      // Leaders of release 1 return the SQLite error of a backfill's step unchanged.
+      const plain = error instanceof QuorateError && error.code.startsWith('SQLITE_');
+      throw plain ? codeFailure(name, error) : error;
     });
-    try {
-      await Promise.race([running, late]);
-    } finally {
-      timer?.cancel();
-      // Later errors of the code are ignored.
-      running.catch(() => undefined);
-    }
-  }
-
-  #runId(): string {
-    let id = '';
-    while (id.length < HEX) id += Math.floor(this.#options.random.float() * HEX).toString(HEX);
-    return id;
+    const result = appliedIn(answer);
+    if (result.complete) return result;
+    onEvent({ kind: 'batch', namespace, name, done: result.done });
+    if (isClosed()) return result;
+    const pauseMs = step.step === 'batch' ? step.pauseMs : 0;
+    await sleep(pauseMs ?? clock.now() - startedAt);
   }
 }
 
-function stallOf({ stallMs }: Step): number {
-  return stallMs || LIMITS.schemaStallMs;
+/** Runs code in a transaction that the leader keeps open for it. */
+async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim): Promise<Applied> {
+  const { client, onEvent } = applier;
+  const { namespace, name, run } = claim;
+  const begin = { op: 'begin', checksum: checksumOf(step), ...claim, ...optionsOf(step) };
+  const call = { ...callFor(step), idleMs: step.idleMs };
+  const open = await client.access.openMigration(JSON.stringify(begin), call);
+  const begun = appliedIn(open.begun);
+  if (begun.outcome === 'already') {
+    open.close();
+    return begun;
+  }
+  onEvent({ kind: 'started', namespace, name });
+  try {
+    await withinLimit(applier, step, step.run(open));
+    return appliedIn(await open.schemaRequest(JSON.stringify({ op: 'end', run }), callFor(step)));
+  } catch (error) {
+    open.close();
+    const failure = codeFailure(name, error);
+    // The leader saw only the statements, not what failed in the code around them.
+    if (!isElsewhere(failure) && !applier.isClosed()) {
+      const reason = failure.message.slice(0, REASON_MAX);
+      const isLate = failure.code === 'MIGRATION_STALL';
+      const request = { op: 'failed', ...claim, reason, isLate } as const;
+      await client.ask(request, { timeoutMs: TELL_MS }).catch(ignoreFailure);
+    }
+    throw failure;
+  }
+}
+
+/** Gives up on code that runs longer than writers may wait. Its later errors are ignored. */
+async function withinLimit({ clock }: Applier, step: Step, running: Promise<void>): Promise<void> {
+  const limitMs = stallLimit(step);
+  const late = withResolvers<never>();
+  const timer = clock.after(limitMs, () => {
+    late.reject(new QuorateError('MIGRATION_STALL', stallText(step.name, limitMs)));
+  });
+  await Promise.race([running, late.promise]).finally(() => timer.cancel());
+}
+
+function appliedIn(answer: string): Applied {
+  return { version: 0, pages: 0, ms: 0, complete: true, done: 0, ...JSON.parse(answer) };
+}
+
+function runId(random: Random): string {
+  return Array.from({ length: HEX }, () => Math.floor(random.float() * HEX).toString(HEX)).join('');
 }
 
 /** A call gets more time than the migration itself, whose own error says more than a timeout. */
 function callFor(step: Step): { readonly timeoutMs: number } {
-  return { timeoutMs: stallOf(step) + QUEUE_MS };
+  return { timeoutMs: stallLimit(step) + QUEUE_MS };
 }
 
 function isElsewhere({ code, retryable, outcome }: QuorateError): boolean {
@@ -160,16 +161,9 @@ function codeFailure(name: string, error: unknown): QuorateError {
   if (isElsewhere(error) || error.message.startsWith(name)) return error;
   // The server ends the transaction if the code sends nothing for too long, or takes too long altogether.
   if (ENDED.has(error.code)) {
-    return new QuorateError(
-      'MIGRATION_STALL',
-      `${name}: ${error.message}: let its code send the next statement sooner, or allow longer pauses (idleMs)`,
-      { cause: error },
-    );
+    const why = `${name}: ${error.message}: let its code send the next statement sooner, or allow longer pauses (idleMs)`;
+    return new QuorateError('MIGRATION_STALL', why, { cause: error });
   }
-  const { rawCode, extendedCode } = error;
-  return new QuorateError('MIGRATION_FAILED', `${name}: ${error.message}`, {
-    rawCode,
-    extendedCode,
-    cause: error,
-  });
+  const details = { rawCode: error.rawCode, extendedCode: error.extendedCode, cause: error };
+  return new QuorateError('MIGRATION_FAILED', `${name}: ${error.message}`, details);
 }

@@ -1,10 +1,20 @@
+import type { SchemaEvent, SchemaHook } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import type { Program } from './reconciliation.ts';
+
+/** The event that reports the end of a function, to which its error is added. */
+export type JobEvent = Extract<SchemaEvent, { readonly kind: 'hook' | 'task' }>;
 
 /** Background functions of the program. Each is repeated until it has succeeded once. */
 export class BackgroundJobs {
   /** The state of each function, or its last failure. */
   readonly #states = new Map<string, 'running' | 'done' | QuorateError>();
   readonly #abort = new AbortController();
+  readonly #program: Program;
+
+  constructor(program: Program) {
+    this.#program = program;
+  }
 
   isDone(key: string): boolean {
     return this.#states.get(key) === 'done';
@@ -15,23 +25,24 @@ export class BackgroundJobs {
     this.#states.set(key, 'done');
   }
 
-  /** Runs a job unless it runs or has succeeded. Calls `ended` after success and after each new failure. */
-  async start(
-    key: string,
-    run: (signal: AbortSignal) => Promise<void> | void,
-    ended: (error: QuorateError | undefined) => void,
-  ): Promise<void> {
+  /**
+   * Runs a function unless it runs or has succeeded, and reports its success and each new failure. `isAwaited`: a
+   * migration may wait for it.
+   */
+  async start(key: string, run: SchemaHook, event: JobEvent, isAwaited: boolean): Promise<void> {
     const before = this.#states.get(key);
     if (before === 'running' || before === 'done' || this.#abort.signal.aborted) return;
     this.#states.set(key, 'running');
-    let failure: QuorateError | undefined;
     try {
-      await run(this.#abort.signal);
-    } catch (error) {
-      failure = asFailure(key, error);
+      await run({ signal: this.#abort.signal });
+      this.#states.set(key, 'done');
+      this.#program.onEvent(event);
+      if (isAwaited) this.#program.poke();
+    } catch (thrown) {
+      const error = asFailure(key, thrown);
+      this.#states.set(key, error);
+      if (error.message !== before?.message) this.#program.onEvent({ ...event, error });
     }
-    this.#states.set(key, failure ?? 'done');
-    if (failure === undefined || failure.message !== before?.message) ended(failure);
   }
 
   /** Signals running functions to end, and starts no new ones. */

@@ -5,27 +5,24 @@ import {
   notReady,
   onAbort,
   QuorateError,
-  type Random,
   type Readiness,
   SERVING,
-  type Timer,
+  withResolvers,
 } from '../../common/base/index.ts';
 import { MIGRATION_FAILURES } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import type { RecordedHistory } from '../recorded.ts';
 import type { Registered } from '../schema-client.ts';
 import type { Step } from '../steps.ts';
-import { Applier } from './applier.ts';
+import { type Applier, applyMigration } from './applier.ts';
 import type { CopyOutlook } from './copy-outlook.ts';
 import type { ProgramHooks } from './program-hooks.ts';
-import type { Program, Reconciliation } from './reconciliation.ts';
+import type { MigrationError, MigrationName } from './reconciliation.ts';
 
 /** How a program takes part in migrations. */
-export interface CoordinatorOptions extends Pick<Program, 'client' | 'participant' | 'onEvent'> {
-  readonly clock: Pick<Clock, 'now' | 'after'>;
+export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> {
   /** Clock for pauses between looks that must not keep the process alive; default `clock`. */
   readonly pauses?: Pick<Clock, 'after'> | undefined;
-  readonly random: Random;
   /**
    * Lists of migrations, shared by all parts of the program. The coordinator replaces each by the version that the
    * database has recorded.
@@ -106,7 +103,7 @@ const OLD_LEADER = new QuorateError(
 const NOT_LOOKED = notReady('it has not looked at its migrations yet');
 
 type Verdict =
-  | { readonly kind: 'serving' }
+  | { readonly kind: 'serving'; readonly error?: undefined }
   | { readonly kind: 'waiting' | 'refused'; readonly error: QuorateError };
 
 /** Several namespaces may have migrations of the same name. */
@@ -122,7 +119,8 @@ function keyOf(namespace: string, name: string): string {
 export class Coordinator {
   readonly #options: CoordinatorOptions;
   readonly #applier: Applier;
-  readonly #waiters = new Set<(verdict: Verdict) => void>();
+  /** Callers that wait for the next verdict. */
+  readonly #waiters: (() => void)[] = [];
   /** Permanent errors, by `keyOf`. */
   readonly #stuck = new Map<string, QuorateError>();
   /**
@@ -133,9 +131,9 @@ export class Coordinator {
   /** Migrations that this program may apply although its mode leaves them to others, by `keyOf`. */
   readonly #granted = new Set<string>();
   /** Migrations that the present look found blocked. */
-  #blocked: Reconciliation['blocked'][number][] = [];
+  #blocked: MigrationError[] = [];
   /** Applied migrations that the hooks have not been told about, since a look may end early. */
-  #applied: Reconciliation['applied'][number][] = [];
+  readonly #applied: MigrationName[] = [];
   #verdict: Verdict | undefined;
   #readiness: Readiness = NOT_LOOKED;
   #reports: readonly NamespaceReport[] = [];
@@ -146,13 +144,13 @@ export class Coordinator {
   #mustRepeat: 'first' | 'again' | undefined = 'first';
   #closed = false;
   readonly #abandon = new AbortController();
-  #timer: Timer | undefined;
+  /** Ends the present pause. */
   #wake: () => void = () => undefined;
   #running: Promise<void> | undefined;
 
   constructor(options: CoordinatorOptions) {
     this.#options = options;
-    this.#applier = new Applier({
+    this.#applier = {
       ...options,
       onEvent: (event) => {
         if (event.kind === 'batch' && this.#readiness.state !== 'serving') {
@@ -162,12 +160,16 @@ export class Coordinator {
       },
       sleep: (ms) => this.#sleep(ms),
       isClosed: () => this.#closed,
-    });
+    };
   }
 
   /** Last reports of the database. */
   get reports(): readonly NamespaceReport[] {
     return this.#reports;
+  }
+
+  report(namespace: string): NamespaceReport | undefined {
+    return this.#reports.find((each) => each.namespace === namespace);
   }
 
   /** Whether the program is ready to replace an older copy. */
@@ -205,9 +207,9 @@ export class Coordinator {
     if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
   }
 
-  /** Error of a migration that is not applied yet. */
-  failure(namespace: string, name: string): QuorateError | undefined {
-    return this.#stuck.get(keyOf(namespace, name));
+  /** Returns the first error of these migrations, which are not applied yet. */
+  failure(namespace: string, names: Iterable<string>): QuorateError | undefined {
+    return Array.from(names, (name) => this.#stuck.get(keyOf(namespace, name))).find(Boolean);
   }
 
   /** Resolves after the next look. Throws an error that more looks cannot solve, CLOSED, or the signal's reason. */
@@ -219,12 +221,19 @@ export class Coordinator {
       if (this.#closed) throw new QuorateError('CLOSED', 'the schema is closed');
     };
     refuse();
-    await this.#next(signal);
+    const { clock, pauses } = this.#options;
+    // Pauses need not keep a process alive, but somebody waits for the next look here, so this timer does.
+    const awake = pauses && clock.after(AWAKE_MS, () => undefined);
+    const next = withResolvers<void>();
+    this.#waiters.push(next.resolve);
+    const unlisten = onAbort(signal, next.resolve);
+    await next.promise;
+    unlisten();
+    awake?.cancel();
     refuse();
   }
 
   poke(): void {
-    this.#timer?.cancel();
     this.#wake();
   }
 
@@ -237,22 +246,6 @@ export class Coordinator {
     while (this.#verdict?.kind !== 'serving') await this.looked(signal);
   }
 
-  #next(signal: AbortSignal | undefined): Promise<void> {
-    const { clock, pauses } = this.#options;
-    // Pauses need not keep a process alive, but somebody waits for the next look here, so this timer does.
-    const awake = pauses && clock.after(AWAKE_MS, () => undefined);
-    return new Promise((resolve) => {
-      const done = (): void => {
-        awake?.cancel();
-        this.#waiters.delete(done);
-        unlisten();
-        resolve();
-      };
-      this.#waiters.add(done);
-      const unlisten = onAbort(signal, done);
-    });
-  }
-
   /** Stops taking part, and removes the participant so that no other program waits for it. */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -260,7 +253,7 @@ export class Coordinator {
     this.#options.migrationHooks?.close();
     this.#options.outlook.close();
     this.poke();
-    this.#settle(this.#verdict);
+    if (this.#verdict !== undefined) this.#settle(this.#verdict);
     const { client, participant, clock } = this.#options;
     // Without a leader, a registration would delay the end of the program by its whole time limit.
     const late = clock.after(LEAVE_MS, () => this.#abandon.abort());
@@ -301,8 +294,7 @@ export class Coordinator {
     // Only the end of the older node helps.
     if (waiting === OLD_LEADER) return { state: 'waiting', reason: waiting.message };
     const { migrations, outlook } = this.#options;
-    const isBehind = this.#reports.some(({ canServe }) => !canServe);
-    return isBehind ? await outlook.look(migrations) : notReady(waiting.message);
+    return this.#behind() ? await outlook.look(migrations) : notReady(waiting.message);
   }
 
   /**
@@ -311,14 +303,12 @@ export class Coordinator {
    */
   async #pause(meanMs: number, token: string | undefined): Promise<void> {
     let isOver = false;
-    const pause = this.#sleep(meanMs).then(() => {
-      isOver = true;
-    });
     // After a failure, each change would otherwise cause another attempt at once.
     if (this.#verdict?.kind === 'waiting' && this.#stuck.size === 0) {
       void this.#watch(token, () => isOver || this.#closed);
     }
-    await pause;
+    await this.#sleep(meanMs);
+    isOver = true;
   }
 
   async #watch(token: string | undefined, isOver: () => boolean): Promise<void> {
@@ -336,34 +326,24 @@ export class Coordinator {
     if (this.#closed) return Promise.resolve();
     const { clock, pauses = clock, random } = this.#options;
     return new Promise((resolve) => {
-      this.#wake = resolve;
-      this.#timer = pauses.after(meanMs * (0.5 + random.float()), resolve);
+      const timer = pauses.after(meanMs * (0.5 + random.float()), resolve);
+      this.#wake = () => {
+        timer.cancel();
+        resolve();
+      };
     });
   }
 
   /** Does one look: registers the program and applies what it can. Returns the pause before the next look. */
   async #look(): Promise<number> {
-    const { client, onEvent } = this.#options;
-    this.#blocked = [];
     this.#isOutdated = false;
     for (;;) {
-      const { declaration, namespaces } = await this.#register();
-      client.declare(declaration);
-      const before = this.#reports;
-      this.#reports = namespaces;
-      for (const [i, { namespace, version, generation }] of namespaces.entries()) {
-        if (before[i]?.generation === generation && before[i]?.version === version) continue;
-        // The state of the database has changed, so an earlier refusal may no longer hold.
-        if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
-        // The program that changed the schema may have ended before it made triggers and views again.
-        this.#mustRepeat ??= 'again';
-        onEvent({ kind: 'registered', namespace, version, generation });
-      }
-      if (!(await this.#applySome(namespaces))) break;
-      this.#blocked = [];
+      this.#note(await this.#register());
+      if (!(await this.#applySome())) break;
       if (this.#closed) return 0;
     }
-    const serving = this.#reports.every(({ canServe }) => canServe);
+    const behind = this.#behind();
+    const serving = behind === undefined;
     if (serving && this.#mustRepeat !== undefined && this.#options.mode === 'coordinate') {
       const obstacle = await this.#repeat(this.#mustRepeat === 'again');
       if (obstacle !== undefined) {
@@ -372,19 +352,34 @@ export class Coordinator {
       }
     }
     // A program that may serve does so now, without waiting for hooks and tasks.
-    if (serving) this.#judge();
-    const applied = this.#applied;
-    this.#applied = [];
-    const refusal = await this.#options.migrationHooks?.afterReconciliation({
-      reports: this.#reports,
-      serving,
-      blocked: this.#blocked,
-      applied,
-    });
+    if (serving) this.#settle({ kind: 'serving' });
+    const applied = this.#applied.splice(0);
+    const look = { reports: this.#reports, serving, blocked: this.#blocked, applied };
+    const refusal = await this.#options.migrationHooks?.afterReconciliation(look);
     if (serving) return SERVING_MS;
-    if (refusal === undefined) return this.#judge();
-    this.#settle({ kind: 'refused', error: refusal });
+    this.#settle(refusal ? { kind: 'refused', error: refusal } : this.#judge(behind));
     return WAITING_MS;
+  }
+
+  /** Takes the answer to a registration. */
+  #note({ declaration, namespaces }: Registered): void {
+    const { client, onEvent } = this.#options;
+    client.access.declare(declaration);
+    const before = this.#reports;
+    this.#reports = namespaces;
+    for (const [i, { namespace, version, generation }] of namespaces.entries()) {
+      if (before[i]?.generation === generation && before[i]?.version === version) continue;
+      // The state of the database has changed, so an earlier refusal may no longer hold.
+      if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
+      // The program that changed the schema may have ended before it made triggers and views again.
+      this.#mustRepeat ??= 'again';
+      onEvent({ kind: 'registered', namespace, version, generation });
+    }
+  }
+
+  /** Returns the first namespace in which the program may not serve. */
+  #behind(): NamespaceReport | undefined {
+    return this.#reports.find(({ canServe }) => !canServe);
   }
 
   /**
@@ -394,24 +389,18 @@ export class Coordinator {
   async #repeat(again: boolean): Promise<Verdict | undefined> {
     const { client, migrations, participant } = this.#options;
     let isDone = true;
-    for (const each of migrations) {
-      const report = this.#reports.find(({ namespace }) => namespace === each.namespace);
-      if (each.repeatable === '' || (report?.version ?? 0) > each.program.max) continue;
-      const { namespace } = each;
+    for (const { namespace, program, repeatable: sql } of migrations) {
+      if (sql === '' || (this.report(namespace)?.version ?? 0) > program.max) continue;
       const key = keyOf(namespace, REPEATABLE);
       try {
-        await client.ask(
-          { op: 'repeat', namespace, sql: each.repeatable, by: participant.id, again },
-          CALL,
-        );
+        await client.ask({ op: 'repeat', namespace, sql, by: participant.id, again }, CALL);
         this.#stuck.delete(key);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         const isOldLeader = error.code === 'SCHEMA_BAD_REQUEST';
         if (error.code === 'DRIFT_DETECTED') {
           // A person must look at this, but the program can serve meanwhile.
-          if (!this.#stuck.has(key)) this.#tellFailure({ namespace, name: REPEATABLE, error });
-          this.#stuck.set(key, error);
+          this.#noteFailure({ namespace, name: REPEATABLE, error });
         } else if (isOldLeader || PASSING.has(error.code)) {
           // A program that already serves goes on.
           if (this.#verdict?.kind !== 'serving') {
@@ -456,37 +445,27 @@ export class Coordinator {
     return changed;
   }
 
-  #judge(): number {
-    const waiting = this.#reports.find(({ canServe }) => !canServe);
-    if (waiting === undefined) {
-      this.#settle({ kind: 'serving' });
-      return SERVING_MS;
-    }
-    const { code, reason, namespace, pending } = waiting;
-    const error = new QuorateError(code, `namespace ${namespace}: ${reason}`, { retryable: true });
-    const own = pending
-      .map((name) => this.failure(namespace, name))
-      .find((found) => found !== undefined);
+  /** Decides whether waiting helps a program that may not serve. */
+  #judge({ code, reason, namespace, pending, stuck }: NamespaceReport): Verdict {
     // A program that leaves migrations to others also learns why it waits.
-    const stuck = own ?? (waiting.stuck && new QuorateError('MIGRATION_STUCK', waiting.stuck));
-    if (stuck && !this.#isOutdated) this.#settle({ kind: 'refused', error: stuck });
-    else if (this.#options.mode === 'require') this.#settle({ kind: 'refused', error });
-    else this.#settle({ kind: 'waiting', error });
-    return WAITING_MS;
+    const failure =
+      this.failure(namespace, pending) ?? (stuck && new QuorateError('MIGRATION_STUCK', stuck));
+    if (failure && !this.#isOutdated) return { kind: 'refused', error: failure };
+    const error = new QuorateError(code, `namespace ${namespace}: ${reason}`, { retryable: true });
+    return { kind: this.#options.mode === 'require' ? 'refused' : 'waiting', error };
   }
 
   /** Returns true if it applied a migration, because then more may be possible. */
-  async #applySome(namespaces: readonly NamespaceReport[]): Promise<boolean> {
+  async #applySome(): Promise<boolean> {
+    const { migrations, mode } = this.#options;
+    this.#blocked = [];
     let any = false;
-    for (const { namespace, pending } of namespaces) {
-      const migrations = this.#options.migrations.find((each) => each.namespace === namespace);
-      if (migrations === undefined) continue;
-      for (const name of pending) {
-        const step = migrations.step(name);
-        const may =
-          this.#options.mode === 'coordinate' || this.#granted.has(keyOf(namespace, name));
+    for (const each of migrations) {
+      for (const name of this.report(each.namespace)?.pending ?? []) {
+        const step = each.step(name);
+        const may = mode === 'coordinate' || this.#granted.has(keyOf(each.namespace, name));
         if (step === undefined || this.#closed || !may) continue;
-        if (await this.#tryOne(migrations, step)) any = true;
+        if (await this.#tryOne(each, step)) any = true;
       }
     }
     return any;
@@ -499,10 +478,9 @@ export class Coordinator {
     const key = keyOf(namespace, name);
     if (this.#readiness === NOT_LOOKED) this.#show(notReady(`${name} is being applied`));
     try {
-      const reason = await migrationHooks?.beforeAttempt(migrations, step);
-      if (reason === 'later') return false;
-      if (reason !== undefined) throw reason;
-      if (await this.#applier.apply(migrations, step)) this.#applied.push({ namespace, name });
+      if ((await migrationHooks?.prepare(migrations, step)) === false) return false;
+      const isOwn = await applyMigration(this.#applier, migrations, step);
+      if (isOwn) this.#applied.push({ namespace, name });
       this.#stuck.delete(key);
       this.#mustRepeat ??= 'again';
       return true;
@@ -512,49 +490,48 @@ export class Coordinator {
         this.#stuck.delete(key);
         this.#blocked.push({ namespace, name, error });
         onEvent({ kind: 'blocked', namespace, name, error });
-      } else if (FAILED.has(error.code)) {
-        if (this.#isOutdated) return false;
-        const told = this.#stuck.get(key)?.code === error.code;
-        this.#stuck.set(key, error);
-        if (!told) this.#tellFailure({ namespace, name, error });
-      } else {
-        // The next registration shows the outcome.
-        throw error;
+        return false;
       }
+      // The next registration shows the outcome.
+      if (!FAILED.has(error.code)) throw error;
+      if (!this.#isOutdated) this.#noteFailure({ namespace, name, error });
       return false;
     }
   }
 
-  #tellFailure(failed: Reconciliation['blocked'][number]): void {
+  /** Remembers a permanent error, and reports it unless the last attempt had the same code. */
+  #noteFailure(failed: MigrationError): void {
     const { onEvent } = this.#options;
+    const { code } = failed.error;
+    const key = keyOf(failed.namespace, failed.name);
+    const isKnown = this.#stuck.get(key)?.code === code;
+    this.#stuck.set(key, failed.error);
+    if (isKnown) return;
     onEvent({ kind: 'failed', ...failed });
-    if (failed.error.code === 'DRIFT_DETECTED') onEvent({ kind: 'drift', ...failed });
-    if (failed.error.code === 'MIGRATION_STUCK') onEvent({ kind: 'stuck', ...failed });
+    if (code === 'DRIFT_DETECTED') onEvent({ kind: 'drift', ...failed });
+    if (code === 'MIGRATION_STUCK') onEvent({ kind: 'stuck', ...failed });
   }
 
-  #settle(verdict: Verdict | undefined): void {
+  #settle(verdict: Verdict): void {
     const before = this.#verdict;
     this.#verdict = verdict;
-    if (verdict?.kind === 'serving') this.#show(SERVING);
-    if (verdict?.kind === 'refused') this.#show(notReady(verdict.error.message));
+    if (verdict.kind === 'serving') this.#show(SERVING);
+    if (verdict.kind === 'refused') this.#show(notReady(verdict.error.message));
+    const isNews = before === undefined || before.error?.message !== verdict.error?.message;
+    if (isNews) this.#announce(verdict, before?.kind === 'serving');
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+
+  #announce({ kind, error }: Verdict, hasServed: boolean): void {
     const { onEvent } = this.#options;
-    if (verdict?.kind === 'serving' && before?.kind !== 'serving') {
-      for (const { namespace, version } of this.#reports) {
-        onEvent({ kind: 'serving', namespace, version });
-      }
-    } else if (verdict !== undefined && verdict.kind !== 'serving') {
-      const same = before !== undefined && before.kind !== 'serving';
-      if (!same || before.error.message !== verdict.error.message) {
-        const { error } = verdict;
-        if (verdict.kind === 'refused') {
-          if (before?.kind === 'serving') onEvent({ kind: 'fenced', error });
-          onEvent({ kind: 'refused', error });
-        } else {
-          const namespace = this.#reports.find(({ canServe }) => !canServe)?.namespace ?? '';
-          onEvent({ kind: 'waiting', namespace, code: error.code, reason: error.message });
-        }
-      }
+    if (kind === 'serving') {
+      for (const { namespace, version } of this.#reports) onEvent({ kind, namespace, version });
+    } else if (kind === 'refused') {
+      if (hasServed) onEvent({ kind: 'fenced', error });
+      onEvent({ kind, error });
+    } else {
+      const namespace = this.#behind()?.namespace ?? '';
+      onEvent({ kind, namespace, code: error.code, reason: error.message });
     }
-    for (const waiter of [...this.#waiters]) if (verdict !== undefined) waiter(verdict);
   }
 }

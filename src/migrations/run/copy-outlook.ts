@@ -16,8 +16,6 @@ import { readTables } from '../inspect/status.ts';
 import { claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
 
-type CopyOutlookOptions = Pick<Program, 'client' | 'clock' | 'observer' | 'participant' | 'poke'>;
-
 /**
  * A trial's result is valid for this time, or for nine times its duration if that is longer, because the data changes.
  */
@@ -32,19 +30,19 @@ const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
  * the data, so that no older copy of the program is ended for a migration that would fail.
  */
 export class CopyOutlook {
-  readonly #options: CopyOutlookOptions;
+  readonly #program: Program;
   /** Results by digest of the program, for leaders too old to record them. */
   readonly #trials = new Map<string, Trial>();
   readonly #abort = new AbortController();
   #isTrying = false;
 
-  constructor(options: CopyOutlookOptions) {
-    this.#options = options;
+  constructor(program: Program) {
+    this.#program = program;
   }
 
   /** Returns what the copy waits for. Throws QuorateError. */
   async look(migrations: readonly Migrations[]): Promise<Readiness> {
-    const { observer, clock } = this.#options;
+    const { observer, clock } = this.#program;
     const sight = await readTables(observer, { ...CALL, signal: this.#abort.signal });
     if (sight === undefined) return notReady('its migrations are not registered yet');
     const { tables, presence } = sight;
@@ -63,7 +61,7 @@ export class CopyOutlook {
   }
 
   async #try(migrations: Migrations, blocked: string): Promise<void> {
-    const { observer, client, participant, clock, poke } = this.#options;
+    const { observer, client, participant, clock, poke } = this.#program;
     if (this.#isTrying) return;
     this.#isTrying = true;
     const { signal } = this.#abort;
@@ -77,11 +75,10 @@ export class CopyOutlook {
       const ms = Math.ceil(clock.now() - startedAt);
       const trial = { ...found, text, ms };
       this.#trials.set(migrations.program.digest, { ...trial, at: clock.wallMs() });
-      const claim = { migrations, participant, run: participant.boot };
       poke();
       // Leaders of older releases do not record trials.
-      const request = { op: 'tried', ...claimOf({ name: blocked }, claim), ...trial } as const;
-      await client.ask(request, { ...CALL, signal });
+      const claim = claimOf(migrations, blocked, participant, participant.boot);
+      await client.ask({ op: 'tried', ...claim, ...trial }, { ...CALL, signal });
     } catch (error) {
       if (!(error instanceof QuorateError) && !signal.aborted) throw error;
     } finally {

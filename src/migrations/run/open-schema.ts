@@ -6,18 +6,18 @@ import {
   schemaAccess,
 } from '../../client/index.ts';
 import { type Clock, QuorateError, type Random } from '../../common/base/index.ts';
-import { declarationOf } from '../../common/migration-rules/index.ts';
+import { declarationOf, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import { Migrations } from '../define.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
-import { type Participant, SchemaClient } from '../schema-client.ts';
+import { SchemaClient } from '../schema-client.ts';
 import { SchemaMeter } from '../schema-metrics.ts';
 import { checkSchemaOptions } from './check-options.ts';
 import { Coordinator } from './coordinator.ts';
 import { CopyOutlook } from './copy-outlook.ts';
 import { EventHub } from './event-hub.ts';
 import { ProgramHooks } from './program-hooks.ts';
-import { RunningSchema } from './running-schema.ts';
+import { type RunningSchema, runningSchema } from './running-schema.ts';
 
 /** What this module needs from the process. */
 export interface SchemaPlatform {
@@ -41,19 +41,20 @@ export interface SchemaPlatform {
 export function openSchema(
   database: Database,
   options: SchemaOptions,
-  identity: Pick<Participant, 'id' | 'kind'>,
+  identity: Pick<ParticipantClaim, 'id' | 'kind'>,
   platform: SchemaPlatform,
 ): RunningSchema {
-  const { clock, pauses, random, sink } = platform;
-  checkSchemaOptions(options, (error) => platform.warn?.(error));
-  const { mode = 'coordinate', release = '', onEvent, hooks = {}, policy = {} } = options;
+  const { clock, pauses, random, sink, warn = () => undefined } = platform;
+  checkSchemaOptions(options, warn);
+  const { mode = 'coordinate', release = '', onEvent } = options;
   const boot = `${clock.wallMs().toString(36)}-${Math.floor(random.float() * 2 ** 32).toString(36)}`;
   const migrations = [options.migrations].flat().map(defined);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
   // Declared before the first answer, so that a program that does not wait for `ready` is not mistaken for one without
   // a declaration.
-  access.declare(declarationIdOf(migrations));
+  const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
+  access.declare(declarationOf(Object.fromEntries(digests)).id);
   const observer = access.observer();
   asOperator(observer);
   const participant = { ...identity, boot, release };
@@ -63,7 +64,7 @@ export function openSchema(
     (event: SchemaEvent) => onEvent?.(event),
     (event: SchemaEvent) => sink?.(database.name, event),
   ];
-  const hub = new EventHub(listeners, (error) => platform.warn?.(error));
+  const hub = new EventHub(listeners, warn);
   const program = {
     client,
     clock,
@@ -74,26 +75,18 @@ export function openSchema(
     onEvent: (event: SchemaEvent) => hub.tell(event),
     poke: () => coordinator.poke(),
   };
-  const migrationHooks = new ProgramHooks({ ...program, hooks, policy });
-  const history = new RecordedHistory(observer);
   const coordinator: Coordinator = new Coordinator({
     ...program,
     pauses,
     random,
     mode,
-    history,
-    migrationHooks,
+    history: new RecordedHistory(observer),
+    migrationHooks: new ProgramHooks(program, options),
     outlook: new CopyOutlook(program),
     onReadiness: () => platform.onReadiness?.(),
   });
   coordinator.start();
-  return new RunningSchema({ ...program, coordinator, hub, meter });
-}
-
-/** Returns the id of the declaration, as the answer to a registration has it. */
-function declarationIdOf(migrations: readonly Migrations[]): string {
-  const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
-  return declarationOf(Object.fromEntries(digests)).id;
+  return runningSchema(program, coordinator, hub, meter);
 }
 
 function defined(declared: DeclaredMigrations): Migrations {

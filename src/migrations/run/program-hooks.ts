@@ -1,60 +1,53 @@
-import type { SchemaHook, SchemaHooks } from '../../client/index.ts';
+import type { SchemaHook, SchemaHooks, SchemaOptions } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { Migrations } from '../define.ts';
 import { refuseToGoOnInTheMiddle } from '../leader-of-release-1.ts';
 import type { Step } from '../steps.ts';
 import { BackgroundJobs } from './background-jobs.ts';
-import { Policies, type PoliciesOptions } from './policies.ts';
-import type { Reconciliation } from './reconciliation.ts';
+import { Policies } from './policies.ts';
+import type { Program, Reconciliation } from './reconciliation.ts';
 import { RecordedWork } from './recorded-work.ts';
-
-export interface ProgramHooksOptions extends PoliciesOptions {
-  readonly hooks: SchemaHooks;
-}
 
 type HookName = 'beforeAll' | 'afterAll' | 'before' | 'onReady';
 
+/** Runs what a program has declared around its migrations: hooks, tasks and policies. */
 export class ProgramHooks {
-  readonly #options: ProgramHooksOptions;
-  readonly #jobs = new BackgroundJobs();
+  readonly #program: Program;
+  readonly #hooks: SchemaHooks;
+  readonly #jobs: BackgroundJobs;
   readonly #work: RecordedWork;
   readonly #policies: Policies;
   /** Number of looks in which this program applied a migration. `afterAll` runs after the latest one. */
   #series = 0;
 
-  constructor(options: ProgramHooksOptions) {
-    this.#options = options;
-    this.#work = new RecordedWork(options, this.#jobs);
-    this.#policies = new Policies(options);
+  constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions) {
+    this.#program = program;
+    this.#hooks = hooks;
+    this.#jobs = new BackgroundJobs(program);
+    this.#work = new RecordedWork(program, this.#jobs);
+    this.#policies = new Policies(program, policy);
   }
 
-  /** Returns undefined if an attempt may start, an error that says why not yet, or 'later' while a hook prepares it. */
-  async beforeAttempt(
-    migrations: Migrations,
-    step: Step,
-  ): Promise<QuorateError | 'later' | undefined> {
+  /** Returns whether an attempt may start; false while a hook prepares it. Throws other reasons against it. */
+  async prepare(migrations: Migrations, step: Step): Promise<boolean> {
     await this.#policies.set();
-    const soaks = await this.#policies.soaks(migrations, step);
-    if (soaks !== undefined) return soaks;
-    const { beforeAll } = this.#options.hooks;
-    if (!this.#hasRun('beforeAll', beforeAll, 'beforeAll')) return 'later';
+    await this.#policies.refuseWhileSoaking(migrations, step);
+    if (!this.#hasRun('beforeAll', this.#hooks.beforeAll, 'beforeAll')) return false;
     const { name } = step;
-    const { namespace, program } = migrations;
     if (step.step === 'batch') {
-      const { observer, client } = this.#options;
-      const { checksum = '' } = program.entry(name) ?? {};
-      await refuseToGoOnInTheMiddle(observer, client, { namespace, name, checksum });
+      const { observer, client } = this.#program;
+      await refuseToGoOnInTheMiddle(observer, client, migrations, name);
     }
-    const key = `before ${namespace} ${name}`;
-    return this.#hasRun(key, step.hooks?.before, 'before', name) ? undefined : 'later';
+    const key = `before ${migrations.namespace} ${name}`;
+    return this.#hasRun(key, step.hooks?.before, 'before', name);
   }
 
   /** Returns an error that keeps a waiting program from starting. */
   async afterReconciliation(look: Reconciliation): Promise<QuorateError | undefined> {
-    const { hooks } = this.#options;
-    if (look.serving) this.#hasRun('onReady', hooks.onReady, 'onReady');
+    const { onReady, afterAll } = this.#hooks;
+    if (look.serving) this.#hasRun('onReady', onReady, 'onReady');
     if (look.applied.length > 0) this.#series++;
-    if (this.#series > 0) this.#hasRun(`afterAll ${this.#series}`, hooks.afterAll, 'afterAll');
+    if (this.#series > 0) this.#hasRun(`afterAll ${this.#series}`, afterAll, 'afterAll');
     try {
       await this.#policies.set();
       await this.#work.look(look);
@@ -66,17 +59,9 @@ export class ProgramHooks {
   }
 
   /** Returns true if the hook has succeeded or does not exist. Otherwise starts it. */
-  #hasRun(key: string, hook: SchemaHook | undefined, which: HookName, name = ''): boolean {
-    if (hook === undefined || this.#jobs.isDone(key)) return true;
-    const { onEvent, poke } = this.#options;
-    void this.#jobs.start(
-      key,
-      (signal) => hook({ signal }),
-      (error) => {
-        onEvent({ kind: 'hook', hook: which, name, ...(error && { error }) });
-        if (error === undefined && which.startsWith('before')) poke();
-      },
-    );
+  #hasRun(key: string, run: SchemaHook | undefined, hook: HookName, name = ''): boolean {
+    if (run === undefined || this.#jobs.isDone(key)) return true;
+    void this.#jobs.start(key, run, { kind: 'hook', hook, name }, hook.startsWith('before'));
     return false;
   }
 

@@ -1,13 +1,14 @@
 import type { Database, NamespaceReport, SchemaEvent } from '../../client/index.ts';
 import type { Clock, QuorateError } from '../../common/base/index.ts';
+import type { ParticipantClaim } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import type { Participant, SchemaClient } from '../schema-client.ts';
+import type { SchemaClient } from '../schema-client.ts';
 
 /** A program that takes part in the migrations of a database. */
 export interface Program {
   readonly client: SchemaClient;
   readonly clock: Pick<Clock, 'now' | 'wallMs' | 'after'>;
-  readonly participant: Participant;
+  readonly participant: ParticipantClaim;
   readonly migrations: readonly Migrations[];
   /** Handle of the program itself. It waits while the program may not use the database. */
   readonly database: Database;
@@ -23,12 +24,14 @@ export interface MigrationName {
   readonly name: string;
 }
 
+export type MigrationError = MigrationName & { readonly error: QuorateError };
+
 /** Findings and results of one look of the coordinator. */
 export interface Reconciliation {
   readonly reports: readonly NamespaceReport[];
   readonly serving: boolean;
   /** Migrations that the database refused to start. */
-  readonly blocked: readonly (MigrationName & { readonly error: QuorateError })[];
+  readonly blocked: readonly MigrationError[];
   /** Migrations that this program applied. */
   readonly applied: readonly MigrationName[];
 }
