@@ -3,11 +3,11 @@ import type { Contents } from './contents.ts';
 import { withoutBreakpoints } from './drizzle.ts';
 import { refuseSettings } from './flyway.ts';
 import { gooseUp } from './goose.ts';
-import { fileOptions, kindNamed, withoutJudgedKind } from './header.ts';
+import { fileOptions, withoutJudgedKind } from './header.ts';
 import { refuseOtherRuns } from './liquibase.ts';
 import type { PlacedFile } from './order.ts';
-import { folderError, readText } from './text.ts';
-import type { FileOptions, FolderFormat, FolderMigration, FolderText } from './types.ts';
+import { readText } from './text.ts';
+import type { FolderFormat, FolderMigration, FolderText } from './types.ts';
 import { withoutWayBack } from './up-and-down.ts';
 
 /** Reads a migration, with the options in its name and header. Throws MIGRATION_FOLDER. */
@@ -21,30 +21,14 @@ export async function readMigration(
   // The way back is never run, but a damaged file is reported wherever it is.
   if (back !== undefined) await readText(files, `${directory}/${back}`);
   refuseOtherRuns(read);
-  const options = fileOptions(read.source, read.text);
+  const options = fileOptions(read.source, read.text, named);
   const sql = withoutJudgedKind(wayUp(read, format));
-  return {
-    ...read,
-    name,
-    options: { ...options, kind: kindOf(read.source, options, named) },
-    sql,
-    isUnwritten: statementStart(sql) === sql.length && withoutJudgedKind(read.text) !== read.text,
-    version: number?.join('.'),
-    when,
-  };
+  const hasJudgedKind = withoutJudgedKind(read.text) !== read.text;
+  const isUnwritten = hasJudgedKind && statementStart(sql) === sql.length;
+  return { ...read, name, options, sql, isUnwritten, version: number?.join('.'), when };
 }
 
 function wayUp({ source, text }: FolderText, format: FolderFormat): string {
   if (format === 'drizzle' || format === 'drizzle-v1') return withoutBreakpoints(text);
   return format === 'goose' ? gooseUp(source, text) : withoutWayBack(source, text);
-}
-
-function kindOf(
-  source: string,
-  { kind }: FileOptions,
-  named: string | undefined,
-): FileOptions['kind'] {
-  if (named === undefined) return kind;
-  if (kind === undefined || kind === 'auto' || kind === named) return kindNamed(source, named);
-  throw folderError(source, `its name says ${named} and its header ${kind}; remove one`);
 }

@@ -114,16 +114,16 @@ export async function readHistory(
   table?: string,
 ): Promise<ForeignHistory> {
   if (table !== undefined && wanted === 'auto') {
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      'a table alone does not say whose it is: name the tool too',
-    );
+    const why = 'a table alone does not say whose it is: name the tool too';
+    throw new QuorateError('INVALID_ARGUMENT', why);
   }
   const candidates = HISTORY_TOOLS.filter((tool) => wanted === 'auto' || tool === wanted).map(
     (tool): Candidate => ({ ...SOURCES[tool], tool, table: table ?? SOURCES[tool].table }),
   );
   const found: Candidate[] = [];
-  for (const source of candidates) if (await isThere(database, source)) found.push(source);
+  for (const each of candidates) {
+    if (await hasColumns(database, each.table, each.columns)) found.push(each);
+  }
   const [source, other] = found;
   if (source === undefined) throw notFound(candidates);
   if (other !== undefined) {
@@ -144,19 +144,15 @@ export async function readHistory(
   throw new QuorateError('HISTORY_NOT_FOUND', why);
 }
 
-async function isThere(database: AnyDatabase, { table, columns }: Source): Promise<boolean> {
+async function hasColumns(database: AnyDatabase, table: string, columns: string): Promise<boolean> {
   const found = await database.query('select name from pragma_table_info(?)', [table]);
   return columns.split(' ').every((column) => found.some(({ name }) => name === column));
 }
 
-async function refuseLocked(
-  database: AnyDatabase,
-  { tool, table, hasLock = false }: Candidate,
-): Promise<void> {
-  if (!hasLock) return;
+async function refuseLocked(database: AnyDatabase, source: Candidate): Promise<void> {
+  const { tool, table, hasLock } = source;
   const name = `${table}_lock`;
-  const columns = await database.query('select name from pragma_table_info(?)', [name]);
-  if (!columns.some((column) => column.name === 'is_locked')) return;
+  if (!hasLock || !(await hasColumns(database, name, 'is_locked'))) return;
   const held = await database.query(`select 1 from ${quoteIdentifier(name)} where is_locked <> 0`);
   if (held.length > 0) throw dirty(tool, 'a run is under way, or was killed (its lock is held)');
 }
@@ -224,7 +220,7 @@ function readFlyway(rows: readonly Row[]): ForeignMigration[] {
 }
 
 function text(value: unknown): string {
-  return value === null || value === undefined ? '' : String(value);
+  return String(value ?? '');
 }
 
 function notFound(candidates: readonly Candidate[]): QuorateError {

@@ -62,7 +62,7 @@ function placeOf(history: ForeignHistory, each: ForeignMigration, known: readonl
   }
   // Drizzle's journal may have been created again, with other times.
   const again =
-    each.when === undefined ? -1 : known.findIndex(({ origin }) => hasDigest(each, origin));
+    each.when === undefined ? -1 : known.findIndex(({ origin }) => hasDigest(each.digest, origin));
   if (again >= 0) return again;
   const why = `${each.label} is applied and not among the migrations; restore its file under the name that it had`;
   throw mismatch(history, why);
@@ -75,10 +75,8 @@ function isSame({ name, version, when }: ForeignMigration, { name: own, origin }
 }
 
 /** Line ends do not count, since a checkout on another system may have changed them. */
-function hasDigest(
-  { digest }: Pick<ForeignMigration, 'digest'>,
-  { fileDigest, lineEndDigests = [] }: StepOrigin,
-): boolean {
+function hasDigest(digest: string | undefined, origin: StepOrigin): boolean {
+  const { fileDigest, lineEndDigests = [] } = origin;
   return digest !== undefined && (fileDigest === digest || lineEndDigests.includes(digest));
 }
 
@@ -94,7 +92,7 @@ function refuseEdited(
   { name, origin }: Known,
 ): void {
   const { fileDigest, flywayChecksum } = origin;
-  const bySha = digest !== undefined && fileDigest !== undefined && !hasDigest({ digest }, origin);
+  const bySha = digest !== undefined && fileDigest !== undefined && !hasDigest(digest, origin);
   const byCrc = crc32 !== undefined && flywayChecksum !== undefined && crc32 !== flywayChecksum;
   if (!bySha && !byCrc) return;
   const [theirs, ours] = bySha ? [digest, fileDigest] : [crc32, flywayChecksum];

@@ -1,12 +1,11 @@
 import { numberOf } from '../numbers.ts';
-import type { Contents } from './contents.ts';
+import { type Contents, SQL_FILE } from './contents.ts';
 import { inOrder, type PlacedFile, refuseGaps } from './order.ts';
 import { folderError } from './text.ts';
 
 /** Matches `0001_name.expand.up.sql`: number, name, and perhaps kind and direction. */
 const NUMBERED =
   /^(\d{1,20}(?:[_-].+?|(?!\d).*?))(?:\.(expand|data|contract|breaking))?(?:\.(up|down))?\.sql$/;
-const SQL = /\.sql$/i;
 /** Matches `0001_name_down.sql`, `0001.name.rollback.sql`. The part before is the name of the forward file. */
 const BACK = /^(.+)[-_.](?:down|undo|rollback|revert)$/;
 /** Matches postgrator's `001.undo.name.sql`, beside `001.do.name.sql`. */
@@ -22,7 +21,7 @@ export function numberedPlaces({ directory, texts }: Contents, gaps: boolean): P
   const downs = new Map<string, string>();
   const stems = new Set(texts.map(stemOf));
   for (const file of texts) {
-    const [, name, named, direction] = NUMBERED.exec(file.replace(SQL, '.sql')) ?? [];
+    const [, name, named, direction] = NUMBERED.exec(file.replace(SQL_FILE, '.sql')) ?? [];
     const number = numberOf(file);
     if (name === undefined || number === undefined) {
       throw folderError(`${directory}/${file}`, whyUnnumbered(file));
@@ -46,7 +45,7 @@ export function numberedPlaces({ directory, texts }: Contents, gaps: boolean): P
 }
 
 function stemOf(file: string): string {
-  return file.replace(SQL, '').toLowerCase();
+  return file.replace(SQL_FILE, '').toLowerCase();
 }
 
 /**

@@ -9,15 +9,24 @@ export function folderError(path: string, what: string, cause?: unknown): Quorat
   return new QuorateError('MIGRATION_FOLDER', `${printable(path)}: ${printable(what)}`, { cause });
 }
 
+/** Throws MIGRATION_FOLDER. */
+export function readBytes(files: MigrationFiles, path: string): Promise<Uint8Array> {
+  return files.read(path).catch((cause: unknown) => {
+    throw folderError(path, 'the file cannot be read; restore it or correct its access', cause);
+  });
+}
+
 /** Reads a file as text. Throws MIGRATION_FOLDER. */
 export async function readText(files: MigrationFiles, source: string): Promise<FolderText> {
-  const bytes = await files.read(source).catch((cause: unknown) => {
-    throw folderError(source, 'the file cannot be read; restore it or correct its access', cause);
-  });
+  const bytes = await readBytes(files, source);
   if (bytes.length > FILE_BYTES_MAX) {
     throw folderError(source, `larger than ${FILE_BYTES_MAX} bytes; split the migration`);
   }
   const text = normalised(decoded(source, bytes));
+  // For SQLite the text would end there.
+  if (text.includes('\0')) {
+    throw folderError(source, 'it holds a NUL character, so it is no text; save the file in UTF-8');
+  }
   return { source, text, fileDigest: digestOf(bytes), lineEndDigests: lineEndDigests(text) };
 }
 
@@ -39,31 +48,15 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
 function decoded(source: string, bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
   try {
-    const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-    // For SQLite the text would end there.
-    if (!text.includes('\0')) return text;
-    throw folderError(source, 'it holds a NUL character, so it is no text; save the file in UTF-8');
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
-    if (cause instanceof QuorateError) throw cause;
-    throw folderError(
-      source,
-      `not ${encoding.toUpperCase()}${brokenLine(bytes)}; save the file in UTF-8`,
-      cause,
-    );
+    // Usually that line has a letter in the code page of an older editor.
+    const lines = new TextDecoder().decode(bytes).split('\n');
+    const broken = lines.findIndex((line) => line.includes('\ufffd'));
+    const place = broken < 0 ? '' : ` in line ${broken + 1}`;
+    const why = `not ${encoding.toUpperCase()}${place}; save the file in UTF-8`;
+    throw folderError(source, why, cause);
   }
-}
-
-/** Returns the first line that is not UTF-8. Usually it has a letter in the code page of an older editor. */
-function brokenLine(bytes: Uint8Array): string {
-  const decoder = new TextDecoder();
-  let line = 1;
-  for (let start = 0; start < bytes.length; line++) {
-    const end = bytes.indexOf(10, start);
-    const next = end < 0 ? bytes.length : end + 1;
-    if (decoder.decode(bytes.subarray(start, next)).includes('\ufffd')) return ` in line ${line}`;
-    start = next;
-  }
-  return '';
 }
 
 /**
