@@ -10,6 +10,8 @@ const HISTORY = `select seq, ${RECORDED} from __quorate_schema_history where ns 
 const TOKEN = 'select hex(token) as token from __quorate_schema_fence';
 const TOKEN_MS = 1_000;
 
+type NumberedMigration = RecordedMigration & { readonly seq: number };
+
 /** The migrations that a database has applied, as far as they were read. */
 export class RecordedHistory {
   readonly #database: AnyDatabase;
@@ -38,8 +40,8 @@ export class RecordedHistory {
     const { namespace } = migrations;
     const after = anew ? 0 : (this.#read.get(namespace) ?? 0);
     const rows = await historyOf(this.#database, namespace, after, call);
-    this.#read.set(namespace, Number(rows.at(-1)?.seq ?? after));
-    return migrations.asRecorded(rows.map(recordedMigration));
+    this.#read.set(namespace, rows.at(-1)?.seq ?? after);
+    return migrations.asRecorded(rows);
   }
 }
 
@@ -49,9 +51,10 @@ export async function historyOf(
   namespace: string,
   after = 0,
   call?: CallOptions,
-): Promise<readonly PlainRow[]> {
+): Promise<readonly NumberedMigration[]> {
   if (after === 0 && (await database.first(TABLES_EXIST, [], call)) === undefined) return [];
-  return await database.query(HISTORY, [namespace, after], call);
+  const rows = await database.query(HISTORY, [namespace, after], call);
+  return rows.map((row) => ({ ...recordedMigration(row), seq: Number(row.seq) }));
 }
 
 export function recordedMigration(row: PlainRow): RecordedMigration {

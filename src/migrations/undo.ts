@@ -2,7 +2,7 @@ import { type AnyDatabase, schemaAccess } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import type { Migrations } from './define.ts';
 import { undoingOf } from './lint/undoing.ts';
-import { historyOf, recordedMigration } from './recorded.ts';
+import { historyOf } from './recorded.ts';
 import { SchemaClient } from './schema-client.ts';
 import type { Step } from './steps.ts';
 
@@ -29,11 +29,11 @@ export async function isOnlyBehind(
   migrations: Migrations,
 ): Promise<boolean> {
   const history = await historyOf(database, migrations.namespace);
-  const { program } = migrations.asRecorded(history.map(recordedMigration));
+  const { program } = migrations.asRecorded(history);
   const applied = new Set(history.map(({ name }) => name));
   if (program.manifest.entries.every(({ name }) => applied.has(name))) return false;
   const newest = history.at(-1);
-  return newest === undefined || program.entry(String(newest.name))?.checksum === newest.checksum;
+  return newest === undefined || program.entry(newest.name)?.checksum === newest.checksum;
 }
 
 /**
@@ -52,8 +52,8 @@ export async function undoNewest(
     const why = `no migration of '${namespace}' is applied in the database ${database.name}`;
     throw new QuorateError('UNDO_REFUSED', why);
   }
-  const name = String(newest.name);
-  const applied = await database.first<{ text: string | null }>(TEXT, [newest.seq ?? null]);
+  const { name, seq } = newest;
+  const applied = await database.first<{ text: string | null }>(TEXT, [seq]);
   const statements = sql ?? statementsFor(name, applied?.text, migrations.step(name));
   const client = new SchemaClient(schemaAccess(database));
   await client.ask({ op: 'undo', namespace, name, sql: statements || undefined, loseRows });

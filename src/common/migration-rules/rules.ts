@@ -47,29 +47,24 @@ export function mayNotRegister(
   );
 }
 
+/** Returns the reason if the database lacks something that the program no longer contains. */
 function epochGap(program: Program, state: SchemaState, history: History): Unfit | undefined {
   if (state.version === 0 || program.base === 0) return undefined;
-  if (state.version >= program.base) return openContract(program, state);
-  const last = history.at(state.version);
-  return {
-    code: 'SCHEMA_EPOCH_GAP',
-    message:
+  const code = 'SCHEMA_EPOCH_GAP';
+  if (state.version < program.base) {
+    const last = history.at(state.version);
+    const message =
       `the database is at version ${state.version}${last === undefined ? '' : ` (${last.name}, applied ${origin(last)})`}, ` +
-      `and this build needs at least version ${program.base}: deploy ${inBetween(program)} first`,
-  };
-}
-
-/** Returns the reason if a contract is missing that the program no longer contains. */
-function openContract(program: Program, state: SchemaState): Unfit | undefined {
+      `and this build needs at least version ${program.base}: deploy ${inBetween(program)} first`;
+    return { code, message };
+  }
   const { contracts = {} } = program.manifest.base ?? {};
   const open = Object.keys(contracts).find((name) => !Object.hasOwn(state.contracts, name));
   if (open === undefined) return undefined;
-  return {
-    code: 'SCHEMA_EPOCH_GAP',
-    message:
-      `${open} is not applied yet, and this build no longer contains it. ` +
-      `Deploy ${inBetween(program)}, and wait until it has applied it (quorate migrate status)`,
-  };
+  const message =
+    `${open} is not applied yet, and this build no longer contains it. ` +
+    `Deploy ${inBetween(program)}, and wait until it has applied it (quorate migrate status)`;
+  return { code, message };
 }
 
 /** Returns the release that leads from an older state to the beginning of this program's list. */
@@ -88,7 +83,7 @@ function diverged(program: Program, state: SchemaState, history: History): Unfit
   for (const [name, checksum] of Object.entries(state.contracts)) {
     const own = program.contract(name);
     if (own !== undefined && own !== checksum)
-      return different({ name, checksum: own }, checksum, history.contract(name));
+      return different(name, own, checksum, history.contract(name));
   }
   return undefined;
 }
@@ -98,23 +93,20 @@ function firstDifference(program: Program, common: number, history: History): Un
     const own = program.at(version);
     const applied = history.at(version);
     if (own === undefined || applied === undefined) continue;
-    if (own.name !== applied.name) {
-      const inserted = history.named(own.name) === undefined;
-      const later = program.ordinal(applied.name) ?? 0;
-      if (inserted && later > version) return insertedBefore(own, applied);
-      return {
-        code: 'SCHEMA_DIVERGED',
-        message: `migration ${version} is ${own.name} in this build, but ${applied.name} was applied as number ${version} ${origin(applied)}: ${wayBack(program, own, applied)}`,
-      };
+    if (own.name === applied.name) {
+      if (own.checksum === applied.checksum) continue;
+      return different(own.name, own.checksum, applied.checksum, applied);
     }
-    if (own.checksum !== applied.checksum) return different(own, applied.checksum, applied);
+    const isNew = history.named(own.name) === undefined;
+    if (isNew && (program.ordinal(applied.name) ?? 0) > version)
+      return insertedBefore(own, applied);
+    const message = `migration ${version} is ${own.name} in this build, but ${applied.name} was applied as number ${version} ${origin(applied)}: ${wayBack(program, own, applied)}`;
+    return { code: 'SCHEMA_DIVERGED', message };
   }
-  return {
-    code: 'SCHEMA_DIVERGED',
-    message:
-      `the database and this build have different histories up to version ${program.base}: its chain there is ` +
-      `${history.at(program.base)?.chain ?? 'not known'}; if only comments or white space were changed before the list was squashed, use this chain in base`,
-  };
+  const message =
+    `the database and this build have different histories up to version ${program.base}: its chain there is ` +
+    `${history.at(program.base)?.chain ?? 'not known'}; if only comments or white space were changed before the list was squashed, use this chain in base`;
+  return { code: 'SCHEMA_DIVERGED', message };
 }
 
 /** Returns what makes a list continue the history again. */
@@ -125,30 +117,22 @@ function wayBack(program: Program, own: ManifestEntry, applied: AppliedMigration
     : `move ${applied.name} back to its place before ${own.name}`;
 }
 
-function different(
-  own: Pick<ManifestEntry, 'name' | 'checksum'>,
-  checksum: string,
-  applied: AppliedMigration | undefined,
-): Unfit {
-  return {
-    code: 'SCHEMA_DIVERGED',
-    message:
-      `${own.name} was changed after it was applied${applied === undefined ? '' : ` ${origin(applied)}`}: ` +
-      `its checksum is ${own.checksum} in this build and ${checksum} in the database. Restore the applied text; or, in development, run quorate migrate redo; or, if the new text has the same effect ` +
-      `and is in all builds, run quorate migrate rerecord ${own.name}`,
-  };
+function different(name: string, own: string, recorded: string, applied?: AppliedMigration): Unfit {
+  const message =
+    `${name} was changed after it was applied${applied === undefined ? '' : ` ${origin(applied)}`}: ` +
+    `its checksum is ${own} in this build and ${recorded} in the database. Restore the applied text; or, in development, run quorate migrate redo; or, if the new text has the same effect ` +
+    `and is in all builds, run quorate migrate rerecord ${name}`;
+  return { code: 'SCHEMA_DIVERGED', message };
 }
 
 /**
  * Whether a migration was inserted before applied ones, as by a branch that was merged late. It would never be applied.
  */
 function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
-  return {
-    code: 'MIGRATION_OUT_OF_ORDER',
-    message:
-      `${own.name} comes before ${applied.name}, which was applied ${origin(applied)} without it: ` +
-      'new migrations go to the end of the list, so move it behind all applied ones',
-  };
+  const message =
+    `${own.name} comes before ${applied.name}, which was applied ${origin(applied)} without it: ` +
+    'new migrations go to the end of the list, so move it behind all applied ones';
+  return { code: 'MIGRATION_OUT_OF_ORDER', message };
 }
 
 /**
@@ -159,49 +143,37 @@ function relabelled(program: Program, state: SchemaState, history: History): Unf
   const next = nextInLine(program, state);
   const applied = next === undefined ? undefined : history.named(next.name);
   if (next === undefined || applied === undefined || applied.version > 0) return undefined;
-  return {
-    code: 'SCHEMA_DIVERGED',
-    message: `${next.name} was applied as a contract ${origin(applied)}, but is ${next.kind} in this build: make it a contract again`,
-  };
+  const message = `${next.name} was applied as a contract ${origin(applied)}, but is ${next.kind} in this build: make it a contract again`;
+  return { code: 'SCHEMA_DIVERGED', message };
 }
 
 function tooNew(program: Program, state: SchemaState, history: History): Unfit | undefined {
-  if (state.floor > program.max) {
-    return tooNewBecause(program, `migration ${state.floor}`, history.at(state.floor));
-  }
-  for (const name of Object.keys(state.contracts)) {
-    if (program.contract(name) === undefined) {
-      return tooNewBecause(program, `contract ${name}`, history.contract(name));
-    }
-  }
-  return undefined;
-}
-
-function tooNewBecause(
-  program: Program,
-  what: string,
-  applied: AppliedMigration | undefined,
-): Unfit {
-  const release = applied?.release ? `release ${applied.release}` : 'the release that applied it';
-  return {
-    code: 'SCHEMA_TOO_NEW',
-    message:
-      `${applied === undefined ? what : applied.name} was applied ${applied === undefined ? '' : `${origin(applied)} `}` +
-      `and breaks this build, which knows migrations up to ${program.max}: deploy ${release} or a newer one`,
+  const because = (what: string, applied: AppliedMigration | undefined): Unfit => {
+    const release = applied?.release ? `release ${applied.release}` : 'the release that applied it';
+    const fact = applied ? `${applied.name} was applied ${origin(applied)}` : `${what} was applied`;
+    const message = `${fact} and breaks this build, which knows migrations up to ${program.max}: deploy ${release} or a newer one`;
+    return { code: 'SCHEMA_TOO_NEW', message };
   };
+  if (state.floor > program.max)
+    return because(`migration ${state.floor}`, history.at(state.floor));
+  const name = Object.keys(state.contracts).find((each) => program.contract(each) === undefined);
+  return name === undefined ? undefined : because(`contract ${name}`, history.contract(name));
 }
 
 function tooOld(program: Program, state: SchemaState): Unfit | undefined {
   if (state.version >= program.min) return undefined;
-  const missing = state.version < program.base ? program.snapshot : program.at(state.version + 1);
-  return {
-    code: 'SCHEMA_TOO_OLD',
-    message:
-      `the database is at version ${state.version}, but this build needs version ${program.min}` +
-      (missing !== undefined
-        ? `: apply ${missing.name} next`
-        : `: its list starts after version ${program.base}, so deploy an intermediate release first`),
-  };
+  const missing = neededNext(program, state);
+  const advice = missing
+    ? `apply ${missing} next`
+    : `its list starts after version ${program.base}, so deploy an intermediate release first`;
+  const message = `the database is at version ${state.version}, but this build needs version ${program.min}: ${advice}`;
+  return { code: 'SCHEMA_TOO_OLD', message };
+}
+
+/** Returns the name of the first migration that a program lacks in order to serve. */
+export function neededNext(program: Program, { version }: SchemaState): string | undefined {
+  if (version >= program.min) return undefined;
+  return (version < program.base ? program.snapshot : program.at(version + 1))?.name;
 }
 
 /** Says who applied a migration, when, and with which release. */

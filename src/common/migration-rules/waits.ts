@@ -1,8 +1,8 @@
 import { LIMITS } from '../base/index.ts';
-import { type ManifestEntry, type Program, WHOLE_CLUSTER } from './manifest.ts';
-import { hasBarrier, survives } from './rules.ts';
+import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
+import { hasBarrier, neededNext, survives } from './rules.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
-import type { Participant, SchemaState } from './state.ts';
+import type { Participant } from './state.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
@@ -143,13 +143,8 @@ export function participantStatus(
     knows: program?.max ?? 0,
     address,
     silentMs: silentMs(id),
-    waitsFor: program && missingOf(program, state),
+    waitsFor: program && neededNext(program, state),
   };
-}
-
-function missingOf(program: Program, { version }: SchemaState): string | undefined {
-  if (version >= program.min) return undefined;
-  return (version < program.base ? program.snapshot : program.at(version + 1))?.name;
 }
 
 /** Returns active participants whose code would not work after a migration. */

@@ -14,20 +14,12 @@ export function migrateLine(
   namespace: string,
   { servers, database, tls, source = 'PATH' }: Where,
 ): string {
-  return [
-    'quorate',
-    'migrate',
-    ...words,
-    ...(words[0] === 'rerecord' && !words[1]?.includes('=') ? ['-m', source] : []),
-    '-s',
-    servers,
-    '-d',
-    database,
-    ...tls,
-    ...(namespace === 'app' ? [] : ['-n', namespace]),
-  ]
-    .map(quoted)
-    .join(' ');
+  const needsSource = words[0] === 'rerecord' && !words[1]?.includes('=');
+  const line = ['quorate', 'migrate', ...words];
+  if (needsSource) line.push('-m', source);
+  line.push('-s', servers, '-d', database, ...tls);
+  if (namespace !== 'app') line.push('-n', namespace);
+  return line.map(quoted).join(' ');
 }
 
 /** Matches commands in texts of the server, which does not know the options that reach it. */

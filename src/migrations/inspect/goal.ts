@@ -33,22 +33,14 @@ export function goalState(
   const allowed = allowedNames(migrations, goal);
   const missing = missingEntries(migrations, report);
   const barred = missing.find((entry) => inLine(entry) && !allowed.has(entry.name))?.name;
-  if (goal.to !== undefined) {
-    if (missing.every(({ name }) => name !== goal.to)) return { reached: true };
-    const before = barred !== undefined && isBefore(migrations, barred, goal.to);
-    return { reached: false, barred: before ? barred : undefined };
+  const names = migrations.program.manifest.entries.map(({ name }) => name);
+  const isBarred = (name: string): boolean =>
+    barred !== undefined && names.indexOf(barred) < names.indexOf(name);
+  if (goal.to === undefined) {
+    return { reached: missing.every(({ name }) => !allowed.has(name) || isBarred(name)) };
   }
-  const left = missing.filter(
-    ({ name }) =>
-      allowed.has(name) && !(barred !== undefined && isBefore(migrations, barred, name)),
-  );
-  return { reached: left.length === 0 };
-}
-
-function isBefore({ program }: Migrations, first: string, second: string): boolean {
-  const { entries } = program.manifest;
-  const at = (wanted: string): number => entries.findIndex(({ name }) => name === wanted);
-  return at(first) < at(second);
+  if (missing.every(({ name }) => name !== goal.to)) return { reached: true };
+  return { reached: false, barred: isBarred(goal.to) ? barred : undefined };
 }
 
 /** Returns what a list can apply: its migrations, and the snapshot with which it may begin. */

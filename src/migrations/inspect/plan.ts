@@ -1,12 +1,12 @@
 import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, NamespaceReport, Wait } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { canonicalText, inLine, waitsOf } from '../../common/migration-rules/index.ts';
+import { canonicalText, waitsOf } from '../../common/migration-rules/index.ts';
 import type { DryRunReport, SentStatement } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintFinding } from '../lint/finding.ts';
 import { lintMigrations } from '../lint/lint.ts';
-import { RecordedHistory } from '../recorded.ts';
+import { historyOf } from '../recorded.ts';
 import { optionsOf, SchemaClient, workOf } from '../schema-client.ts';
 import { dryRunFindings } from './dry-run-findings.ts';
 import { knownEntries, missingEntries } from './goal.ts';
@@ -109,13 +109,12 @@ async function plansOf(
 ): Promise<readonly MigrationPlan[]> {
   const client = new SchemaClient(schemaAccess(database));
   const sight = await readTables(database, call);
-  const history = new RecordedHistory(database);
   const statements = dryRun === undefined ? [] : await client.sentStatements(call);
   // Work on all data may take long. A missing server is noticed earlier.
   const { timeoutMs = TIMEOUT_MS } = call;
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
-    const each = await history.agree(declared, true, call);
+    const each = declared.asRecorded(await historyOf(database, declared.namespace, 0, call));
     const answer = await pretend(client, each, call);
     if (answer instanceof QuorateError) {
       plans.push(refusal(each, answer));
@@ -124,11 +123,8 @@ async function plansOf(
     const rehearsal =
       dryRun && (await rehearsed(database, each, { ...dryRun, timeoutMs }, statements));
     const names = missingEntries(each, answer).map(({ name }) => name);
-    const checks = await runPrechecks(database, each, names, {
-      readFrom: 'any',
-      ...call,
-      timeoutMs,
-    });
+    const anywhere: CallOptions = { readFrom: 'any', ...call, timeoutMs };
+    const checks = await runPrechecks(database, each, names, anywhere);
     plans.push(planOf(each, answer, sight, { rehearsal, checks }));
   }
   return plans;
@@ -142,11 +138,8 @@ async function pretend(
   // No participant is registered under this name, since the request only asks.
   const participant = { id: 'preflight', kind: 'client', boot: 'preflight', release: '' } as const;
   try {
-    const { namespaces } = await client.register(participant, [migrations], {
-      ...call,
-      pretend: true,
-    });
-    const [report] = namespaces;
+    const options = { ...call, pretend: true };
+    const [report] = (await client.register(participant, [migrations], options)).namespaces;
     if (report !== undefined) return report;
     throw new QuorateError('PROTOCOL', 'an answer about the schema has another form than expected');
   } catch (error) {
@@ -156,9 +149,8 @@ async function pretend(
 }
 
 function refusal(migrations: Migrations, { code, message }: QuorateError): MigrationPlan {
-  const { namespace } = migrations;
   return {
-    namespace,
+    namespace: migrations.namespace,
     verdict: 'refused',
     canServe: false,
     version: undefined,
@@ -182,24 +174,21 @@ function planOf(
   const { namespace, version, canServe, code, reason } = report;
   const missing = missingEntries(migrations, report);
   const situation = sight?.tables.of(namespace);
-  const waits = missing.flatMap((entry) => {
-    return situation === undefined || sight === undefined
-      ? []
-      : waitsOf(situation, entry, sight.presence);
-  });
+  const waits = missing.flatMap((entry) =>
+    situation && sight ? waitsOf(situation, entry, sight.presence) : [],
+  );
+  const tried = rehearsal?.migrations ?? [];
   // A failed check delays the build until the data is corrected.
   const stops = checks.filter(({ outcome, isNext }) => outcome === 'failed' && isNext);
-  const breaking = (rehearsal?.migrations ?? []).flatMap(({ name, broken = [] }) => {
-    return broken.length === 0 ? [] : { migration: name };
-  });
-  const inTheWay = [...waits, ...stops, ...breaking].some(({ migration }) =>
-    isNeeded(migrations, migration),
-  );
+  const inTheWay = [
+    ...[...waits, ...stops].map(({ migration }) => migration),
+    ...tried.filter(({ broken = [] }) => broken.length > 0).map(({ name }) => name),
+  ].some((name) => isNeeded(migrations, name));
   const findings = [
     ...lintMigrations(migrations, { only: new Set(missing.map(({ name }) => name)) }),
     ...(rehearsal === undefined ? [] : dryRunFindings(rehearsal)),
   ];
-  const failed = rehearsal?.migrations.some(({ outcome }) => outcome === 'failed') === true;
+  const failed = tried.some(({ outcome }) => outcome === 'failed');
   return {
     namespace,
     verdict: !canServe && inTheWay ? 'waits' : 'fine',
@@ -218,8 +207,7 @@ function planOf(
 
 /** Whether the build cannot serve without the migration. */
 function isNeeded({ program }: Migrations, name: string): boolean {
-  const entry = program.entry(name);
-  return entry !== undefined && inLine(entry) && (program.ordinal(name) ?? 0) <= program.min;
+  return (program.ordinal(name) ?? Number.POSITIVE_INFINITY) <= program.min;
 }
 
 /** Returns findings about the order or the texts of migrations that prevent a build from using the database. */
@@ -241,26 +229,14 @@ export async function rehearsed(
 ): Promise<DryRunReport> {
   const steps = knownEntries(migrations).flatMap(({ name }) => {
     const step = migrations.step(name);
-    return step === undefined || step.step === 'code'
-      ? []
-      : [{ name, ...optionsOf(step), ...workOf(step) }];
+    if (step === undefined || step.step === 'code') return [];
+    return { name, ...optionsOf(step), ...workOf(step) };
   });
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
-  const request = { manifest, steps, statements };
-  const options: CallOptions = { readFrom: 'any', ...call };
-  const answer: unknown = JSON.parse(
-    await schemaAccess(database).rehearse(JSON.stringify(request), options),
-  );
-  if (isReport(answer)) return answer;
+  const request = JSON.stringify({ manifest, steps, statements });
+  const answer = await schemaAccess(database).rehearse(request, { readFrom: 'any', ...call });
+  // Its fields are not checked: later releases only add some.
+  const report: DryRunReport | null = JSON.parse(answer);
+  if (Array.isArray(report?.migrations)) return report;
   throw new QuorateError('PROTOCOL', 'an answer about a dry run has another form than expected');
-}
-
-/** The report comes from a server of the same version. Later releases only add fields. */
-function isReport(value: unknown): value is DryRunReport {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    'migrations' in value &&
-    Array.isArray(value.migrations)
-  );
 }

@@ -36,8 +36,12 @@ export async function runPrechecks(
   for (const [i, name] of pending.entries()) {
     for (const check of migrations.step(name)?.checks?.before ?? []) {
       const result = await tried(database, check, call);
-      const text = check.message === undefined || check.message === '' ? check.sql : check.message;
-      found.push({ migration: name, check: text, ...result, isNext: i === 0 });
+      found.push({
+        migration: name,
+        check: check.message || check.sql,
+        ...result,
+        isNext: i === 0,
+      });
     }
   }
   return found;

@@ -10,24 +10,23 @@ import type {
   PlainRow,
   Wait,
 } from '../../client/public.ts';
-import { QuorateError } from '../../common/base/index.ts';
 import {
   blockers,
+  type ManifestEntry,
   openTasks,
+  type Presence,
+  type Program,
   participantStatus,
   pending,
   presenceOf,
+  SchemaTables,
+  type Situation,
   TABLE_QUERIES,
   TABLES_EXIST,
   trialOf,
   waitsOf,
 } from '../../common/migration-rules/index.ts';
-import {
-  type ManifestEntry,
-  type Presence,
-  SchemaTables,
-  type Situation,
-} from '../../common/migration-rules/public.ts';
+import { ignoring } from '../ignoring.ts';
 import { SchemaClient } from '../schema-client.ts';
 
 const APPLIED_SHOWN = 20;
@@ -36,6 +35,7 @@ const HISTORY = `select ns, name, kind, version, by_participant as "by", release
 type AppliedRow = AppliedStatus & { readonly ns: string };
 /** Time limit for asking the leader which participants are present, in ms. */
 const PRESENCE_MS = 2_000;
+const UNKNOWN_PRESENCE = presenceOf(undefined, undefined, () => undefined);
 
 /** A database of a cluster with its cluster, as `connect` gives it. */
 export type ClusterDatabase = Database & { readonly cluster: Cluster };
@@ -57,21 +57,20 @@ export async function readTables(
   database: AnyDatabase,
   options: CallOptions = {},
 ): Promise<Sight | undefined> {
-  const isLocal = options.consistency === 'local';
   const exist = await database.query(TABLES_EXIST, [], options);
   if (exist.length === 0) return undefined;
-  const presence = isLocal ? undefined : await presenceNow(database, options);
-  // Without a leader there are no transactions; a change in between is seen at the next look.
-  const tables = isLocal
-    ? await tablesOf((sql) => database.query(sql, [], options))
-    : await database.transaction((tx) => tablesOf((sql) => tx.query(sql)), {
-        ...options,
-        mode: 'read',
-      });
-  return {
-    tables,
-    presence: presence ?? presenceOf(undefined, undefined, () => undefined),
-  };
+  if (options.consistency === 'local') {
+    // Without a leader there are no transactions; a change in between is seen at the next look.
+    const tables = await tablesOf((sql) => database.query(sql, [], options));
+    return { tables, presence: UNKNOWN_PRESENCE };
+  }
+  const { signal, timeoutMs = PRESENCE_MS } = options;
+  const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
+  // There may be no leader, or one of a release that cannot answer this.
+  const presence = await new SchemaClient(schemaAccess(database)).presence(call).catch(ignoring());
+  const read = { ...options, mode: 'read' } as const;
+  const tables = await database.transaction((tx) => tablesOf((sql) => tx.query(sql)), read);
+  return { tables, presence: presence ?? UNKNOWN_PRESENCE };
 }
 
 /** `ask` sees one version; the tables exist in it. */
@@ -81,21 +80,6 @@ export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promi
     tables.push([table, (await ask(sql)).map((row) => Object.values(row))]);
   }
   return new SchemaTables(Object.fromEntries(tables));
-}
-
-/** Undefined when there is no leader, or one of a release that cannot say it. */
-async function presenceNow(
-  database: AnyDatabase,
-  options: CallOptions,
-): Promise<Presence | undefined> {
-  const { signal, timeoutMs = PRESENCE_MS } = options;
-  const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
-  try {
-    return await new SchemaClient(schemaAccess(database)).presence(call);
-  } catch (error) {
-    if (error instanceof QuorateError) return undefined;
-    throw error;
-  }
 }
 
 /**
@@ -111,21 +95,16 @@ export async function lookAt(
   if (sight === undefined) return { statuses: [], waits: [] };
   const { tables, presence } = sight;
   const history = await database.query<AppliedRow>(HISTORY, [], options);
-  const seen = tables.namespaces
-    .filter((each) => namespace === undefined || each === namespace)
-    .map((each) => {
-      const situation = tables.of(each);
-      return { situation, next: nextOf(situation) };
-    });
-  return {
-    statuses: seen.map(({ situation, next }) => {
-      const own = history.filter(({ ns }) => ns === situation.state.namespace);
-      return statusOf(situation, next, presence, own);
-    }),
-    waits: seen.flatMap(({ situation, next }) =>
-      next.flatMap((entry) => waitsOf(situation, entry, presence)),
-    ),
-  };
+  const statuses: NamespaceStatus[] = [];
+  const waits: Wait[] = [];
+  for (const each of tables.namespaces) {
+    if (namespace !== undefined && each !== namespace) continue;
+    const situation = tables.of(each);
+    const next = nextOf(situation);
+    statuses.push(statusOf(situation, next, presence, history));
+    waits.push(...next.flatMap((entry) => waitsOf(situation, entry, presence)));
+  }
+  return { statuses, waits };
 }
 
 /** Returns the same as `lookAt`, without the waits. */
@@ -136,13 +115,16 @@ export async function schemaStatus(
   return (await lookAt(database, undefined, options)).statuses;
 }
 
+function activePrograms({ participants, programs }: Situation): Program[] {
+  const active = participants.filter(({ state }) => state === 'active');
+  return active.flatMap(({ manifest }) => programs.get(manifest) ?? []);
+}
+
 /** Returns the next migrations, according to the participant that knows most of them. */
-function nextOf({ state, participants, programs }: Situation): readonly ManifestEntry[] {
-  const [newest] = participants
-    .filter((each) => each.state === 'active')
-    .flatMap(({ manifest }) => programs.get(manifest) ?? [])
-    .sort((a, b) => b.manifest.entries.length - a.manifest.entries.length);
-  return newest === undefined ? [] : pending(newest, state);
+function nextOf(situation: Situation): readonly ManifestEntry[] {
+  const size = ({ manifest }: Program): number => manifest.entries.length;
+  const [newest] = activePrograms(situation).sort((a, b) => size(b) - size(a));
+  return newest === undefined ? [] : pending(newest, situation.state);
 }
 
 function statusOf(
@@ -154,6 +136,7 @@ function statusOf(
   const { state, participants, controls } = situation;
   const { namespace, version, floor, phase } = state;
   const open = next.map((entry) => pendingStatus(situation, entry));
+  const shown = history.filter(({ ns }) => ns === namespace).slice(0, APPLIED_SHOWN);
   return {
     namespace,
     version,
@@ -161,43 +144,29 @@ function statusOf(
     phase: phase === 'idle' && open.some(isUnderWay) ? 'backfill' : phase,
     participants: participants.map((each) => participantStatus(situation, each, presence)),
     pending: [...open, ...leftBehind(situation, next)],
-    applied: history.slice(0, APPLIED_SHOWN).map(({ ns: _, ...applied }) => applied),
+    applied: shown.map(({ ns: _, ...applied }) => applied),
     controls: Object.fromEntries(controls),
   };
 }
 
 /** Migrations that have begun, and that no copy knows any more: their release was ended in the middle. */
-function leftBehind(
-  { jobs, participants, programs }: Situation,
-  next: readonly ManifestEntry[],
-): readonly PendingStatus[] {
-  const known = new Set(next.map(({ name }) => name));
-  for (const { state, manifest } of participants) {
-    if (state !== 'active') continue;
-    for (const { name } of programs.get(manifest)?.manifest.entries ?? []) known.add(name);
-  }
-  return [...jobs]
+function leftBehind(situation: Situation, next: readonly ManifestEntry[]): PendingStatus[] {
+  const entries = activePrograms(situation).flatMap(({ manifest }) => manifest.entries);
+  const known = new Set([...next, ...entries].map(({ name }) => name));
+  return [...situation.jobs]
     .filter(([name, { done }]) => done > 0 && !known.has(name))
     .map(([name, { attempts, error, done }]) => {
       return { name, kind: 'data', blockedBy: [], attempts, error, done, leftBehind: true };
     });
 }
 
-export function pendingStatus(situation: Situation, entry: ManifestEntry): PendingStatus {
+function pendingStatus(situation: Situation, entry: ManifestEntry): PendingStatus {
   const { name, kind } = entry;
   const { attempts = 0, error = '', done = 0 } = situation.jobs.get(name) ?? {};
   const tasks = openTasks(situation, entry);
-  const trial = trialOf(situation, name);
-  return {
-    name,
-    kind,
-    blockedBy: blockers(situation, entry).map(({ id }) => id),
-    ...(tasks.length === 0 ? {} : { openTasks: tasks }),
-    attempts,
-    error,
-    done,
-    trial,
-  };
+  const blockedBy = blockers(situation, entry).map(({ id }) => id);
+  const open = tasks.length === 0 ? {} : { openTasks: tasks };
+  return { name, kind, blockedBy, ...open, attempts, error, done, trial: trialOf(situation, name) };
 }
 
 /** A backfill that has begun. */

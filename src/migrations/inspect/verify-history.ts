@@ -49,28 +49,18 @@ export function differences(
   const { program } = migrations.asRecorded(rows);
   return rows.flatMap(({ version, name, checksum }) => {
     const own = version > 0 ? program.at(version) : program.entry(name);
-    if (own === undefined) {
-      const place = program.ordinal(name);
-      if (version > 0 && place === version)
-        return edited(name, program.snapshot?.checksum, checksum);
-      return version > 0 && place !== undefined
-        ? [{ text: `${name} was applied as number ${version} and has moved since` }]
-        : [];
+    if (own !== undefined && own.name !== name) {
+      return { text: `number ${version} was applied as ${name} and is declared as ${own.name}` };
     }
-    if (own.name !== name) {
-      return [{ text: `number ${version} was applied as ${name} and is declared as ${own.name}` }];
+    const place = program.ordinal(name);
+    if (own === undefined && place !== undefined && place !== version) {
+      return { text: `${name} was applied as number ${version} and has moved since` };
     }
-    return edited(name, own.checksum, checksum);
+    // The snapshot has a number, but no place in the line.
+    const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);
+    if (declared === undefined || declared === checksum) return [];
+    const [now, then] = [declared, checksum].map((digits) => digits.slice(0, 12));
+    const text = `${name} was edited after it was applied: checksum ${now}…, applied ${then}…`;
+    return { text, command: ['rerecord', name] };
   });
-}
-
-function edited(
-  name: string,
-  declared: string | undefined,
-  applied: string,
-): readonly Difference[] {
-  if (declared === undefined || declared === applied) return [];
-  const [now, then] = [declared, applied].map((digits) => digits.slice(0, 12));
-  const text = `${name} was edited after it was applied: checksum ${now}…, applied ${then}…`;
-  return [{ text, command: ['rerecord', name] }];
 }

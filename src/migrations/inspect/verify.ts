@@ -7,8 +7,7 @@ import type {
   Row,
 } from '../../client/index.ts';
 import { type Member, QuorateError } from '../../common/base/index.ts';
-
-import { DRIFTED, type SchemaTables, type Situation } from '../../common/migration-rules/index.ts';
+import { DRIFTED, type SchemaTables, TABLES_EXIST } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { RECORDED, recordedMigration } from '../recorded.ts';
 import { knownEntries } from './goal.ts';
@@ -25,6 +24,7 @@ export interface VerifyOptions extends CallOptions {
 }
 
 const SHOWN = 10;
+const VERSIONS = 'select ns, version from __quorate_schema_state order by ns';
 
 /**
  * Looks whether a database is as its migrations made it: the chain of the history, the declared migrations, changes
@@ -37,39 +37,31 @@ export async function verifySchema(
   { migrations = [], namespace, cluster, ...call }: VerifyOptions = {},
 ): Promise<readonly Finding[]> {
   const ask: Ask = (sql) => database.query(sql, [], call);
-  const exist = await ask("select 1 from sqlite_schema where name = '__quorate_schema_fence'");
+  const exist = await ask(TABLES_EXIST);
   const wanted = { migrations, namespace };
   // All queries read one version, so that a migration in between causes no contradiction.
+  const read = { ...call, mode: 'read' } as const;
   const findings =
     exist.length === 0
       ? missing([], wanted)
-      : await database.transaction((tx) => inTables((sql) => tx.query(sql), wanted), {
-          ...call,
-          mode: 'read',
-        });
+      : await database.transaction((tx) => inTables((sql) => tx.query(sql), wanted), read);
   const { waits } = await lookAt(database, namespace, call);
-  const members = await cluster?.members(call);
-  return [
-    ...findings,
-    ...waits
-      .filter(({ obstacle }) => obstacle === 'repair')
-      .map((wait) => {
-        const text = `${wait.migration}: ${wait.why}`;
-        return finding('failed', wait.namespace, [text], '', wait.commands);
-      }),
-    await foreignKeys(ask),
-    await integrity(ask),
-    ...(members === undefined || cluster === undefined
-      ? []
-      : await Promise.all(members.map((member) => nodeFinding(database, cluster, member, call)))),
-  ];
+  const members = (await cluster?.members(call)) ?? [];
+  for (const { obstacle, namespace: subject, migration, why, commands } of waits) {
+    if (obstacle !== 'repair') continue;
+    findings.push(finding('failed', subject, [`${migration}: ${why}`], '', commands));
+  }
+  findings.push(await foreignKeys(ask), await integrity(ask));
+  if (cluster === undefined) return findings;
+  const nodes = members.map((member) => nodeFinding(database, cluster, member, call));
+  return [...findings, ...(await Promise.all(nodes))];
 }
 
 type Ask = (sql: string) => Promise<Row[]>;
 
 type Wanted = Pick<VerifyOptions, 'namespace'> & { readonly migrations: readonly Migrations[] };
 
-async function inTables(ask: Ask, wanted: Wanted): Promise<readonly Finding[]> {
+async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
   const tables = await tablesOf(ask);
   const history = await ask(
     `select ns, chain, ${RECORDED} from __quorate_schema_history order by seq`,
@@ -90,19 +82,18 @@ async function inTables(ask: Ask, wanted: Wanted): Promise<readonly Finding[]> {
     const commands = different.flatMap(({ command }) => (command === undefined ? [] : [command]));
     findings.push(finding('migrations', ns, texts, declaredText(declared, own), commands));
   }
-  return [
-    ...findings,
-    ...missing(applied, wanted),
-    drift(tables),
-    ...tables.namespaces.flatMap((ns) => tasks(tables.of(ns))),
-  ];
+  findings.push(...missing(applied, wanted), drift(tables));
+  // Open tasks are unknown here.
+  for (const ns of tables.namespaces) {
+    for (const [name, nodes] of tables.of(ns).tasks) {
+      findings.push(finding('tasks', ns, [], `${name} was done on ${[...nodes].join(', ')}`));
+    }
+  }
+  return findings;
 }
 
 /** Where nothing was applied nothing can be right: perhaps another database, or namespace, is meant. */
-function missing(
-  applied: readonly string[],
-  { migrations, namespace }: Wanted,
-): readonly Finding[] {
+function missing(applied: readonly string[], { migrations, namespace }: Wanted): Finding[] {
   const declared = migrations
     .filter((each) => knownEntries(each).length > 0)
     .map((each) => each.namespace);
@@ -163,13 +154,6 @@ async function integrity(ask: Ask): Promise<Finding> {
   return finding('integrity', '', problems, 'the pages are sound');
 }
 
-/** Lists the nodes on which each task was done. Open tasks are unknown here. */
-function tasks({ state, tasks: done }: Situation): readonly Finding[] {
-  return [...done].map(([name, nodes]) => {
-    return finding('tasks', state.namespace, [], `${name} was done on ${[...nodes].join(', ')}`);
-  });
-}
-
 async function nodeFinding(
   database: AnyDatabase,
   cluster: Cluster,
@@ -179,13 +163,8 @@ async function nodeFinding(
   const subject = `${id} at ${address}`;
   try {
     const { applied, commit } = await cluster.status(address, call);
-    const at = await database
-      .query('select ns, version from __quorate_schema_state order by ns', [], {
-        ...call,
-        consistency: 'local',
-        readFrom: address,
-      })
-      .catch(() => []);
+    const there = { ...call, consistency: 'local', readFrom: address } as const;
+    const at = await database.query(VERSIONS, [], there).catch(() => []);
     const versions = at.map(({ ns, version }) => `${ns} ${version}`).join(', ');
     const text = `applied ${applied} of ${commit}${versions === '' ? '' : `, version ${versions}`}`;
     return finding('nodes', subject, [], text);

@@ -36,6 +36,8 @@ export function keepsCheck(column: string, definition: readonly Word[]): boolean
 }
 
 type Literal = number | string | null;
+/** A value in a CHECK; undefined = not known. */
+type Operand = number | string | undefined;
 /** Stands for a text in lower case whose original letters are lost, since names are compared in lower case. */
 const UNKNOWN = Symbol('text');
 
@@ -70,7 +72,7 @@ function holds(
     if (isNext) at += texts.length;
     return isNext;
   };
-  const operand = (): number | string | undefined => {
+  const operand = (): Operand => {
     const word = words[at];
     if (word?.kind === 'word' || word?.kind === 'quoted') {
       at++;
@@ -84,7 +86,7 @@ function holds(
     const left = operand();
     const isNot = take('not');
     if (take('in', '(')) {
-      const values: (number | string | undefined)[] = [];
+      const values: Operand[] = [];
       do values.push(operand());
       while (take(','));
       if (!take(')') || values.some((each) => typeof each !== typeof left)) return undefined;
@@ -93,8 +95,8 @@ function holds(
     if (take('between')) {
       const low = operand();
       if (!take('and')) return undefined;
-      const within = both(compare(left, '>=', low), compare(left, '<=', operand()));
-      return within === undefined ? undefined : within !== isNot;
+      const ends = [compare(left, '>=', low), compare(left, '<=', operand())];
+      return ends.includes(undefined) ? undefined : ends.every(Boolean) !== isNot;
     }
     const operator = words[at++]?.text ?? '';
     return isNot ? undefined : compare(left, operator, operand());
@@ -108,30 +110,14 @@ function holds(
   return take(')') ? result : undefined;
 }
 
-function both(a: boolean | undefined, b: boolean | undefined): boolean | undefined {
-  return a === undefined || b === undefined ? undefined : a && b;
-}
-
-function compare(
-  left: number | string | undefined,
-  operator: string,
-  right: number | string | undefined,
-): boolean | undefined {
+function compare(left: Operand, operator: string, right: Operand): boolean | undefined {
   // SQLite compares texts as bytes, and values of two types by their affinity.
   if (left === undefined || right === undefined || typeof left !== typeof right) return undefined;
   if (operator === '=' || operator === '==') return left === right;
   if (operator === '!=' || operator === '<>') return left !== right;
   if (typeof left === 'string' || typeof right === 'string') return undefined;
-  switch (operator) {
-    case '<':
-      return left < right;
-    case '<=':
-      return left <= right;
-    case '>':
-      return left > right;
-    case '>=':
-      return left >= right;
-    default:
-      return undefined;
-  }
+  if (operator === '<') return left < right;
+  if (operator === '<=') return left <= right;
+  if (operator === '>') return left > right;
+  return operator === '>=' ? left >= right : undefined;
 }

@@ -35,7 +35,7 @@ export type ChangeOf<K extends Change['kind']> = Extract<Change, { readonly kind
 
 /** A table that another table refers to. Says whether its changes also change the rows that refer to it. */
 export interface Parent {
-  readonly table: string;
+  table: string;
   readonly acts: boolean;
 }
 
@@ -52,12 +52,8 @@ export function changeOf(words: readonly Word[]): Change {
   }
   if (isAt(words, 0, 'alter', 'table')) return alteration(words);
   if (isAt(words, 0, 'pragma')) {
-    const { name } = nameAt(words, 1);
-    return {
-      kind: 'pragma',
-      name,
-      on: words.slice(2).some(({ text }) => ON.has(text.toLowerCase())),
-    };
+    const on = words.slice(2).some(({ text }) => ON.has(text.toLowerCase()));
+    return { kind: 'pragma', name: nameAt(words, 1).name, on };
   }
   const verbs = ['delete', 'update', 'insert', 'replace'];
   const start = isAt(words, 0, 'with') ? findOutside(words, verbs) : 0;
@@ -132,7 +128,7 @@ export function namesIn(words: readonly Word[], at: number): string[] {
 }
 
 /** Returns the tables that the definition of a table or column refers to. */
-export function parentsIn(words: readonly Word[]): readonly Parent[] {
+export function parentsIn(words: readonly Word[]): Parent[] {
   const parents: Parent[] = [];
   for (let at = find(words, ['references']); at >= 0; ) {
     const next = find(words, ['references'], at + 1);

@@ -6,7 +6,7 @@ export interface Table {
   readonly definition: readonly Word[];
   /** Indexes and triggers made by statements of their own, by name. */
   readonly objects: Map<string, TableObject>;
-  parents: Parent[];
+  readonly parents: Parent[];
 }
 
 export type TableObject = ChangeOf<'create-object'>;
@@ -19,39 +19,31 @@ export class SchemaModel {
     switch (change.kind) {
       case 'create-table':
         // IF NOT EXISTS leaves an existing table unchanged.
-        if (!this.tables.has(change.table)) {
-          const { definition } = change;
-          const parents = [...parentsIn(definition)];
-          this.tables.set(change.table, { definition, objects: new Map(), parents });
-        }
-        return;
+        this.table(change.table, change.definition);
+        break;
       case 'create-object':
         this.table(change.table).objects.set(change.name, change);
-        return;
+        break;
       case 'drop-object':
         for (const { objects } of this.tables.values()) objects.delete(change.name);
-        return;
+        break;
       case 'drop-table':
         this.tables.delete(change.table);
-        return;
+        break;
       case 'rename-table':
         this.#rename(change.table, change.to, legacyAlterTable);
-        return;
+        break;
       case 'add-column':
-        for (const parent of parentsIn(change.definition)) {
-          this.table(change.table).parents.push(parent);
-        }
-        return;
-      default:
-        return;
+        for (const each of parentsIn(change.definition))
+          this.table(change.table).parents.push(each);
+        break;
     }
   }
 
-  /** A table that the list has not made must have existed earlier. */
-  table(name: string): Table {
-    const known = this.tables.get(name);
-    if (known !== undefined) return known;
-    const table: Table = { definition: [], objects: new Map(), parents: [] };
+  /** Returns a table, and adds it if it is unknown. Without a definition it must have existed before the list. */
+  table(name: string, definition: readonly Word[] = []): Table {
+    let table = this.tables.get(name);
+    table ??= { definition, objects: new Map(), parents: parentsIn(definition) };
     this.tables.set(name, table);
     return table;
   }
@@ -61,13 +53,9 @@ export class SchemaModel {
    * rows.
    */
   childrenOf(parent: string, acting: boolean): string[] {
-    return [...this.tables]
-      .filter(
-        ([name, { parents }]) =>
-          name !== parent &&
-          parents.some(({ table, acts }) => table === parent && (acts || !acting)),
-      )
-      .map(([name]) => name);
+    const refers = ({ table, acts }: Parent): boolean => table === parent && (acts || !acting);
+    const names = [...this.tables.keys()].filter((name) => name !== parent);
+    return names.filter((name) => this.table(name).parents.some(refers));
   }
 
   #rename(from: string, to: string, legacyAlterTable: boolean): void {
@@ -76,10 +64,8 @@ export class SchemaModel {
     this.tables.set(to, table);
     if (legacyAlterTable) return;
     // SQLite also renames the table in references of other tables.
-    for (const each of this.tables.values()) {
-      each.parents = each.parents.map((parent) => {
-        return parent.table === from ? { ...parent, table: to } : parent;
-      });
+    for (const { parents } of this.tables.values()) {
+      for (const parent of parents) if (parent.table === from) parent.table = to;
     }
   }
 }
