@@ -43,7 +43,6 @@ export class ClusterState {
     // large transaction.
     this.#state.dropUnfinished();
     this.#state.epoch = epoch;
-    this.#state.queue.woken = true;
   }
 
   /** Drops everything that is not published (M2, M3, M12). An epoch other than the current one is ignored (M18, E3). */
@@ -68,7 +67,6 @@ export class ClusterState {
       assert(!database.store.speculative, 'speculation survives a revert');
     }
     this.#state.sealer.dropped();
-    this.#state.queue.endEpoch();
   }
 
   publish({ epoch, database: name, sequence, index, isLast }: Message<'publish'>): void {
@@ -89,12 +87,8 @@ export class ClusterState {
     }
     database.inFlight.shift();
     if (state.unfinished === database) state.unfinished = undefined;
-    if (live.seal === undefined) {
-      this.#deleted(database);
-      return;
-    }
-    if (database.store.publish(live.seal, index)) this.#listed.set(name, true);
-    this.#state.queue.woken = true;
+    if (live.seal === undefined) this.#deleted(database);
+    else if (database.store.publish(live.seal, index)) this.#listed.set(name, true);
   }
 
   /** The deletion of a database was committed. It is removed, and requests that wait for it find an empty database. */
@@ -112,7 +106,6 @@ export class ClusterState {
     this.#remove(old);
     const empty = state.database(old.name);
     empty.sequence = old.sequence;
-    this.#state.queue.woken = true;
   }
 
   /** Empties the machine before a transfer of leadership, which would otherwise roll back executed writes (S1). */
@@ -149,7 +142,6 @@ export class ClusterState {
     this.#drain = undefined;
     this.#state.draining = false;
     this.#state.guard.graceEnd = Number.POSITIVE_INFINITY;
-    this.#state.queue.woken = true;
   }
 
   /**

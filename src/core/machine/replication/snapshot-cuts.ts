@@ -139,8 +139,6 @@ export class SnapshotCuts {
   #end({ parts, isForFile }: Cut): void {
     for (const { database, pin } of parts) database.store.release(pin);
     if (isForFile) this.#state.arena.endCheckpoint();
-    // Writers may have waited for memory.
-    this.#state.queue.woken = true;
   }
 }
 

@@ -30,8 +30,6 @@ export class Scheduler {
     for (const job of guard.overduePreempted(clock.now())) requests.fail(job, timedOut());
     while (this.#state.decisions.length === 0 && !guard.turnIsOver && this.step());
     queue.expire(requests.ready);
-    // Requests that wait for the databases of these statements were left out.
-    queue.woken = true;
   }
 
   /**
@@ -69,9 +67,7 @@ export class Scheduler {
 
   #nextWriters(): boolean {
     const { queue, requests } = this.#state;
-    if (!queue.woken || queue.size === 0) return false;
-    queue.pump((job) => requests.run(job));
-    return true;
+    return queue.pump((job) => requests.run(job));
   }
 
   /** A session cannot be closed inside its own statement. */
