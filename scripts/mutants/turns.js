@@ -19,8 +19,8 @@ export const turns = [
     patches: [
       [
         'core/machine/machine.ts',
-        'this.#state.transactions.install(message);',
-        'this.#state.after(1, () => this.#state.transactions.install(message));',
+        'this.transactions.install(decision),',
+        'this.after(1, () => this.transactions.install(decision)),',
       ],
     ],
     fallback: [file, 'is installed and published while a statement of another database runs'],

@@ -5,7 +5,6 @@ import {
   PAGE_SIZE_BYTES,
   QuorateError,
   type Timer,
-  unreachable,
 } from '../../../common/base/index.ts';
 import { decodeCommand, type FramesCommand } from '../../../common/wire/index.ts';
 import { LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
@@ -13,7 +12,6 @@ import type { ToMachine } from '../messages.ts';
 import { handedOver, notLeader, RAW_CODE } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
-import { postChanges } from './changed-pages.ts';
 import { SnapshotRestorer } from './snapshot-restorer.ts';
 
 type Message<K extends string> = Extract<ToMachine, { readonly kind: K }>;
@@ -223,41 +221,26 @@ export class ClusterState {
     this.#state.applied = index;
   }
 
-  /** Takes a message about the restoration that began last. Messages about earlier ones come too late. */
-  restore(message: Message<`restore-${string}`>): void {
-    const { id } = message;
-    if (message.kind === 'restore-begin') {
-      assert(this.#state.epoch === undefined, 'a snapshot is restored while this node executes');
-      this.#restorer?.abandon();
-      this.#restorer = new SnapshotRestorer(this.#state, message);
-      return;
-    }
-    const restorer = this.#restorer?.id === id ? this.#restorer : undefined;
-    switch (message.kind) {
-      case 'restore-chunk':
-        restorer?.write(message.bytes);
-        break;
-      case 'restore-surplus':
-        postChanges(this.#state, id, restorer?.surplus(message.memory) ?? []);
-        break;
-      case 'restore-stored':
-        restorer?.stored(message.stored);
-        break;
-      case 'restore-check':
-        if (restorer !== undefined) {
-          this.#state.port.post({ kind: 'restored', id, error: restorer.finish() });
-        }
-        break;
-      case 'restore-end':
-        if (restorer !== undefined) this.#endRestoration(restorer, message.commit);
-        break;
-      default:
-        unreachable(message);
-    }
+  beginRestore(message: Message<'restore-begin'>): void {
+    assert(this.#state.epoch === undefined, 'a snapshot is restored while this node executes');
+    this.#restorer?.abandon();
+    this.#restorer = new SnapshotRestorer(this.#state, message);
   }
 
-  #endRestoration(restorer: SnapshotRestorer, commits: boolean): void {
-    const { id, index } = restorer;
+  /** Returns the restorer that began last, if it has this id. Messages about earlier ones come too late. */
+  restorer(id: number): SnapshotRestorer | undefined {
+    return this.#restorer?.id === id ? this.#restorer : undefined;
+  }
+
+  checkRestore(id: number): void {
+    const restorer = this.restorer(id);
+    if (restorer === undefined) return;
+    this.#state.port.post({ kind: 'restored', id, error: restorer.finish() });
+  }
+
+  endRestore(id: number, commits: boolean): void {
+    const restorer = this.restorer(id);
+    if (restorer === undefined) return;
     this.#restorer = undefined;
     const error = commits ? restorer.finish() : 'abandoned';
     if (error !== undefined) restorer.abandon();
@@ -267,7 +250,7 @@ export class ClusterState {
       for (const name of this.#state.databases.keys()) this.#listed.set(name, false);
       restorer.swap();
       for (const name of this.#state.databases.keys()) this.#listed.set(name, true);
-      this.#state.applied = index;
+      this.#state.applied = restorer.index;
     }
     this.#state.port.post({ kind: 'restored', id, error });
   }

@@ -122,6 +122,13 @@ export const badName = (name: string): RequestFailure =>
     { rawCode: RAW_CODE.error },
   );
 
+export const leftOpen = (): RequestFailure =>
+  failure(
+    'TRANSACTION_OPEN',
+    'the text leaves a transaction open, and was rolled back: use transaction(), or end it in the same text',
+    { rawCode: RAW_CODE.error },
+  );
+
 export const stateLost = (): RequestFailure =>
   failure(
     'SESSION_STATE',

@@ -1,5 +1,5 @@
-import type { SessionMessage } from '../messages.ts';
 import { timedOut } from '../statement/failure.ts';
+import { take } from '../statement/request-loop.ts';
 import { GroupCommit } from './group-commit.ts';
 import type { MachineParts } from './parts.ts';
 import type { SessionJob } from './session.ts';
@@ -14,7 +14,7 @@ export class Scheduler {
   readonly #kinds = [
     () => this.#nextRequest(),
     () => this.#nextMessage(),
-    () => this.#nextWriters(),
+    () => this.#state.queue.pump(),
   ];
   #kind = 0;
 
@@ -51,35 +51,17 @@ export class Scheduler {
     const job =
       guard.nextPreempted(isFree) ?? take(requests.ready, (each) => each.done || isFree(each));
     if (job === undefined) return false;
-    requests.run(job);
+    this.#state.run(job);
     return true;
   }
 
   #nextMessage(): boolean {
     const { guard, messages, requests } = this.#state;
     if (!guard.isNested && messages.length > 1 && this.#groupCommit.run(messages)) return true;
-    const message = take(messages, (each) => !this.#isTooEarly(each));
+    const message = this.#state.nextMessage();
     if (message === undefined) return false;
     if (message.kind === 'submit' && this.#state.isBusy(message.database)) requests.hold(message);
-    else requests.handle(message);
+    else this.#state.handle(message);
     return true;
   }
-
-  #nextWriters(): boolean {
-    const { queue, requests } = this.#state;
-    return queue.pump((job) => requests.run(job));
-  }
-
-  /** A session cannot be closed inside its own statement. */
-  #isTooEarly(message: SessionMessage): boolean {
-    if (message.kind !== 'close-session') return false;
-    return (
-      this.#state.guard.underWay(({ session }) => session.id === message.session) !== undefined
-    );
-  }
-}
-
-function take<T>(list: T[], mayGoOn: (each: T) => boolean): T | undefined {
-  const at = list.findIndex(mayGoOn);
-  return at < 0 ? undefined : list.splice(at, 1)[0];
 }

@@ -1,11 +1,11 @@
 import { assert } from '../../../common/base/index.ts';
 import { firstKeyword } from '../../../common/sql/index.ts';
-import { type Connection, freshCounters } from '../../engine/index.ts';
+import type { Connection } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
-import type { Begun, Observed, RequestFailure, SessionState } from '../messages.ts';
+import type { Begun, RequestFailure, SessionState } from '../messages.ts';
 import type { SchemaTransaction } from '../migration/transaction.ts';
-import type { Expiry } from '../statement/expiry.ts';
 import type { Job } from '../statement/job.ts';
+import { Session } from '../statement/session.ts';
 import type { MachineDatabase } from './database.ts';
 
 /** A transaction that the server ended (M12). */
@@ -34,22 +34,16 @@ export interface LentTurn {
   activity: number;
 }
 
-/** State of a client's connection on the SQL thread. Session 0 exists only for the duration of one request. */
-export class WriterSession {
-  readonly id: number;
-  readonly counters = freshCounters();
+/** A session on the SQL thread. */
+export class WriterSession extends Session {
   /** Its own connection, while it has a transaction or the connection has state (M11). */
   ownConnection: Connection | undefined;
   /** Database of `ownConnection`. */
   database: MachineDatabase | undefined;
-  /** True if an explicit transaction is open on `ownConnection`. */
-  inTransaction = false;
   /** The open transaction began on another thread and has no connection here yet (`Submit.begun`). */
   begun: Begun | undefined;
   /** Set while the open transaction runs on another thread with the turn to write. */
   lent: LentTurn | undefined;
-  /** Version that the open transaction has pinned; undefined until its first statement that reads the database. */
-  base: Observed | undefined;
   aborted: Aborted | undefined;
   /** True if the open transaction deletes the database when it commits. */
   deletes = false;
@@ -61,21 +55,8 @@ export class WriterSession {
   migration: OpenMigration | undefined;
   /** The running or waiting request. */
   current: SessionJob | undefined;
-  closed = false;
-  /** Time on the clock at which the open transaction must end. */
-  transactionDeadline = Number.POSITIVE_INFINITY;
-  /** Limits of the open transaction in ms: without work, and in total. */
-  idleMs = 0;
-  totalMs = 0;
-  idleTimer: Expiry | undefined;
-  totalTimer: Expiry | undefined;
-
   /** Name of the savepoint that began the open transaction; undefined = another statement began it. */
   #savepoint: string | undefined;
-
-  constructor(id: number) {
-    this.id = id;
-  }
 
   get state(): SessionState {
     const { ownConnection } = this;
@@ -90,14 +71,14 @@ export class WriterSession {
   }
 
   takeSessionConnection(database: MachineDatabase): Connection {
-    assert(this.ownConnection === undefined, 'a session has one home');
+    assert(this.ownConnection === undefined, 'a session has one connection');
     this.database = database;
     this.ownConnection = database.takeSessionConnection();
     return this.ownConnection;
   }
 
   /** Returns the session connection, unless the session still needs its transaction or settings. */
-  leaveIdleHome(): void {
+  leaveUnneededConnection(): void {
     const { ownConnection } = this;
     if (ownConnection === undefined || this.inTransaction || ownConnection.hasSessionState) return;
     this.leaveSessionConnection();
@@ -128,17 +109,12 @@ export class WriterSession {
     this.droppedAlone.clear();
   }
 
-  /** Forgets the transaction after it has ended in any way. */
-  endTransaction(): void {
-    this.inTransaction = false;
+  override endTransaction(): void {
+    super.endTransaction();
     this.begun = undefined;
     this.deletes = false;
     this.forgetKeys();
     this.migration = undefined;
-    this.base = undefined;
-    this.transactionDeadline = Number.POSITIVE_INFINITY;
-    this.idleTimer?.cancel();
-    this.totalTimer?.cancel();
   }
 }
 

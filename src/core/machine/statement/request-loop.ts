@@ -1,0 +1,265 @@
+import {
+  assert,
+  type Clock,
+  Deadlines,
+  failureOf,
+  IdTable,
+  LIMITS,
+  type Limits,
+  type Port,
+  type Timer,
+} from '../../../common/base/index.ts';
+import type { EngineOptions } from '../../engine/index.ts';
+import type {
+  FromReader,
+  Observed,
+  RequestEnd,
+  RequestFailure,
+  SessionMessage,
+  Submit,
+} from '../messages.ts';
+import { interrupted, timedOut } from './failure.ts';
+import { SqlGuard } from './guard.ts';
+import { Job, resultOf } from './job.ts';
+import type { StatementRun } from './run.ts';
+import type { Session } from './session.ts';
+
+export interface LoopOptions extends Pick<EngineOptions, 'random' | 'temporaryFile'> {
+  /** SQLite, compiled by `compileSqlite`. */
+  readonly module: WebAssembly.Module;
+  readonly clock: Clock;
+  readonly limits?: Partial<Limits>;
+  /**
+   * Maximum time of one statement in ms, after which it fails with STATEMENT_TOO_LONG. Needed if the thread also runs
+   * consensus (M8). Default 0: no limit.
+   */
+  readonly statementMs?: number;
+}
+
+/**
+ * What the machine and a reader have in common: they work in turns, each started by a message or a timer, and follow
+ * requests from their arrival to their last answer. The node sends the next request of a session after that answer.
+ */
+export abstract class RequestLoop<S extends Session & { current: Job<S> | undefined }> {
+  abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
+  readonly clock: Clock;
+  readonly limits: Limits;
+  readonly guard: SqlGuard<S>;
+  /** Time limits of transactions. */
+  readonly deadlines: Deadlines;
+  readonly sessions = new Map<number, S>();
+  /** Requests that have not ended. */
+  readonly jobs = new IdTable<Job<S>>();
+  /** Messages of sessions that are not handled yet. */
+  readonly messages: SessionMessage[] = [];
+  /** Those of `messages` that may end a request. Listed separately, since each new statement looks through them. */
+  readonly #endings: SessionMessage[] = [];
+  readonly #timers = new Set<Timer>();
+  #inTurn = false;
+  protected isDead = false;
+
+  /** For `mayOutlast` see `GuardOptions`. */
+  constructor({ clock, limits, statementMs }: LoopOptions, mayOutlast: boolean) {
+    this.clock = clock;
+    this.limits = { ...LIMITS, ...limits };
+    this.guard = new SqlGuard({
+      clock,
+      drain: () => this.poll(),
+      statementMs,
+      deferred: this.#endings,
+      serveOthers: () => this.serveOthers(),
+      unlimitedMs: this.limits.transactionTotalMs,
+      mayOutlast,
+    });
+    this.deadlines = new Deadlines({
+      now: () => clock.now(),
+      wallMs: () => clock.wallMs(),
+      after: (delayMs, run) => this.after(delayMs, run),
+    });
+  }
+
+  /** Works until nothing more is possible. */
+  protected abstract settle(): void;
+  /** Receives messages while a statement runs. */
+  protected abstract poll(): void;
+  /** Does everything that is possible beside suspended statements, including what timers would do. */
+  protected abstract serveOthers(): void;
+  protected abstract newSession(id: number): S;
+  /** Rolls back the transaction of a session that its client has closed, and takes its connection away. */
+  protected abstract leave(session: S): void;
+  /** Runs one step of a request. Returns false if it must wait or has ended. */
+  protected abstract advance(job: Job<S>): boolean;
+  /** Ends a request with a failure, even if it waits or its rows do. */
+  abstract fail(job: Job<S>, reason: RequestFailure): void;
+  /** Returns what an answer has seen if its statements have recorded nothing. */
+  abstract observedPublished(session: S): Observed;
+
+  /** Runs an action, and then everything that it has made possible. All work starts here. */
+  protected turn(action?: () => void): void {
+    if (this.isDead) return;
+    if (this.#inTurn) {
+      action?.();
+      return;
+    }
+    this.#inTurn = true;
+    try {
+      action?.();
+      this.settle();
+    } catch (error) {
+      this.die(error);
+    }
+    this.#inTurn = false;
+  }
+
+  /** Called for an exception that nobody has caught, which means that an invariant is broken. */
+  protected die(error: unknown): void {
+    this.isDead = true;
+    this.guard.stopAll('closed');
+    const message = error instanceof Error ? `${error.message}\n${error.stack ?? ''}` : `${error}`;
+    this.port.post({ kind: 'fatal', message });
+  }
+
+  /** Like `Clock.after`, but the callback runs as a turn. */
+  after(delayMs: number, run: () => void): Timer {
+    const timer = this.clock.after(delayMs, () => {
+      this.#timers.delete(timer);
+      this.turn(run);
+    });
+    this.#timers.add(timer);
+    return {
+      cancel: () => {
+        this.#timers.delete(timer);
+        timer.cancel();
+      },
+    };
+  }
+
+  /** Nothing is handled afterwards. */
+  close(): void {
+    this.isDead = true;
+    for (const timer of this.#timers) timer.cancel();
+  }
+
+  protected enqueue(message: SessionMessage): void {
+    this.messages.push(message);
+    if (message.kind !== 'submit') this.#endings.push(message);
+  }
+
+  /** Takes the oldest message that can be handled now. A session cannot be closed inside its own statement. */
+  nextMessage(): SessionMessage | undefined {
+    const message = take(this.messages, (each) => {
+      if (each.kind !== 'close-session') return true;
+      return this.guard.underWay(({ session }) => session.id === each.session) === undefined;
+    });
+    if (this.#endings.length > 0) take(this.#endings, (each) => each === message);
+    return message;
+  }
+
+  handle(message: SessionMessage): void {
+    if (message.kind === 'submit') this.run(this.accept(message));
+    else if (message.kind === 'close-session') this.#closeSession(message.session);
+    else {
+      // The guard has taken such messages for running requests (`SqlGuard.heeds`).
+      const job = this.jobs.get(message.request);
+      if (job === undefined) return;
+      if (message.kind === 'credit') this.credit(job, message.batches);
+      else this.fail(job, interrupted());
+    }
+  }
+
+  /** Adds a request. The caller runs it. */
+  accept(submit: Submit): Job<S> {
+    const { session: id, request } = submit;
+    assert(this.jobs.get(request) === undefined, () => `request ${request} is known already`);
+    const session = this.sessions.get(id) ?? this.newSession(id);
+    assert(session.current === undefined, 'a session has one request at a time');
+    // A request without a session gets one that lives as long as the request.
+    if (id !== 0) this.sessions.set(id, session);
+    const job = new Job(submit, session, this.clock.now());
+    this.jobs.set(request, job);
+    session.current = job;
+    session.idleTimer?.cancel();
+    return job;
+  }
+
+  /** The client of a request has read batches. */
+  protected credit(job: Job<S>, batches: number): void {
+    job.credits += batches;
+    if (job.stream === undefined) return;
+    job.session.idleTimer?.cancel();
+    this.run(job);
+  }
+
+  #closeSession(id: number): void {
+    const session = this.sessions.get(id);
+    if (session === undefined) return;
+    this.sessions.delete(id);
+    const job = session.current;
+    job?.dropStream();
+    this.leave(session);
+    if (job !== undefined) this.forget(job);
+  }
+
+  /** Continues a request as far as possible. */
+  run(job: Job<S>): void {
+    if (job.done) return;
+    job.timer?.cancel();
+    try {
+      while (!job.done && this.advance(job));
+    } catch (error) {
+      this.stepFailed(job, failureOf(error));
+    }
+  }
+
+  protected stepFailed(job: Job<S>, reason: RequestFailure): void {
+    this.fail(job, job.placed(reason));
+  }
+
+  /** Continues a request after others have had their turn; always returns false. */
+  pause(job: Job<S>): boolean {
+    job.timer = this.after(0, () => this.run(job));
+    return false;
+  }
+
+  /** Ends a waiting request at its deadline. */
+  limitWait(job: Job<S>): void {
+    if (job.deadline === Number.POSITIVE_INFINITY) return;
+    const left = Math.max(0, job.deadline - this.clock.now());
+    job.timer = this.after(left, () => this.fail(job, timedOut()));
+  }
+
+  /** Sends the rows of a query. Returns true at their end, and false if the client must read some first. */
+  sendRows(job: Job<S>, stream: StatementRun): boolean {
+    while (!stream.done) {
+      if (job.credits <= 0) return false;
+      const batch = this.guard.run(job, () => stream.advance());
+      if (batch === undefined) continue;
+      job.credits--;
+      job.rows.push(batch);
+      if (!stream.done) this.post(job, undefined);
+    }
+    job.results.push(resultOf(job.submit.format, job.session.counters, 0, stream.statement));
+    return true;
+  }
+
+  /** Posts the results of a request; `end` undefined = more will follow. */
+  post(job: Job<S>, end: RequestEnd | undefined): void {
+    job.posted = true;
+    job.isRepeatable = false;
+    this.port.post(job.answer(job.observed ?? this.observedPublished(job.session), end));
+  }
+
+  /** Removes a request that has ended. */
+  forget(job: Job<S>): void {
+    job.timer?.cancel();
+    job.done = true;
+    job.session.current = undefined;
+    this.jobs.delete(job.submit.request);
+  }
+}
+
+/** Removes the first element that fits from a list, and returns it. */
+export function take<T>(list: T[], fits: (each: T) => boolean): T | undefined {
+  const at = list.findIndex(fits);
+  return at < 0 ? undefined : list.splice(at, 1)[0];
+}

@@ -1,0 +1,56 @@
+import type { Limits } from '../../../common/base/index.ts';
+import { freshCounters } from '../../engine/index.ts';
+import type { Observed, SessionState, Submit } from '../messages.ts';
+import type { Expiry } from './expiry.ts';
+
+/** A client's connection, on the SQL thread or a reader. Session 0 exists only for the duration of one request. */
+export abstract class Session {
+  readonly id: number;
+  readonly counters = freshCounters();
+  /** True if an explicit transaction is open. */
+  inTransaction = false;
+  /** Version that the open transaction has pinned; undefined until its first statement that reads the database. */
+  base: Observed | undefined;
+  /** Time on the clock at which the open transaction must end. */
+  transactionDeadline = Number.POSITIVE_INFINITY;
+  /** Limits of the open transaction in ms: without work, and in total. */
+  idleMs = 0;
+  totalMs = 0;
+  idleTimer: Expiry | undefined;
+  #totalTimer: Expiry | undefined;
+
+  constructor(id: number) {
+    this.id = id;
+  }
+
+  abstract get state(): SessionState;
+
+  /** Takes the limits of a transaction from the request that begins it. */
+  setLimits({ transactionIdleMs, transactionTotalMs }: Submit, limits: Limits): void {
+    this.idleMs = transactionIdleMs || limits.transactionIdleMs;
+    this.totalMs = transactionTotalMs || limits.transactionTotalMs;
+  }
+
+  /** Sets a new time limit for the whole transaction, from now on. */
+  limitTotal(totalMs: number, timer: Expiry): void {
+    this.#totalTimer?.cancel();
+    this.#totalTimer = timer;
+    timer.set(totalMs);
+    this.transactionDeadline = timer.deadline;
+  }
+
+  /** Ends a transaction whose time is over. Timers do this too, unless a statement holds the thread. */
+  expire(nowMs: number): void {
+    this.idleTimer?.check(nowMs);
+    this.#totalTimer?.check(nowMs);
+  }
+
+  /** Forgets the transaction after it has ended in any way. */
+  endTransaction(): void {
+    this.inTransaction = false;
+    this.base = undefined;
+    this.transactionDeadline = Number.POSITIVE_INFINITY;
+    this.idleTimer?.cancel();
+    this.#totalTimer?.cancel();
+  }
+}
