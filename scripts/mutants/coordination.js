@@ -38,8 +38,8 @@ export const coordination = [
     patches: [
       [
         'core/machine/reader/changed-tables.ts',
-        'if (name !== SCHEMA && [',
-        'if (name !== SCHEMA && index % 5 !== 0 && [',
+        'if (name !== SCHEMA && roots',
+        'if (name !== SCHEMA && index % 5 !== 0 && roots',
       ],
     ],
     fallback: ['core/machine/reader/changed-tables.test.ts', 'no change is left out'],

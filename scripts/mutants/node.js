@@ -113,7 +113,7 @@ export const node = [
     patches: [
       [
         'core/machine/writer/group-commit.ts',
-        'if (members.at(-1)?.end !== undefined && commits(connection)) {\n        this.#answer(members, database, before);',
+        'if (members.at(-1)?.end !== undefined && commits(connection)) {\n      this.#answer(members, database, before);',
         'if (members.at(-1)?.end !== undefined) {\n        this.#answer(members, database, before);\n        commits(connection);',
       ],
     ],

@@ -11,25 +11,17 @@ export class SharedDirectory implements ReaderDirectory {
   /** For `readPlace` see `SlotMemory`. */
   constructor(port: Port<never, DirectoryMessage>, readPlace?: ReadPlace) {
     this.#port = port;
-    // A version may use a slab whose message is still waiting in the port.
     if (readPlace !== undefined) this.#memory.readPlace = readPlace;
+    // A version may use a slab whose message is still waiting in the port.
     this.#memory.onMissingPart = () => port.drain();
     port.onMessage((message) => this.#take(message));
   }
 
   #take(message: DirectoryMessage): void {
-    switch (message.kind) {
-      case 'slab':
-      case 'checksums':
-      case 'cache':
-        this.#memory.add(message);
-        return;
-      case 'store':
-        this.#stores.set(message.name, new SharedPageReader(this.#memory, message.store));
-        return;
-      case 'store-removed':
-        this.#stores.delete(message.name);
-    }
+    if (message.kind === 'store') {
+      this.#stores.set(message.name, new SharedPageReader(this.#memory, message.store));
+    } else if (message.kind === 'store-removed') this.#stores.delete(message.name);
+    else this.#memory.add(message);
   }
 
   find(name: string): ReadableStore | undefined {

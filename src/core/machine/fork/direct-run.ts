@@ -1,5 +1,11 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
+import type { Described, RowFormat } from '../messages.ts';
+import { describe } from '../statement/cursor.ts';
+import { attempt, needsOwnConnection, readOnly } from '../statement/failure.ts';
+import { guess } from '../statement/placement.ts';
+
+const QUERIES_ONLY = 'a local read takes queries only';
 
 /** Limit of a query on a thread that has other work, too. */
 export interface Budget {
@@ -50,9 +56,9 @@ export class DirectRun {
     return this.#spent(now > this.#deadlineMs);
   }
 
-  #spent(now: boolean): boolean {
+  #spent(isSpent: boolean): boolean {
     if (!this.#querying) return false;
-    if (now) this.#tooLong = true;
+    this.#tooLong ||= isSpent;
     return this.#tooLong;
   }
 
@@ -80,6 +86,18 @@ export class DirectRun {
         throw error;
       }
     });
+  }
+
+  /** Compiles a statement of any kind, without running it; undefined = another thread must do that. */
+  describe(connection: Connection, sql: string, format: RowFormat): Described | undefined {
+    // Some pragmas already act when they are compiled.
+    if (guess(sql).placement === 'state') return undefined;
+    return attempt(() =>
+      this.within(connection, () => ({
+        kind: 'described',
+        description: describe(connection, sql, format),
+      })),
+    );
   }
 
   /** Calls `work`, which may use SQLite, within the limit. */
@@ -112,7 +130,7 @@ export class DirectRun {
 /** Throws unless the statement is a query and the only one of its text. */
 function refuseOthers(connection: Connection, statement: Statement, sql: string): void {
   // BEGIN and COMMIT count as read-only; they would move the version that a snapshot keeps.
-  if (!statement.readonly || !statement.hasColumns) throw readOnly();
+  if (!statement.readonly || !statement.hasColumns) throw readOnly(QUERIES_ONLY);
   if (statement.usesCounters) {
     throw new QuorateError(
       'SESSION_STATE',
@@ -131,15 +149,6 @@ function prepare(connection: Connection, sql: string): Statement | undefined {
     return connection.prepare(sql);
   } catch (error) {
     // A statement that would change the state of the connection is refused, since all callers share it.
-    if (error instanceof QuorateError && error.code === 'SESSION_STATE') throw readOnly(error);
-    throw error;
+    throw needsOwnConnection(error) ? readOnly(QUERIES_ONLY, error) : error;
   }
-}
-
-function readOnly(cause?: Error): QuorateError {
-  return new QuorateError('SQLITE_READONLY', 'a local read takes queries only', {
-    rawCode: 8,
-    extendedCode: 'SQLITE_READONLY',
-    cause,
-  });
 }

@@ -1,7 +1,8 @@
 import { type LogIndex, logIndex, QuorateError } from '../../../common/base/index.ts';
 import { freshCounters, type Statement } from '../../engine/index.ts';
 import type { RequestEnd, RowFormat, ShortWork } from '../messages.ts';
-import { describe, TextCursor } from '../statement/cursor.ts';
+import { TextCursor } from '../statement/cursor.ts';
+import { attempt } from '../statement/failure.ts';
 import { resultOf } from '../statement/job.ts';
 import { guess } from '../statement/placement.ts';
 import { StatementRun } from '../statement/run.ts';
@@ -57,7 +58,11 @@ export class ShortReader {
     format: RowFormat,
   ): ShortAnswer | undefined {
     if (work.action === 'describe') {
-      return this.#describe(database, declaration, work.sql, format);
+      return attempt(() => {
+        const pin = this.#forks.newest(database, declaration);
+        const end = pin.use((connection, run) => run.describe(connection, work.sql, format));
+        return end && { index: logIndex(pin.index), rows: undefined, end };
+      });
     }
     const answer = this.read(database, declaration, work.sql, (statement) => {
       new TextCursor(work, format).bind(statement);
@@ -71,35 +76,7 @@ export class ShortReader {
     return { index, rows: taken.rows, end: { kind: 'done', results: [taken.result] } };
   }
 
-  /** Compiles a statement of any kind, without running it. */
-  #describe(
-    database: string,
-    declaration: string,
-    sql: string,
-    format: RowFormat,
-  ): ShortAnswer | undefined {
-    // Some pragmas already act when they are compiled.
-    if (guess(sql).placement === 'state') return undefined;
-    return attempt(() => {
-      const pin = this.#forks.newest(database, declaration);
-      const description = pin.use((connection, run) =>
-        run.within(connection, () => describe(connection, sql, format)),
-      );
-      const end = { kind: 'described', description } as const;
-      return { index: logIndex(pin.index), rows: undefined, end };
-    });
-  }
-
   close(): void {
     this.#forks.close();
-  }
-}
-
-function attempt<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    return undefined;
   }
 }

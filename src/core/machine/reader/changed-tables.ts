@@ -80,9 +80,9 @@ class Watched {
   readonly #began: number;
   readonly #trees: PageTrees;
   /** Names and root pages as JSON, and the roots by name. */
-  #tables = '';
-  #roots = new Map<string, ReadonlySet<number>>();
-  #cookie = 0;
+  #tables: string;
+  #roots: ReadonlyMap<string, readonly number[]>;
+  #cookie: number;
   /** For each table, the log index of the look that found its last change. */
   readonly #changed = new Map<string, number>();
 
@@ -95,7 +95,7 @@ class Watched {
     this.#roots = rootsIn(tables);
     this.#tables = tables;
     this.#cookie = this.#schemaCookie(pin);
-    this.#trees.update(undefined, pin.version, [], all(this.#roots));
+    this.#trees.update(undefined, pin.version, [], new Set([...this.#roots.values()].flat()));
   }
 
   /** Returns the tables that have changed after a log index, or all if that is unknown. */
@@ -126,37 +126,29 @@ class Watched {
     if (tables !== this.#tables) {
       const roots = rootsIn(tables);
       for (const name of new Set([...this.#roots.keys(), ...roots.keys()])) {
-        if (`${[...(this.#roots.get(name) ?? [])]}` !== `${[...(roots.get(name) ?? [])]}`) {
-          this.#note(name, index);
-        }
+        if (this.#roots.get(name)?.join() !== roots.get(name)?.join()) this.#note(name, index);
       }
       this.#tables = tables;
       this.#roots = roots;
     }
-    this.#trees.update(before, next.version, pages, all(this.#roots));
+    this.#trees.update(before, next.version, pages, new Set([...this.#roots.values()].flat()));
     const changed = this.#trees.treesOf(pages);
     for (const [name, roots] of this.#roots) {
-      if (name !== SCHEMA && [...roots].some((root) => changed.has(root))) this.#note(name, index);
+      if (name !== SCHEMA && roots.some((root) => changed.has(root))) this.#note(name, index);
     }
   }
 }
 
 /** Returns the root pages of tables and their indexes, by the name of the table. */
-function rootsIn(tables: string): Map<string, Set<number>> {
-  const roots = new Map([[SCHEMA, new Set([1])]]);
+function rootsIn(tables: string): Map<string, number[]> {
+  const roots = new Map([[SCHEMA, [1]]]);
   for (const [name, root] of tablesIn(tables)) {
-    if (!roots.get(name)?.add(root)) roots.set(name, new Set([root]));
+    if (!roots.get(name)?.push(root)) roots.set(name, [root]);
   }
   return roots;
 }
 
-function all(roots: ReadonlyMap<string, ReadonlySet<number>>): Set<number> {
-  return new Set([...roots.values()].flatMap((each) => [...each]));
-}
-
-/**
- * Reads a program's description of its tables. It comes in SQL that anybody can send. Throws QuorateError SQLITE_ERROR.
- */
+/** Reads a program's description of its tables, which anybody can send. Throws QuorateError SQLITE_ERROR. */
 function tablesIn(text: string): (readonly [name: string, root: number])[] {
   try {
     const list: unknown = JSON.parse(text);
@@ -164,22 +156,14 @@ function tablesIn(text: string): (readonly [name: string, root: number])[] {
   } catch {
     // The text is not JSON.
   }
-  throw new QuorateError(
-    'SQLITE_ERROR',
-    'quorate_changes() needs the tables as [[name, root page], …]',
-    {
-      rawCode: 1,
-    },
-  );
+  const message = 'quorate_changes() needs the tables as [[name, root page], …]';
+  throw new QuorateError('SQLITE_ERROR', message, { rawCode: 1 });
 }
 
 function isTable(value: unknown): value is readonly [name: string, root: number] {
-  return (
-    Array.isArray(value) &&
-    typeof value[0] === 'string' &&
-    value[1] > 0 &&
-    Number.isSafeInteger(value[1])
-  );
+  if (!Array.isArray(value)) return false;
+  const [name, root] = value;
+  return typeof name === 'string' && Number.isSafeInteger(root) && root > 0;
 }
 
 /** Excludes tables of the engine, of locks and of SQLite itself. */

@@ -78,9 +78,8 @@ export class TextCursor implements WorkCursor {
     const parameters = this.#parameters;
     if (parameters.kind === 'named') {
       for (const [name, value] of parameters.values) {
-        const index = findParameter(statement, name);
+        const index = refuses ? parameterIndex(statement, name) : findParameter(statement, name);
         if (index > 0) bindValue(statement, index, value);
-        else if (refuses) throw unknownName(name);
       }
       return;
     }
@@ -100,8 +99,7 @@ export class TextCursor implements WorkCursor {
     const statement = must(this.#statement);
     this.index++;
     this.sql = undefined;
-    if (sql === undefined || !this.#isScript) return;
-    if (statement.sql.length === sql.length) return;
+    if (sql === undefined || !this.#isScript || statement.sql.length === sql.length) return;
     assert(statement.tail > this.#offset, 'a statement of no bytes');
     this.#text ??= utf8(sql);
     this.#offset = statement.tail;
@@ -176,15 +174,8 @@ export class BatchCursor implements WorkCursor {
 
 /** Returns undefined for work without statements. */
 export function workCursor({ work, format }: Submit): WorkCursor | undefined {
-  switch (work.action) {
-    case 'statement':
-    case 'script':
-      return new TextCursor(work, format);
-    case 'batch':
-      return new BatchCursor(work.statements);
-    default:
-      return undefined;
-  }
+  if (work.action === 'statement' || work.action === 'script') return new TextCursor(work, format);
+  return work.action === 'batch' ? new BatchCursor(work.statements) : undefined;
 }
 
 /** Compiles a statement and describes it. Throws QuorateError: SQLite's errors, EMPTY_STATEMENT. */
@@ -211,16 +202,11 @@ export function quotesOf(format: RowFormat): DoubleQuotes {
   return format === 'dqlite' ? 'names-and-texts' : 'names';
 }
 
-/** Whether only white space, comments and semicolons follow the statement. */
-function isTailEmpty({ sql: { length } }: Statement, sql: string): boolean {
-  if (length === sql.length) return true;
-  const rest = sql.slice(length);
-  return statementStart(rest) >= rest.length;
-}
-
-/** Throws STATEMENT_TAIL if the text contains more than this statement. */
+/** Throws STATEMENT_TAIL if more than white space, comments and semicolons follow the statement in its text. */
 function withoutTail(statement: Statement | undefined, sql: string): Statement | undefined {
-  if (statement === undefined || isTailEmpty(statement, sql)) return statement;
+  if (statement === undefined || statement.sql.length === sql.length) return statement;
+  const rest = sql.slice(statement.sql.length);
+  if (statementStart(rest) >= rest.length) return statement;
   statement.release();
   const text = 'the text has more than one statement: use executeMultiple, or batch';
   throw new QuorateError('STATEMENT_TAIL', text, { rawCode: RAW_CODE.error });
@@ -242,12 +228,8 @@ function findParameter(statement: Statement, name: string): number {
 /** Like `findParameter`, but throws PARAMETERS if there is none. */
 export function parameterIndex(statement: Statement, name: string): number {
   const index = findParameter(statement, name);
-  if (index === 0) throw unknownName(name);
+  if (index === 0) throw parameterError(`the statement has no parameter ${name}`, RAW_CODE.range);
   return index;
-}
-
-function unknownName(name: string): QuorateError {
-  return parameterError(`the statement has no parameter ${name}`, RAW_CODE.range);
 }
 
 export function tooManyParameters(count: number, { parameterCount }: Statement): QuorateError {

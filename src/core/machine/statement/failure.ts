@@ -10,6 +10,7 @@ export const RAW_CODE = {
   interrupt: 9,
   ioError: 10,
   full: 13,
+  misuse: 21,
   range: 25,
   /** The transaction must begin again. Programs written for dqlite do that by themselves. */
   busySnapshot: 517,
@@ -30,13 +31,25 @@ export function errorOf(reason: RequestFailure): QuorateError {
   return new QuorateError(reason.code, reason.message, reason);
 }
 
+/** Returns undefined if `work` fails with a QuorateError, for callers that have another way to do it. */
+export function attempt<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    return undefined;
+  }
+}
+
 /** For statements that must not write. */
 export function readOnly(
   message = "a transaction or batch of mode 'read' cannot write: begin it with mode 'write'",
+  cause?: unknown,
 ): QuorateError {
   return new QuorateError('SQLITE_READONLY', message, {
     rawCode: RAW_CODE.readonly,
     extendedCode: 'SQLITE_READONLY',
+    cause,
   });
 }
 

@@ -381,7 +381,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
 
   #reasonToStop(request: Job<JobSession>, now: number): StopReason | undefined {
     if (now >= request.deadline) return 'timeout';
-    if (now >= request.transactionDeadline) return 'total';
+    if (now >= request.session.transactionDeadline) return 'total';
     if (now >= this.graceEnd) return 'transfer';
     if (this.#statementMs > 0 && now - this.#started >= this.#statementMs) return 'statement';
     if (now - this.#since < this.#options.unlimitedMs || request.isLimited) return undefined;

@@ -31,7 +31,6 @@ export class StatementRun {
   readonly #inBatch: boolean;
   /** Created for the first batch, since most writing statements have none. */
   #writer: RowsWriter | undefined;
-  #isOpen = false;
   #columns = 0;
   /** True after at least one step. SQLite has then pinned the version that the statement sees. */
   stepped = false;
@@ -52,40 +51,34 @@ export class StatementRun {
   advance(): Uint8Array | undefined {
     assert(!this.done, 'a finished statement was advanced');
     const { statement } = this;
+    let batch: RowsWriter | undefined;
     for (;;) {
       const isRow = statement.step();
       this.stepped = true;
       if (!isRow) break;
       if (this.#mode === 'drop') continue;
       if (this.#mode === 'refuse') throw rowsNotExpected();
-      const writer = this.#open();
-      writeRow(writer, statement, this.#columns);
-      if (writer.full) return this.#end(writer, true);
+      batch ??= this.#beginBatch();
+      writeRow(batch, statement, this.#columns);
+      if (batch.full) return batch.end(true);
     }
     this.done = true;
     if (this.#mode !== 'send') return undefined;
     // An empty result also contains the names of its columns.
     const none = this.#writer === undefined && statement.columns.names.length === 0;
     if (none && this.#format === 'extension') return this.#inBatch ? COLUMNLESS_ROWS : undefined;
-    return this.#end(this.#open(), false);
+    return (batch ?? this.#beginBatch()).end(false);
   }
 
-  /** Returns the open batch. */
-  #open(): RowsWriter {
+  #beginBatch(): RowsWriter {
     if (this.#writer === undefined) {
       // The columns are read only now, because the first step recompiles the statement after a change of the schema.
       const { names, types } = this.statement.columns;
       this.#writer = rowsWriter(this.#format);
       this.#columns = names.length;
       this.#writer.beginFirst(names, types);
-    } else if (!this.#isOpen) this.#writer.beginNext();
-    this.#isOpen = true;
+    } else this.#writer.beginNext();
     return this.#writer;
-  }
-
-  #end(writer: RowsWriter, more: boolean): Uint8Array {
-    this.#isOpen = false;
-    return writer.end(more);
   }
 
   /** Resets the statement and returns it to its connection. */
