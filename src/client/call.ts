@@ -4,7 +4,7 @@ import {
   type Limited,
   onAbort,
   QuorateError,
-  type Timer,
+  withResolvers,
 } from '../common/base/index.ts';
 import { NotAnswered } from './errors.ts';
 
@@ -95,48 +95,54 @@ export class Call implements Limited {
     this.#unlisten?.();
   }
 
-  /** Throws NotAnswered if the call is over. */
-  check(): void {
-    if (this.ended !== undefined) throw this.#notSent(this.ended);
+  /** Adds a listener, or calls it at once if the call is over. */
+  listen(listener: EndListener): void {
+    if (this.ended === undefined) this.listeners.add(listener);
+    else listener.callEnded(this.ended);
   }
 
-  #notSent(reason: QuorateError): NotAnswered {
-    return new NotAnswered(reason.message, false, reason);
+  /** Throws NotAnswered if the call is over. */
+  check(): void {
+    if (this.ended !== undefined) throw notSent(this.ended);
   }
 
   /** Resolves to the promise's result, or rejects with NotAnswered if the call ends first. */
   race<T>(promise: Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      if (this.ended !== undefined) {
-        reject(this.#notSent(this.ended));
-        promise.catch(() => undefined);
-        return;
-      }
-      const listener = { callEnded: (reason: QuorateError) => reject(this.#notSent(reason)) };
-      this.listeners.add(listener);
-      promise.then(
-        (value) => {
-          this.listeners.delete(listener);
-          resolve(value);
-        },
-        (error: unknown) => {
-          this.listeners.delete(listener);
-          reject(error);
-        },
-      );
+      const listener: EndListener = { callEnded: (reason) => reject(notSent(reason)) };
+      this.listen(listener);
+      void promise.then(resolve, reject).then(() => this.listeners.delete(listener));
     });
+  }
+
+  /** Like `race`. If the time is over first, the error names the obstacle. */
+  async waitFor(promise: Promise<void>, obstacle: () => string): Promise<void> {
+    const before = this.obstacle;
+    this.obstacle = obstacle;
+    try {
+      await this.race(promise);
+    } finally {
+      this.obstacle = before;
+    }
   }
 
   /** Waits for this time, or until `wake` resolves. Throws NotAnswered when the call ends. */
   async sleep(delayMs: number, wake?: Promise<unknown>): Promise<void> {
-    let timer: Timer | undefined;
-    const slept = new Promise<void>((resolve) => {
-      timer = this.clock.after(delayMs, resolve);
-    });
+    const slept = withResolvers<void>();
+    const timer = this.clock.after(delayMs, slept.resolve);
     try {
-      await this.race<unknown>(wake === undefined ? slept : Promise.race([slept, wake]));
+      await this.race(wake === undefined ? slept.promise : Promise.race([slept.promise, wake]));
     } finally {
-      timer?.cancel();
+      timer.cancel();
     }
   }
+}
+
+function notSent(reason: QuorateError): NotAnswered {
+  return new NotAnswered(reason.message, false, reason);
+}
+
+/** Waits for a time, outside of any call. */
+export function pause(clock: Clock, delayMs: number): Promise<void> {
+  return new Promise((resolve) => clock.after(delayMs, resolve));
 }

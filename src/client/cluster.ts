@@ -10,8 +10,7 @@ import {
 import type { ClientRequest, ClientResponse } from '../common/wire/index.ts';
 import { Call } from './call.ts';
 import type { ClientContext } from './context.ts';
-import { asQuorateError, NotAnswered, tlsRefusal } from './errors.ts';
-import { connectionLost } from './links/dispatcher.ts';
+import { asQuorateError, connectionLost, NotAnswered, tlsRefusal } from './errors.ts';
 import { ExtensionLink } from './links/extension-link.ts';
 import type { Place } from './links/link.ts';
 import { dialWithin, PlainConnection } from './links/plain-connection.ts';

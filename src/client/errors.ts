@@ -71,6 +71,28 @@ export function undecided(ended: QuorateError): QuorateError {
   return changed(ended, changes, `${ended.message}; ${text}`);
 }
 
+/** The call ended before the write reached a server that would have executed it. */
+export function notExecuted(ended: QuorateError, write: boolean): QuorateError {
+  return write ? withOutcome(ended, 'rolled-back') : ended;
+}
+
+/** The connection ended while a write was on its way, so its outcome is unknown. */
+export function outcomeUnknown(cause: Error): QuorateError {
+  return new QuorateError(
+    'OUTCOME_UNKNOWN',
+    `the connection was lost before the result arrived (${cause.message}); the write may or may not be in effect: read what it would have written before you write it again`,
+    { outcome: 'unknown', cause },
+  );
+}
+
+export function connectionLost(cause: Error, outcome?: 'rolled-back'): QuorateError {
+  return new QuorateError('CONNECTION_LOST', `the connection was lost: ${cause.message}`, {
+    retryable: true,
+    outcome,
+    cause,
+  });
+}
+
 function changed(
   error: QuorateError,
   changes: QuorateErrorOptions,
@@ -96,6 +118,16 @@ export class NotAnswered extends Error {
     this.sent = sent;
     this.ended = ended;
   }
+
+  /**
+   * Returns the error for the caller if the request must not be sent again: its call has ended, or it is a write that
+   * may have been executed.
+   */
+  final(write: boolean): QuorateError | undefined {
+    const isInDoubt = write && this.sent;
+    if (this.ended === undefined) return isInDoubt ? outcomeUnknown(this) : undefined;
+    return isInDoubt ? undecided(this.ended) : notExecuted(this.ended, write);
+  }
 }
 
 /**
@@ -105,6 +137,10 @@ export class NotAnswered extends Error {
 export function tlsRefusal(error: unknown): QuorateError | undefined {
   const cause = error instanceof NotAnswered ? error.cause : error;
   return cause instanceof QuorateError && cause.code === 'TLS_REFUSED' ? cause : undefined;
+}
+
+export function transactionAborted(message: string): QuorateError {
+  return new QuorateError('TX_ABORTED', message, { outcome: 'rolled-back', retryable: true });
 }
 
 export function closedError(what: string): QuorateError {

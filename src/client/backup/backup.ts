@@ -10,8 +10,7 @@ import {
 } from '../../common/base/index.ts';
 import { DumpDecoder, encodeClientRequest } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
-import { NotAnswered } from '../errors.ts';
-import { connectionLost } from '../links/dispatcher.ts';
+import { connectionLost, NotAnswered } from '../errors.ts';
 import { HANDSHAKE } from '../links/plain-connection.ts';
 import { plainFailure } from '../links/plain-failure.ts';
 import type { BackupOptions } from '../types.ts';

@@ -1,9 +1,11 @@
-import { type Outcome, QuorateError } from '../../common/base/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import {
+  connectionLost,
   failureDetails,
   isInterruption,
   NotAnswered,
+  notExecuted,
   tlsRefusal,
   undecided,
   withOutcome,
@@ -40,23 +42,26 @@ export class Dispatcher {
 
   /** Runs a task to its result. Throws QuorateError only. */
   async run<T>(task: Task, call: Call, attempt: Attempt<T>): Promise<T> {
+    const tracker = this.#tracker;
     const failed: string[] = [];
     for (let attempts = 0; ; attempts++) {
       let link: Link | undefined;
       if (call.ended !== undefined) throw notExecuted(call.ended, task.write);
+      const address = task.readFrom === 'leader' ? undefined : this.#choose(task, failed);
       try {
-        const address = task.readFrom === 'leader' ? undefined : this.#choose(task, failed);
         // Most tasks need not wait for a connection.
-        link = address === undefined ? this.#tracker.leading : this.#tracker.ready(address);
-        link ??= await this.#connect(address, failed, call);
+        link = address === undefined ? tracker.leading : tracker.ready(address);
+        link ??= await (address === undefined ? tracker.leader(call) : tracker.link(address, call));
         return await attempt(link);
       } catch (error) {
-        const reason = this.#judge(error, task, link, failed, call);
+        const reason = this.#judge(error, task, link, call);
+        const tried = link?.address ?? address;
+        if (tried !== undefined) failed.push(tried);
         call.lastFailure = reason;
         if (call.ended !== undefined) throw notExecuted(call.ended, task.write);
         const refused = reason instanceof QuorateError && reason.leader !== undefined;
         if (attempts >= IMMEDIATE_RETRIES || !(refused || link === undefined)) {
-          await this.#tracker.backoff(attempts, call).catch(() => undefined);
+          await tracker.backoff(attempts, call).catch(() => undefined);
         }
       }
     }
@@ -70,29 +75,13 @@ export class Dispatcher {
     return readFrom === 'any' ? this.#tracker.pick(failed) : undefined;
   }
 
-  async #connect(address: string | undefined, failed: string[], call: Call): Promise<Link> {
-    if (address === undefined) return this.#tracker.leader(call);
-    try {
-      return await this.#tracker.link(address, call);
-    } catch (error) {
-      failed.push(address);
-      throw error;
-    }
-  }
-
   /** Returns why the attempt has failed if the task may be repeated. Otherwise throws the error for the caller. */
-  #judge(error: unknown, task: Task, link: Link | undefined, failed: string[], call: Call): Error {
+  #judge(error: unknown, task: Task, link: Link | undefined, call: Call): Error {
     if (error instanceof NotAnswered) {
-      if (link !== undefined) failed.push(link.address);
       if (link?.closed) this.#tracker.onLost(link.address);
-      if (error.ended !== undefined) {
-        throw error.sent && task.write
-          ? undecided(error.ended)
-          : notExecuted(error.ended, task.write);
-      }
-      if (error.sent && task.write) throw outcomeUnknown(error);
       const refusal = isOneServer(task.readFrom) ? tlsRefusal(error) : undefined;
-      if (refusal !== undefined) throw refusal;
+      const final = error.final(task.write) ?? refusal;
+      if (final !== undefined) throw final;
       if (task.repeatable?.() === false) throw connectionLost(error);
       return error;
     }
@@ -100,12 +89,10 @@ export class Dispatcher {
     if (link === undefined) throw tlsRefusal(error) ? notExecuted(error, task.write) : error;
     if (call.ended !== undefined && isInterruption(error)) {
       if (!task.write) throw call.ended;
-      const outcome = outcomeOfAll(error);
+      const outcome = hasEffects(error) ? 'unknown' : (error.outcome ?? 'unknown');
       throw outcome === 'unknown' ? undecided(call.ended) : withOutcome(call.ended, outcome, false);
     }
-    failed.push(link.address);
-    const notLeader = error.code === 'NOT_LEADER';
-    if (notLeader) this.#tracker.onRefused(link.address, error.leader);
+    if (error.code === 'NOT_LEADER') this.#tracker.onRefused(link.address, error.leader);
     if (task.repeatable?.() === false || !mayRepeat(error, task.write)) throw error;
     return error;
   }
@@ -116,43 +103,16 @@ const QUEUE: ReadonlySet<string> = new Set(['WRITE_QUEUE_TIMEOUT', 'WRITE_QUEUE_
 
 function mayRepeat(error: QuorateError, write: boolean): boolean {
   if (!write) return error.retryable || error.code === 'NOT_LEADER';
-  if ((failureDetails(error)?.statementsInEffect ?? 0) > 0) return false;
+  if (hasEffects(error) || QUEUE.has(error.code)) return false;
   if (error.outcome === 'unknown' || error.outcome === 'committed') return false;
-  if (QUEUE.has(error.code)) return false;
   return error.code === 'NOT_LEADER' || (error.retryable && error.outcome === 'rolled-back');
 }
 
-/**
- * A script with effects can neither count as failed nor be repeated. So its own error, which says what is in effect,
- * replaces the end of the call.
- */
-function outcomeOfAll(error: QuorateError): Outcome {
-  if ((failureDetails(error)?.statementsInEffect ?? 0) > 0) return 'unknown';
-  return error.outcome ?? 'unknown';
+/** Whether statements of a failed script stay in effect. Such a script can neither count as undone nor be repeated. */
+function hasEffects(error: QuorateError): boolean {
+  return (failureDetails(error)?.statementsInEffect ?? 0) > 0;
 }
 
 function isOneServer(readFrom: ReadFrom | undefined): boolean {
   return readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader';
-}
-
-/** The call ended before the write reached a server that would have executed it. */
-function notExecuted(ended: QuorateError, write: boolean): QuorateError {
-  return write ? withOutcome(ended, 'rolled-back') : ended;
-}
-
-/** The connection ended while a write was on its way, so its outcome is unknown. */
-export function outcomeUnknown(cause: Error): QuorateError {
-  return new QuorateError(
-    'OUTCOME_UNKNOWN',
-    `the connection was lost before the result arrived (${cause.message}); the write may or may not be in effect: read what it would have written before you write it again`,
-    { outcome: 'unknown', cause },
-  );
-}
-
-export function connectionLost(cause: Error, outcome?: 'rolled-back'): QuorateError {
-  return new QuorateError('CONNECTION_LOST', `the connection was lost: ${cause.message}`, {
-    retryable: true,
-    outcome,
-    cause,
-  });
 }

@@ -29,13 +29,11 @@ export type SenderKind = 'free' | 'begun' | 'writer' | 'reader';
  * all places, so that readers always find some.
  */
 const KINDS = ['free', 'begun', 'writer', 'reader'] as const;
-/** Kinds that may wait for their turn to write. */
-const MAY_WAIT: Readonly<Record<SenderKind, boolean>> = {
-  free: false,
-  begun: true,
-  writer: true,
-  reader: false,
-};
+
+/** Whether a sender of this kind may wait for its turn to write. */
+function mayWait(kind: SenderKind): boolean {
+  return kind === 'begun' || kind === 'writer';
+}
 
 /** Sends requests in the order of their calls: a stream, or one request by itself. */
 export interface Sender {
@@ -69,11 +67,9 @@ export interface ExchangePort {
   readonly clock: Clock;
   /** Sends a request that has a place. If it throws, nothing was sent. */
   begin(exchange: Exchange): void;
-  /** The request no longer waits for a place. */
-  leave(exchange: Exchange): void;
   send(request: ExtensionRequest): void;
-  /** If the answer still comes, it is ignored. */
-  abandon(request: number): void;
+  /** The request no longer waits for a place. If it was sent and its answer still comes, that is ignored. */
+  abandon(exchange: Exchange): void;
 }
 
 /**
@@ -94,8 +90,8 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly #run: Run | undefined;
   readonly #handler: RowsHandler | undefined;
   readonly #readers: ExtensionRowsReader[] = [];
-  /** Ends the wait for a place. */
-  #placed: () => void = NOTHING;
+  /** `explain` of the call before the request waited for a place. */
+  #explainBefore: (() => string) | undefined;
   #grace: Timer | undefined;
   /** Batches that the caller has received and not taken. */
   #untaken = 0;
@@ -127,17 +123,14 @@ export class Exchange implements Pending, Waiter, EndListener {
 
   /** The request has no place yet. `explain` returns the reason, for the message after a timeout. */
   wait(explain: () => string): void {
-    const { call } = this;
-    const before = call.explain;
-    call.explain = explain;
-    call.listeners.add(this);
-    this.#placed = () => {
-      call.explain = before;
-    };
+    this.#explainBefore = this.call.explain;
+    this.call.explain = explain;
+    this.call.listeners.add(this);
   }
 
+  /** Sends the request after its wait for a place. */
   send(): void {
-    this.#placed();
+    this.call.explain = this.#explainBefore;
     try {
       this.#port.begin(this);
     } catch (error) {
@@ -158,8 +151,7 @@ export class Exchange implements Pending, Waiter, EndListener {
     const port = this.#port;
     const { request } = this;
     const giveUp = (): void => {
-      if (request === 0) port.leave(this);
-      else port.abandon(request);
+      port.abandon(this);
       this.#answer.reject(new NotAnswered(reason.message, request !== 0, reason));
     };
     if (request !== 0) port.send({ type: 'cancel', request });
@@ -262,26 +254,24 @@ export class RequestWindow {
     const taken = this.#unanswered.size;
     if (kind === 'free') return taken < size;
     if (taken >= size - Math.floor(size / 8)) return false;
-    return !MAY_WAIT[kind] || this.#writers < Math.max(1, size - Math.ceil(size / 4));
+    return !mayWait(kind) || this.#writers < Math.max(1, size - Math.ceil(size / 4));
   }
 
   sent(request: number, pending: Pending): void {
     this.#unanswered.set(request, pending);
-    if (MAY_WAIT[pending.senderKind]) this.#writers++;
+    if (mayWait(pending.senderKind)) this.#writers++;
   }
 
-  /** Another object now handles the answers to a request. */
-  replace(request: number, pending: Omit<Pending, 'senderKind'>): void {
+  /** Keeps the place of a request whose answers nobody wants. `end` is called with the final one. */
+  ignore(request: number, end: () => void = NOTHING): void {
     const senderKind = this.#unanswered.get(request)?.senderKind ?? 'reader';
-    this.#unanswered.set(request, { ...pending, senderKind });
+    this.#unanswered.set(request, { until: 0, senderKind, rows: NOTHING, end });
   }
 
   /** Frees the place of a request. Returns the object that waits for its answer. */
   answered(request: number): Pending | undefined {
-    const pending = this.#unanswered.get(request);
-    if (pending === undefined) return undefined;
-    this.#unanswered.delete(request);
-    if (MAY_WAIT[pending.senderKind]) this.#writers--;
+    const pending = this.#unanswered.take(request);
+    if (pending !== undefined && mayWait(pending.senderKind)) this.#writers--;
     return pending;
   }
 
@@ -303,13 +293,14 @@ export class RequestWindow {
     return waiter;
   }
 
-  /** The connection has ended. Removes and returns all requests. */
-  clear(): { readonly unanswered: readonly Pending[]; readonly waiting: readonly Waiter[] } {
+  /** Fails all requests, since the connection has ended. Those that wait find that out when they are sent. */
+  close(reason: Error): void {
     const unanswered = this.all();
     this.#unanswered.clear();
-    const waiting = KINDS.flatMap((kind) => [...this.#waiting[kind]]);
-    for (const waiter of waiting) this.leave(waiter);
-    return { unanswered, waiting };
+    const waiting = KINDS.flatMap((kind) => this.#waiting[kind].splice(0));
+    this.waiting = 0;
+    for (const pending of unanswered) pending.end(reason);
+    for (const waiter of waiting) waiter.send();
   }
 
   /** Changes the kind of a sender, and moves its waiting requests to the queue of that kind. */

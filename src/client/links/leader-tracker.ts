@@ -8,8 +8,8 @@ import {
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
 import { NotAnswered } from '../errors.ts';
-import type { LeaderClaim, Link, LinkMember } from './link.ts';
-import type { LinkPool } from './pool.ts';
+import type { LeaderClaim, Link, LinkEvents, LinkMember } from './link.ts';
+import { LinkPool, type LinkPoolOptions } from './pool.ts';
 import { SearchFailures } from './search-failures.ts';
 
 /** If a server has not answered for this long, the next one is asked, too. */
@@ -26,18 +26,9 @@ const SIGN_OF_LIFE_MS = 2_000;
 /** Most known servers: configured ones, and members learned from the cluster. */
 const SERVERS_MAX = 64;
 
-export interface LeaderTrackerOptions {
-  readonly pool: LinkPool;
-  readonly deadlines: Deadlines;
-  readonly random: Random;
-  readonly servers: readonly string[];
-  /** Address of the node in this process. */
-  readonly local?: string | undefined;
-}
-
 /** Knows the servers of a cluster, and finds out which one leads. */
-export class LeaderTracker {
-  readonly #pool: LinkPool;
+export class LeaderTracker implements LinkEvents {
+  readonly pool: LinkPool;
   readonly #deadlines: Deadlines;
   readonly #random: Random;
   readonly #configured: readonly string[];
@@ -62,13 +53,12 @@ export class LeaderTracker {
   /** Resolves when something new is known of the leader. */
   #news = withResolvers<void>();
 
-  constructor(options: LeaderTrackerOptions) {
-    this.#pool = options.pool;
+  constructor(options: LinkPoolOptions, random: Random, servers: readonly string[]) {
+    this.pool = new LinkPool(options, this);
     this.#deadlines = options.deadlines;
-    this.#random = options.random;
-    const local = options.local === undefined ? [] : [options.local];
-    this.local = options.local;
-    this.#configured = distinct([...local, ...options.servers]);
+    this.#random = random;
+    this.local = options.localServer?.address;
+    this.#configured = distinct(this.local === undefined ? servers : [this.local, ...servers]);
   }
 
   #changed(): void {
@@ -83,7 +73,7 @@ export class LeaderTracker {
 
   /** The link to a server, if it is open and leads to this cluster. */
   ready(address: string): Link | undefined {
-    const link = this.#pool.ready(address);
+    const link = this.pool.ready(address);
     return link !== undefined && this.#trusts(link) ? link : undefined;
   }
 
@@ -97,7 +87,7 @@ export class LeaderTracker {
    * cluster.
    */
   async link(address: string, call: Call): Promise<Link> {
-    const link = await this.#pool.get(address, call);
+    const link = await this.pool.get(address, call);
     if (!this.#trusts(link)) await this.#checkCluster(link, call);
     if (!link.closed && address === this.#current) this.leading = link;
     return link;
@@ -116,7 +106,7 @@ export class LeaderTracker {
    */
   async #checkCluster(link: Link, call: Call): Promise<void> {
     try {
-      const own = await this.#pool.get(this.local ?? '', call);
+      const own = await this.pool.get(this.local ?? '', call);
       this.#own = { id: own.nodeId, members: await own.members(call) };
     } catch {
       call.check();
@@ -169,7 +159,7 @@ export class LeaderTracker {
    * deadlines.
    */
   async #leaveIfDead(address: string): Promise<void> {
-    const link = this.#pool.ready(address);
+    const link = this.pool.ready(address);
     if (link === undefined) return;
     const call = new Call(this.#deadlines, SIGN_OF_LIFE_MS);
     try {
@@ -210,33 +200,25 @@ export class LeaderTracker {
    * all servers refuse the connection.
    */
   async leader(call: Call): Promise<Link> {
-    call.explain = this.#explain;
+    call.explain = () => this.#obstacles.describe(this.servers);
     try {
-      return await this.#leader(call);
+      for (let attempt = 0; ; attempt++) {
+        const woken = this.#news.promise;
+        const address = this.#current ?? (await call.race(this.#search()));
+        if (address === undefined) this.#obstacles.checkRefusal(this.servers);
+        else {
+          try {
+            return await this.link(address, call);
+          } catch (error) {
+            if (!(error instanceof NotAnswered) || error.ended !== undefined) throw error;
+            this.#obstacles.failed(address, error);
+            this.onLost(address);
+          }
+        }
+        await this.backoff(attempt, call, woken);
+      }
     } finally {
       call.explain = undefined;
-    }
-  }
-
-  readonly #explain = (): string => this.#obstacles.describe(this.servers);
-
-  async #leader(call: Call): Promise<Link> {
-    for (let attempt = 0; ; attempt++) {
-      const woken = this.#news.promise;
-      const address = this.#current ?? (await call.race(this.#search()));
-      if (address !== undefined) {
-        try {
-          return await this.link(address, call);
-        } catch (error) {
-          if (!(error instanceof NotAnswered) || error.ended !== undefined) throw error;
-          this.#obstacles.failed(address, error);
-          this.onLost(address);
-        }
-      } else {
-        const refusal = this.#obstacles.refusal(this.servers);
-        if (refusal !== undefined) throw refusal;
-      }
-      await this.backoff(attempt, call, woken);
     }
   }
 
@@ -279,13 +261,9 @@ export class LeaderTracker {
         resolve(address);
       };
       const next = () => {
-        const address = queue.shift();
+        const address = queue.find((each) => !asked.has(each));
         if (address === undefined) {
           if (running === 0) finish(undefined);
-          return;
-        }
-        if (asked.has(address)) {
-          next();
           return;
         }
         asked.add(address);

@@ -13,6 +13,18 @@ export type RowsHandler = (
   taken: () => void,
 ) => void;
 
+/** Receives the answer to a request that returns one text. */
+export class TextAnswer {
+  /** '' = the request has returned no row. */
+  text = '';
+  readonly rows =
+    (): RowsHandler =>
+    (_statement, _columns, [row], taken) => {
+      this.text = String(row?.[0] ?? '');
+      taken();
+    };
+}
+
 /** What to run on a database, and who receives its rows. */
 export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | 'statements'> {
   /** Called for each attempt. If missing, the rows are dropped. */
@@ -93,8 +105,8 @@ export interface Link extends Place {
 }
 
 export interface LinkEvents {
-  leader(link: Link, claim: LeaderClaim): void;
+  onClaim(link: Link, claim: LeaderClaim): void;
   /** Requests are pending and nothing arrives. */
-  silent(link: Link): void;
-  closed(link: Link): void;
+  onSilent(address: string): void;
+  onLost(address: string): void;
 }

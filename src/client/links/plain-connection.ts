@@ -19,8 +19,8 @@ const ROWS_MORE = 0xee;
 interface Waiting {
   readonly afterQuery: boolean;
   rows(body: Uint8Array): void;
-  final(response: ClientResponse): void;
-  failed(reason: Error): void;
+  /** Called with the final answer, or with the reason why the connection ended before. */
+  end(result: ClientResponse | Error): void;
 }
 
 /** A connection with plain dqlite: a request, its answer, the next request (client-protocol.md). */
@@ -64,23 +64,19 @@ export class PlainConnection {
   #end(reason: Error): void {
     if (this.#closed !== undefined) return;
     this.#closed = reason;
-    const waiting = this.#waiting;
-    this.#waiting = undefined;
-    waiting?.failed(reason);
+    this.#waiting?.end(reason);
     this.#onClose(reason);
   }
 
   #receive({ type, body }: WireMessage): void {
     const waiting = this.#waiting;
     if (waiting === undefined) throw new DecodeError('an answer without a request');
-    const { afterQuery } = waiting;
-    const response = decodeClientResponse(type, body, { afterQuery });
+    const response = decodeClientResponse(type, body, { afterQuery: waiting.afterQuery });
     if (response.type === 'rows') {
       waiting.rows(response.body);
       if (body[body.length - 1] === ROWS_MORE) return;
     }
-    this.#waiting = undefined;
-    waiting.final(response);
+    waiting.end(response);
   }
 
   /**
@@ -99,18 +95,15 @@ export class PlainConnection {
       const message = encodeClientRequest(request);
       const listener = { callEnded: (reason: Error) => this.destroy(reason) };
       call.listeners.add(listener);
-      this.#waiting = {
-        afterQuery: request.type === 'query' || request.type === 'query-sql',
-        rows: onRows,
-        final: (response) => {
-          call.listeners.delete(listener);
-          resolve(response);
-        },
-        failed: (reason) => {
-          call.listeners.delete(listener);
-          reject(new NotAnswered(reason.message, true, call.ended, reason));
-        },
+      const afterQuery = request.type === 'query' || request.type === 'query-sql';
+      const end = (result: ClientResponse | Error): void => {
+        this.#waiting = undefined;
+        call.listeners.delete(listener);
+        if (result instanceof Error)
+          reject(new NotAnswered(result.message, true, call.ended, result));
+        else resolve(result);
       };
+      this.#waiting = { afterQuery, rows: onRows, end };
       this.#connection.write(message);
     });
   }

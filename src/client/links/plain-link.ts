@@ -7,7 +7,7 @@ import {
   sameAddress,
   withResolvers,
 } from '../../common/base/index.ts';
-import { firstKeyword, surelyReadOnly } from '../../common/sql/index.ts';
+import { surelyReadOnly } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { NotAnswered, withoutTransaction } from '../errors.ts';
 import type { StatementInfo } from '../types.ts';
@@ -22,11 +22,12 @@ import type {
   StreamOptions,
 } from './link.ts';
 import { dialWithin, PlainConnection } from './plain-connection.ts';
-import { type PlainSession, runPlain } from './plain-statement.ts';
+import { execSql, runPlain } from './plain-statement.ts';
 import {
   checkLone,
   isRead,
   leavesState,
+  mayBegin,
   refuseWrites,
   transactionEnd,
 } from './statement-effects.ts';
@@ -41,11 +42,21 @@ const IDLE_MS = 20_000;
 const SILENT_MS = 1_000;
 const UNKNOWN_FORMAT = 2n;
 
-interface PooledSession extends PlainSession {
+/** A node that speaks plain dqlite. */
+interface PlainNode {
+  readonly address: string;
+  /** Whether the node does not even refuse unknown requests. */
+  readonly old: boolean;
+  dial(): Promise<Connection>;
+}
+
+/** A connection with an open database, and its state as far as the client knows it. */
+interface PlainSession {
   readonly connection: PlainConnection;
   readonly database: string;
+  readonly old: boolean;
   inTransaction: boolean;
-  /** Whether something was set on the connection, so that nobody else may have it. */
+  /** Whether something may be left on the connection, so that nobody else may have it. */
   hasState: boolean;
   /** Clock.now() in ms when it was last given back. */
   idleSince: number;
@@ -55,49 +66,28 @@ interface PooledSession extends PlainSession {
 export class PlainLink implements Link {
   readonly protocol = 'plain';
   readonly address: string;
-  readonly #dial: () => Promise<Connection>;
+  readonly #node: PlainNode;
   readonly #events: LinkEvents;
   readonly #clock: Clock;
   readonly #admin: PlainConnection;
-  /** Whether the node does not even refuse unknown requests. */
-  readonly old: boolean;
   /**
    * Write transactions of this client, by database. A C node refuses to begin one while another one is open. Without this
    * order all would ask repeatedly, each on its own connection.
    */
   readonly #turns = new Map<string, Order>();
-  readonly #idle: PooledSession[] = [];
+  readonly #idle: PlainSession[] = [];
   readonly #sessions = new Set<PlainConnection>();
   #adminQueue: Promise<unknown> = Promise.resolve();
   /** 0 until it is known. */
   nodeId: NodeId = 0n;
   closed = false;
 
-  private constructor(
-    dial: () => Promise<Connection>,
-    admin: Connection,
-    address: string,
-    old: boolean,
-    events: LinkEvents,
-    clock: Clock,
-  ) {
-    this.#clock = clock;
-    this.#dial = dial;
-    this.address = address;
+  constructor(node: PlainNode, admin: Connection, events: LinkEvents, clock: Clock) {
+    this.address = node.address;
+    this.#node = node;
     this.#events = events;
-    this.old = old;
+    this.#clock = clock;
     this.#admin = new PlainConnection(admin, () => this.destroy());
-  }
-
-  /** Connects. Rejects if the node cannot be reached. */
-  static async open(
-    dial: () => Promise<Connection>,
-    address: string,
-    old: boolean,
-    events: LinkEvents,
-    clock: Clock,
-  ): Promise<PlainLink> {
-    return new PlainLink(dial, await dial(), address, old, events, clock);
   }
 
   /** Returns the end of a run. No answer has an index. */
@@ -113,7 +103,7 @@ export class PlainLink implements Link {
     for (const connection of [...this.#sessions]) connection.destroy(reason);
     this.#idle.length = 0;
     for (const turns of this.#turns.values()) turns.end();
-    this.#events.closed(this);
+    this.#events.onLost(this.address);
   }
 
   /** Waits for the turn to write. Returns a function that ends the turn. */
@@ -124,7 +114,8 @@ export class PlainLink implements Link {
   }
 
   /** Returns a connection with the open database, an idle one if there is one. */
-  async acquire(database: string, call: Call): Promise<PooledSession> {
+  async acquire(database: string, call: Call): Promise<PlainSession> {
+    const { address, old, dial } = this.#node;
     for (;;) {
       const at = this.#idle.findIndex((session) => session.database === database);
       if (at < 0) break;
@@ -132,11 +123,10 @@ export class PlainLink implements Link {
       if (this.#clock.now() - session.idleSince < IDLE_MS) return session;
       session.connection.destroy();
     }
-    if (this.closed) throw new NotAnswered(`the connection to ${this.address} is closed`, false);
-    const opened = await this.watched(dialWithin(this.#dial, this.address, call));
-    if (this.closed) {
-      opened.destroy();
-      throw new NotAnswered(`the connection to ${this.address} is closed`, false);
+    const opened = this.closed ? undefined : await this.watched(dialWithin(dial, address, call));
+    if (opened === undefined || this.closed) {
+      opened?.destroy();
+      throw new NotAnswered(`the connection to ${address} is closed`, false);
     }
     const connection = new PlainConnection(opened, () => this.#sessions.delete(connection));
     this.#sessions.add(connection);
@@ -145,17 +135,14 @@ export class PlainLink implements Link {
       await this.watched(connection.expect('db', open, call));
     } catch (error) {
       connection.destroy();
-      if (error instanceof NotAnswered) {
-        throw new NotAnswered(error.message, false, error.ended, error.cause);
-      }
-      throw error;
+      if (!(error instanceof NotAnswered)) throw error;
+      throw new NotAnswered(error.message, false, error.ended, error.cause);
     }
-    const clean = { inTransaction: false, hasState: false, idleSince: 0 };
-    return { connection, database, old: this.old, ...clean };
+    return { connection, database, old, inTransaction: false, hasState: false, idleSince: 0 };
   }
 
   /** Takes a connection back. It is used again only if its state is known to be clean. */
-  release(session: PooledSession, clean: boolean): void {
+  release(session: PlainSession, clean: boolean): void {
     if (session.connection.closed) return;
     const isClean = clean && !session.inTransaction && !session.hasState;
     if (isClean && !this.closed && this.#idle.length < IDLE_MAX) {
@@ -166,36 +153,29 @@ export class PlainLink implements Link {
 
   async run(run: Run, call: Call): Promise<RunEnd> {
     if (run.kind === 'statement') checkLone(run.statements[0].sql);
-    const hasState = mayLeaveState(run);
-    const results = await this.#lend(run.database, call, hasState, (session) =>
-      this.watched(runPlain(session, run, call)),
-    );
-    return this.ended(results, false);
+    return this.#lend(run.database, call, async (session) => {
+      session.hasState = mayLeaveState(run);
+      return this.ended(await this.watched(runPlain(session, run, call)), false);
+    });
   }
 
   /** Runs work on a connection of its own. */
-  async #lend<T>(
-    database: string,
-    call: Call,
-    hasState: boolean,
-    work: (session: PooledSession) => Promise<T>,
-  ): Promise<T> {
+  async #lend<T>(database: string, call: Call, work: (on: PlainSession) => Promise<T>): Promise<T> {
     const session = await this.acquire(database, call);
-    session.hasState = hasState;
-    let isClean = false;
     try {
       const result = await work(session);
-      isClean = true;
+      this.release(session, true);
       return result;
-    } finally {
-      this.release(session, isClean);
+    } catch (error) {
+      this.release(session, false);
+      throw error;
     }
   }
 
   /** Reports as long as a request is unanswered, since another server may lead by now while this one is frozen. */
   async watched<T>(answer: Promise<T>): Promise<T> {
     const tell = (): void => {
-      this.#events.silent(this);
+      this.#events.onSilent(this.address);
       timer = this.#clock.after(SILENT_MS, tell);
     };
     let timer = this.#clock.after(SILENT_MS, tell);
@@ -211,7 +191,7 @@ export class PlainLink implements Link {
   }
 
   describe(database: string, sql: string, call: Call): Promise<StatementInfo> {
-    return this.#lend(database, call, false, async ({ connection }) => {
+    return this.#lend(database, call, async ({ connection }) => {
       const request = { type: 'prepare', schema: 0, db: 0n, sql } as const;
       const prepared = await this.watched(connection.expect('stmt', request, call));
       const finalize = { type: 'finalize', db: 0, statement: prepared.statement } as const;
@@ -222,36 +202,29 @@ export class PlainLink implements Link {
   }
 
   /** Requests about the node and the cluster use one connection, one after another. */
-  async #ask<T>(ask: (connection: PlainConnection) => Promise<T>): Promise<T> {
+  #ask<T>(ask: (admin: PlainConnection) => Promise<T>): Promise<T> {
     const answer = this.#adminQueue.then(() => ask(this.#admin));
     this.#adminQueue = answer.catch(() => undefined);
     return answer;
   }
 
-  leaderClaim(call: Call): Promise<LeaderClaim> {
-    return this.#ask(async (connection) => {
-      const { id, address } = await connection.expect('server', { type: 'leader' }, call);
-      const self = sameAddress(address, this.address);
-      if (self) this.nodeId = id;
-      return { address, self };
-    });
+  async leaderClaim(call: Call): Promise<LeaderClaim> {
+    const request = { type: 'leader' } as const;
+    const { id, address } = await this.#ask((admin) => admin.expect('server', request, call));
+    const self = sameAddress(address, this.address);
+    if (self) this.nodeId = id;
+    return { address, self };
   }
 
   /** Whether the node answers a request that every node except C-1.11 refuses (client-protocol.md §8.13). */
-  refusesNothing(call: Call): Promise<boolean> {
-    return this.#ask(async (connection) => {
-      const request = { type: 'cluster', format: UNKNOWN_FORMAT } as const;
-      const answer = await connection.exchange(request, call);
-      return answer.type === 'servers';
-    });
+  async refusesNothing(call: Call): Promise<boolean> {
+    const request = { type: 'cluster', format: UNKNOWN_FORMAT } as const;
+    return (await this.#ask((admin) => admin.exchange(request, call))).type === 'servers';
   }
 
-  members(call: Call): Promise<readonly LinkMember[]> {
-    return this.#ask(async (connection) => {
-      const request = { type: 'cluster', format: 1n } as const;
-      const { servers } = await connection.expect('servers', request, call);
-      return servers;
-    });
+  async members(call: Call): Promise<readonly LinkMember[]> {
+    const request = { type: 'cluster', format: 1n } as const;
+    return (await this.#ask((admin) => admin.expect('servers', request, call))).servers;
   }
 }
 
@@ -263,10 +236,10 @@ class PlainStream implements LinkStream {
   readonly place: PlainLink;
   readonly #options: StreamOptions;
   /** Set with the first statement. */
-  #opening: Promise<PooledSession> | undefined;
+  #opening: Promise<PlainSession> | undefined;
   /** Set while this transaction has the turn among those of this client. */
   #endTurn: (() => void) | undefined;
-  #session: PooledSession | undefined;
+  #session: PlainSession | undefined;
   #closed = false;
   /** Statements that have not ended, even if their callers have given them up. */
   #running = 0;
@@ -307,14 +280,13 @@ class PlainStream implements LinkStream {
     const session = await this.#opening;
     this.#session = session;
     if (this.#closed) throw new NotAnswered('the transaction is closed', false);
-    const keyword = run.kind === 'statement' ? firstKeyword(run.statements[0].sql) : '';
     if (this.#options.readOnly) refuseWrites(run);
     session.hasState ||= mayLeaveState(run);
     const results = await this.#runInside(session, run, call);
-    if (keyword === 'BEGIN' || keyword === 'SAVEPOINT') session.inTransaction = true;
-    else if (run.kind === 'script') {
+    if (run.kind === 'script') {
       session.inTransaction = await this.place.watched(isInTransaction(session.connection, call));
-    } else if (transactionEnd(run) !== undefined) session.inTransaction = false;
+    } else if (mayBegin(run)) session.inTransaction = true;
+    else if (transactionEnd(run) !== undefined) session.inTransaction = false;
     return this.place.ended(results, session.inTransaction);
   }
 
@@ -322,7 +294,7 @@ class PlainStream implements LinkStream {
    * A failure may have ended the transaction, as INSERT OR ROLLBACK does, and no answer says so. Then the next
    * statement would run alone.
    */
-  async #runInside(session: PooledSession, run: Run, call: Call): Promise<RunEnd['results']> {
+  async #runInside(session: PlainSession, run: Run, call: Call): Promise<RunEnd['results']> {
     try {
       return await this.place.watched(runPlain(session, run, call));
     } catch (error) {
@@ -335,7 +307,7 @@ class PlainStream implements LinkStream {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    const release = (session: PooledSession): void => {
+    const release = (session: PlainSession): void => {
       this.place.release(session, this.#running === 0 && !session.inTransaction);
       this.#endTurn?.();
     };
@@ -351,11 +323,10 @@ const READ_ON_MS = 10_000;
  * is closed.
  */
 async function isInTransaction(connection: PlainConnection, call: Call): Promise<boolean> {
-  const control = { type: 'exec-sql', db: 0n, schema: 0, parameters: [] } as const;
   try {
-    const begun = await connection.exchange({ ...control, sql: 'begin' }, call);
+    const begun = await connection.exchange(execSql('begin'), call);
     if (begun.type === 'failure') return begun.message.includes('within a transaction');
-    const ended = await connection.exchange({ ...control, sql: 'rollback' }, call);
+    const ended = await connection.exchange(execSql('rollback'), call);
     if (ended.type !== 'result') connection.destroy();
   } catch {
     connection.destroy();

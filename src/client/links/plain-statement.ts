@@ -1,6 +1,7 @@
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { firstKeyword, placeholdersOf, surelyReadOnly } from '../../common/sql/index.ts';
 import {
+  type ClientRequest,
   parameterSchema,
   RowSetReader,
   type StatementResult,
@@ -17,22 +18,22 @@ const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'RE
 const NO_COLUMNS = 'not an error';
 const RETURNING = /\breturning\b/i;
 
-/** State of a plain connection with an open database, as far as the client knows it. */
-export interface PlainSession {
+/** Where the statements of one run are executed, and who receives their rows. */
+interface PlainRun {
   readonly connection: PlainConnection;
   /** C-1.11 and older: writes must not be sent as Query (client-protocol.md §13). */
   readonly old: boolean;
   readonly inTransaction: boolean;
+  readonly run: Run;
+  readonly call: Call;
+  readonly rows: RowsHandler | undefined;
 }
 
 /** Runs one statement. Throws QuorateError for failures, NotAnswered without an answer. */
 async function runStatement(
-  session: PlainSession,
+  { connection, old, inTransaction, run, call, rows }: PlainRun,
   statement: StatementText,
-  run: Pick<Run, 'integers'>,
-  call: Call,
-  rows: RowsHandler | undefined,
-  statementIndex: number,
+  statementIndex = 0,
 ): Promise<StatementResult> {
   const { sql } = statement;
   const parameters = positional(statement);
@@ -41,21 +42,17 @@ async function runStatement(
   const reading = surelyReadOnly(sql);
   const keyword = firstKeyword(sql);
   const ending = keyword === 'COMMIT' || keyword === 'END' || keyword === 'RELEASE';
-  const committing = !reading && (!session.inTransaction || ending);
+  const committing = !reading && (!inTransaction || ending);
   const returning = CHANGING.has(keyword) && !reading && RETURNING.test(sql);
   const execute = async (): Promise<StatementResult> => {
     const request = { type: 'exec-sql', ...sent } as const;
-    const result = await session.connection.expect('result', request, call, committing);
-    const changes = CHANGING.has(keyword) ? Number(result.rowsAffected) : 0;
-    return {
-      rowsAffected: changes,
-      lastInsertRowid: changes > 0 ? result.lastInsertRowid : 0n,
-      columns: [],
-      columnTypes: [],
-    };
+    const result = await connection.expect('result', request, call, committing);
+    const rowsAffected = CHANGING.has(keyword) ? Number(result.rowsAffected) : 0;
+    const lastInsertRowid = rowsAffected > 0 ? result.lastInsertRowid : 0n;
+    return { rowsAffected, lastInsertRowid, columns: [], columnTypes: [] };
   };
   if (!reading && keyword !== 'PRAGMA' && !returning) return execute();
-  if (returning && session.old) {
+  if (returning && old) {
     throw new QuorateError('NOT_SUPPORTED', 'this server cannot replicate RETURNING', {
       outcome: 'rolled-back',
     });
@@ -78,27 +75,28 @@ async function runStatement(
     rows?.(statementIndex, columns, batch, () => undefined);
   };
   try {
-    await session.connection.expect('rows', request, call, committing, undefined, take);
+    await connection.expect('rows', request, call, committing, undefined, take);
   } catch (error) {
     // Only SQLite knows whether a pragma has columns, and C refuses to query a statement without columns.
     const isWithoutColumns = error instanceof QuorateError && error.message === NO_COLUMNS;
     if (keyword !== 'PRAGMA' || !isWithoutColumns) throw error;
     return execute();
   }
-  return {
-    rowsAffected: returning ? count : 0,
-    lastInsertRowid: 0n,
-    columns,
-    columnTypes: columns.map(() => ''),
-  };
+  const columnTypes = columns.map(() => '');
+  return { rowsAffected: returning ? count : 0, lastInsertRowid: 0n, columns, columnTypes };
+}
+
+/** Returns the request that executes a text without parameters. */
+export function execSql(sql: string): ClientRequest {
+  return { type: 'exec-sql', db: 0n, sql, schema: 0, parameters: [] };
 }
 
 export async function runPlain(
-  session: PlainSession,
+  { connection, old, inTransaction }: Pick<PlainRun, 'connection' | 'old' | 'inTransaction'>,
   run: Run,
   call: Call,
 ): Promise<readonly StatementResult[]> {
-  const rows = run.rows?.();
+  const plain: PlainRun = { connection, old, inTransaction, run, call, rows: run.rows?.() };
   const [first] = run.statements;
   if (run.kind === 'schema') {
     throw new QuorateError(
@@ -107,55 +105,31 @@ export async function runPlain(
       { retryable: true, outcome: 'rolled-back' },
     );
   }
-  if (run.kind === 'statement') {
-    return [await runStatement(session, first, run, call, rows, 0)];
-  }
-  if (run.kind === 'script') {
-    const request = {
-      type: 'exec-sql',
-      db: 0n,
-      sql: first.sql,
-      schema: 0,
-      parameters: [],
-    } as const;
-    // Statements before the failing one stay in effect, and their number is unknown.
-    const extra = { outcome: 'unknown', retryable: false } as const;
-    await session.connection.expect('result', request, call, true, extra);
-    return [];
-  }
-  return runBatch(session, run, call, rows);
+  if (run.kind === 'statement') return [await runStatement(plain, first)];
+  if (run.kind !== 'script') return runBatch({ ...plain, inTransaction: true });
+  // Statements before the failing one stay in effect, and their number is unknown.
+  const extra = { outcome: 'unknown', retryable: false } as const;
+  await connection.expect('result', execSql(first.sql), call, true, extra);
+  return [];
 }
 
-async function runBatch(
-  session: PlainSession,
-  run: Run,
-  call: Call,
-  rows: RowsHandler | undefined,
-): Promise<StatementResult[]> {
+async function runBatch(plain: PlainRun): Promise<StatementResult[]> {
+  const { mode = 'write', statements } = plain.run;
   // The server does not know that such a batch only reads. The caller repeats it after a lost connection.
-  if (run.mode === 'read') {
-    for (const statement of run.statements) {
+  if (mode === 'read') {
+    for (const statement of statements)
       refuseWrites({ kind: 'statement', statements: [statement] });
-    }
   }
-  const inside = { ...session, inTransaction: true };
-  const control = (sql: string) =>
-    runStatement(
-      inside,
-      { sql, parameters: { kind: 'positional', values: [] } },
-      run,
-      call,
-      rows,
-      0,
-    );
+  const control = (sql: string): Promise<StatementResult> =>
+    runStatement(plain, { sql, parameters: { kind: 'positional', values: [] } });
   const results: StatementResult[] = [];
-  await control((run.mode ?? 'write') === 'write' ? 'begin immediate' : 'begin');
-  for (const [i, statement] of run.statements.entries()) {
+  await control(mode === 'write' ? 'begin immediate' : 'begin');
+  for (const [i, statement] of statements.entries()) {
     try {
-      results.push(await runStatement(inside, statement, run, call, rows, i));
+      results.push(await runStatement(plain, statement, i));
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      await control('rollback').catch(() => session.connection.destroy());
+      await control('rollback').catch(() => plain.connection.destroy());
       throw atStatement(withOutcome(error, 'rolled-back'), i);
     }
   }

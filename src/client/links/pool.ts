@@ -64,13 +64,10 @@ export class LinkPool {
   }
 
   async #connect(address: string): Promise<Link> {
-    let link: Link;
-    try {
-      link = await this.#negotiate(address);
-    } catch (error) {
+    const link = await this.#negotiate(address).catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error);
       throw new NotAnswered(`cannot reach ${address}: ${reason}`, false, undefined, error);
-    }
+    });
     if (this.#closed) {
       link.destroy();
       throw closedError('client');
@@ -96,9 +93,9 @@ export class LinkPool {
     return this.#unanswered(address, hello);
   }
 
-  #plain(address: string, old: boolean): Promise<PlainLink> {
-    const { clock } = this.#options.deadlines;
-    return PlainLink.open(() => this.dial(address), address, old, this.#events, clock);
+  async #plain(address: string, old: boolean): Promise<PlainLink> {
+    const node = { address, old, dial: () => this.dial(address) };
+    return new PlainLink(node, await node.dial(), this.#events, this.#options.deadlines.clock);
   }
 
   /**

@@ -36,10 +36,10 @@ export class SearchFailures {
     return `no leader found among the servers: ${each.join('; ')}`;
   }
 
-  /** Returns why further attempts are useless, if all servers refuse the connection. */
-  refusal(servers: readonly string[]): QuorateError | undefined {
+  /** Throws TLS_REFUSED if all servers refuse the connection, since further attempts are useless. */
+  checkRefusal(servers: readonly string[]): void {
     const refusals = servers.map((server) => this.#failures.get(server)?.refusal);
-    return refusals.includes(undefined) ? undefined : refusals[0];
+    if (refusals.length > 0 && !refusals.includes(undefined)) throw refusals[0];
   }
 
   /** A leader was found, so earlier obstacles no longer matter. */

@@ -12,14 +12,10 @@ import type { DatabaseRequest, Run } from './link.ts';
 
 /* Effects of a text, as far as they are known without a server. In doubt it counts as a write that leaves state. */
 
-type Texts = Pick<DatabaseRequest, 'kind' | 'statements'>;
+type Texts = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
 
 /** False only when a request surely changes nothing. */
-export function mayWrite({
-  kind,
-  mode,
-  statements,
-}: Texts & Pick<DatabaseRequest, 'mode'>): boolean {
+export function mayWrite({ kind, mode, statements }: Texts): boolean {
   if (kind === 'statement') return !surelyReadOnly(statements[0].sql);
   return kind !== 'rehearse' && mode !== 'read';
 }
@@ -64,16 +60,11 @@ function begins(sql: string): boolean {
 const ROLLBACK: ReadonlySet<string> = new Set(['rollback', 'transaction', ';']);
 
 function endOf(sql: string): TransactionEnd | undefined {
-  switch (firstKeyword(sql)) {
-    case 'COMMIT':
-    case 'END':
-      return 'commit';
-    case 'ROLLBACK':
-      // ROLLBACK [TRANSACTION] TO: the transaction goes on.
-      return wordsOf(sql).find((word) => !ROLLBACK.has(word)) === 'to' ? undefined : 'rollback';
-    default:
-      return undefined;
-  }
+  const keyword = firstKeyword(sql);
+  if (keyword === 'COMMIT' || keyword === 'END') return 'commit';
+  if (keyword !== 'ROLLBACK') return undefined;
+  // ROLLBACK [TRANSACTION] TO: the transaction goes on.
+  return wordsOf(sql).find((word) => !ROLLBACK.has(word)) === 'to' ? undefined : 'rollback';
 }
 
 const DEFERRED = /^begin(?:\s+deferred)?(?:\s+transaction)?[\s;]*$/i;
@@ -106,11 +97,8 @@ const COUNTERS: ReadonlySet<string> = new Set(['last_insert_rowid', 'changes', '
 
 /** Words, names and signs in lower case, without blanks. */
 function wordsOf(sql: string): string[] {
-  const words: string[] = [];
-  for (const token of tokens(sql)) {
-    if (!isBlank(token)) words.push(sql.slice(token.start, token.end).toLowerCase());
-  }
-  return words;
+  const words = [...tokens(sql)].filter((token) => !isBlank(token));
+  return words.map(({ start, end }) => sql.slice(start, end).toLowerCase());
 }
 
 /** Whether the next statement on the connection could find something there. */
