@@ -4,23 +4,15 @@ import type { DeclaredCode } from './context.ts';
 import { RemoteDatabase, RemoteTransactional } from './database.ts';
 import type { DatabaseRequest } from './links/link.ts';
 import { ExecutorBase } from './statements/executor.ts';
+import type { OpenMigration } from './transactions/transaction.ts';
 import type {
   AnyDatabase,
   CallOptions,
   Database,
   DatabaseConnection,
-  Transaction,
   Transactional,
   TransactionOptions,
 } from './types.ts';
-
-/** A migration in code while its statements are being sent. */
-export interface OpenMigration extends Transaction {
-  /** Answer to the request that began it, as JSON. */
-  readonly begun: string;
-  /** Sends the request that ends it. The transaction is then over, with or without success. */
-  schemaRequest(json: string, options?: CallOptions): Promise<string>;
-}
 
 /** Functions beyond SQL that migrations need from a database. */
 export interface SchemaAccess {

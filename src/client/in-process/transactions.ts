@@ -12,9 +12,16 @@ import {
   NO_RESULT,
   type TransactionChanges,
 } from '../../common/wire/index.ts';
-import type { Call } from '../call.ts';
-import { failureDetails, NotAnswered, withoutTransaction } from '../errors.ts';
-import type { LinkStream, Place, RowsHandler, Run, RunEnd, StreamOptions } from '../links/link.ts';
+import { type Call, pause } from '../call.ts';
+import { failureDetails, NotAnswered, transactionAborted, withoutTransaction } from '../errors.ts';
+import {
+  type LinkStream,
+  type Place,
+  type Run,
+  type RunEnd,
+  type StreamOptions,
+  TextAnswer,
+} from '../links/link.ts';
 import { isRead, transactionEnd } from '../links/statement-effects.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { localQuery } from './local-reader.ts';
@@ -63,8 +70,7 @@ export class InProcessTransactions {
   openStream(place: Place, options: StreamOptions): LinkStream {
     const stream = place.openStream(options);
     if (options.readOnly || place.protocol !== 'extension') return stream;
-    const isOwn = sameAddress(place.address, this.node.address);
-    return new LocalStream(this, stream, options, isOwn);
+    return new LocalStream(this, stream, options, sameAddress(place.address, this.node.address));
   }
 
   keep(database: string, turn: KeptTurn): void {
@@ -85,9 +91,7 @@ export class InProcessTransactions {
   /** Lets timers and sockets run if statements have kept the thread for long. */
   async giveWay(clock: Clock): Promise<void> {
     if (clock.now() - this.#turnSince < TURN_MS) return;
-    await new Promise<void>((resolve) => {
-      clock.after(0, resolve);
-    });
+    await pause(clock, 0);
     this.#turnSince = clock.now();
   }
 }
@@ -148,7 +152,7 @@ class LocalStream implements LinkStream {
             call.check();
             return this.#run(run, call);
           });
-    if (isControl(run)) {
+    if (isBegin(run) || (run.kind === 'statement' && transactionEnd(run) !== undefined)) {
       const turning = done.then(NOTHING, NOTHING);
       this.#turning = turning;
       turning.then(() => {
@@ -161,8 +165,7 @@ class LocalStream implements LinkStream {
   async #run(run: Run, call: Call): Promise<RunEnd> {
     const transaction = this.#transaction;
     if (transaction === undefined) {
-      if (run.kind === 'statement' && BEGIN.test(run.statements[0].sql))
-        return this.#begin(run, call);
+      if (isBegin(run)) return this.#begin(run, call);
       this.#isPlain = false;
       return this.#stream.run(run, call);
     }
@@ -194,9 +197,10 @@ class LocalStream implements LinkStream {
       }
       kept.stream.close();
     }
-    const { done, told } = await this.#ask({ ...run, borrows: true }, call);
+    const lent = new TextAnswer();
+    const done = await this.#stream.run({ ...run, borrows: true, rows: lent.rows }, call);
     // Without an answer the transaction runs at the leader: its database is empty, or its release lends nothing.
-    if (told !== '') await this.#lent(told, done.index, run, call);
+    if (lent.text !== '') await this.#lent(lent.text, done.index, run, call);
     return { ...done, results: NO_RESULTS };
   }
 
@@ -230,17 +234,6 @@ class LocalStream implements LinkStream {
     this.#heardAt = call.clock.now();
     const changes = nothingOf(must(this.#begun, 'no transaction').lent);
     await this.#stream.run(changesRun(run, changes, 'ask'), call);
-  }
-
-  /** Sends a request whose answer may be one text. */
-  async #ask(run: Run, call: Call): Promise<{ readonly done: RunEnd; readonly told: string }> {
-    let told = '';
-    const rows: RowsHandler = (_statement, _columns, [row], taken) => {
-      told = String(row?.[0] ?? '');
-      taken();
-    };
-    const done = await this.#stream.run({ ...run, rows: () => rows }, call);
-    return { done, told };
   }
 
   #end(inTransaction: boolean, results: RunEnd['results']): RunEnd {
@@ -287,12 +280,8 @@ class LocalStream implements LinkStream {
     if (!this.#isOwn) await this.#askLeader(run, call);
     else if ((await this.#confirm(transaction.epoch, run, call)) === undefined) {
       this.close();
-      throw withoutTransaction(
-        new QuorateError('TX_ABORTED', 'the transaction was rolled back: the node leads no more', {
-          outcome: 'rolled-back',
-          retryable: true,
-        }),
-      );
+      const text = 'the transaction was rolled back: the node leads no more';
+      throw withoutTransaction(transactionAborted(text));
     }
     this.#isProven = true;
     this.#owesProof = false;
@@ -301,11 +290,7 @@ class LocalStream implements LinkStream {
   async #confirm(epoch: number, run: Run, call: Call): Promise<LogIndex | undefined> {
     const { node } = this.#owner;
     try {
-      return await call.race(
-        new Promise<LogIndex | undefined>((resolve) => {
-          node.confirm(epoch, resolve);
-        }),
-      );
+      return await call.race(new Promise((resolve) => node.confirm(epoch, resolve)));
     } catch (error) {
       // The statement has already run here.
       if (!(error instanceof NotAnswered) || isRead(run)) throw error;
@@ -328,9 +313,11 @@ class LocalStream implements LinkStream {
     let isAccepted = false;
     try {
       const end = this.#isPlain && this.#isOwn ? 'commit and keep' : 'commit';
-      const { done, told } = await this.#ask(changesRun(run, changes, end), call);
+      const kept = new TextAnswer();
+      const done = await this.#stream.run(changesRun(run, changes, end, kept), call);
       isAccepted = true;
-      if (told !== '') this.#keep({ lent: told, index: done.index, declaration: run.declaration });
+      const { declaration } = run;
+      if (kept.text !== '') this.#keep({ lent: kept.text, index: done.index, declaration });
       return { ...done, inTransaction: false, results: NO_RESULTS };
     } catch (error) {
       // The leader's disk may be full, for example. The caller decides what to do.
@@ -395,12 +382,11 @@ function nothingOf(lent: string): TransactionChanges {
   return { turn, epoch, sequence, command: undefined, counters };
 }
 
-function changesRun(run: Run, changes: TransactionChanges, end: ChangesEnd): Run {
+function changesRun(run: Run, changes: TransactionChanges, end: ChangesEnd, to?: TextAnswer): Run {
   const statements = [changesStatement(changes, end)];
-  return { ...run, kind: 'changes', statements, inTransaction: false, rows: undefined };
+  return { ...run, kind: 'changes', statements, inTransaction: false, rows: to?.rows };
 }
 
-function isControl(run: Run): boolean {
-  if (run.kind !== 'statement') return false;
-  return BEGIN.test(run.statements[0].sql) || transactionEnd(run) !== undefined;
+function isBegin({ kind, statements }: Run): boolean {
+  return kind === 'statement' && BEGIN.test(statements[0].sql);
 }

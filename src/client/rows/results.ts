@@ -199,6 +199,6 @@ export function rowsAs<R extends object>(rows: readonly Row[]): R[] {
 }
 
 /** Like `rowsAs`, for a whole result. */
-export function resultAs<R extends object>(result: ResultSet): ResultSet<R> {
-  return result as unknown as ResultSet<R>;
+export function resultAs<R extends object>(result: Promise<ResultSet>): Promise<ResultSet<R>> {
+  return result as unknown as Promise<ResultSet<R>>;
 }

@@ -27,7 +27,7 @@ import { announced, STATEMENTS } from './statement-channel.ts';
 export abstract class ExecutorBase implements Executor {
   abstract runOf(request: DatabaseRequest, options: CallOptions): Run;
   protected abstract perform(run: Run, call: Call): Promise<RunEnd>;
-  protected abstract describeStatement(sql: string, call: Call): Promise<StatementInfo>;
+  abstract describe(sql: string, options: CallOptions): Promise<StatementInfo>;
   /** Starts a call that ends with the executor at the latest. */
   abstract begin(options: CallOptions, timeoutMs?: number): Call;
   /** Counterpart of `begin`. */
@@ -99,7 +99,7 @@ export abstract class ExecutorBase implements Executor {
   }
 
   /** Starts a call that `what` describes. Its promise goes to the program, which may have to await it. */
-  protected given<T>(_what: Statement, run: () => Promise<T>): Promise<T> {
+  given<T>(_what: Statement, run: () => Promise<T>): Promise<T> {
     return run();
   }
 
@@ -185,9 +185,7 @@ export abstract class ExecutorBase implements Executor {
   }
 
   prepare<R extends object = Row>(sql: string): Prepared<R> {
-    return new PreparedStatement<R>(sql, this, (options) =>
-      this.within(options, (call) => this.describeStatement(sql, call)),
-    );
+    return new PreparedStatement<R>(sql, this);
   }
 }
 

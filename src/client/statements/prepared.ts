@@ -2,59 +2,57 @@ import { closedError } from '../errors.ts';
 import { resultAs } from '../rows/results.ts';
 import type { Args, CallOptions, Executor, Prepared, ResultSet, StatementInfo } from '../types.ts';
 
+interface Owner extends Executor {
+  given<T>(sql: string, run: () => Promise<T>): Promise<T>;
+  describe(sql: string, options: CallOptions): Promise<StatementInfo>;
+}
+
 /**
  * A prepared statement, which is only its text. Servers cache the compiled form for each connection, so the statement
- * holds nothing open and survives a change of leader.
+ * holds nothing open and survives a change of leader. It returns the very promises of its owner, because a transaction
+ * watches whether the program awaits them.
  */
 export class PreparedStatement<R extends object> implements Prepared<R> {
   readonly sql: string;
-  readonly #executor: Executor;
-  readonly #describe: (options: CallOptions) => Promise<StatementInfo>;
+  readonly #owner: Owner;
   #info: StatementInfo | undefined;
   #disposed = false;
 
-  constructor(
-    sql: string,
-    executor: Executor,
-    describe: (options: CallOptions) => Promise<StatementInfo>,
-  ) {
+  constructor(sql: string, owner: Owner) {
     this.sql = sql;
-    this.#executor = executor;
-    this.#describe = describe;
+    this.#owner = owner;
   }
 
-  #checkOpen(): void {
-    if (this.#disposed) throw closedError('prepared statement');
+  #refuse(): Promise<never> {
+    return this.#owner.given(this.sql, () => Promise.reject(closedError('prepared statement')));
   }
 
-  async describe(options: CallOptions = {}): Promise<StatementInfo> {
-    this.#checkOpen();
-    this.#info ??= await this.#describe(options);
-    return this.#info;
+  describe(options: CallOptions = {}): Promise<StatementInfo> {
+    if (this.#disposed) return this.#refuse();
+    return this.#owner.given(this.sql, async () => {
+      this.#info ??= await this.#owner.describe(this.sql, options);
+      return this.#info;
+    });
   }
 
-  async execute(args?: Args, options?: CallOptions): Promise<ResultSet<R>> {
-    this.#checkOpen();
-    return resultAs<R>(await this.#executor.execute(this.sql, args, options));
+  execute(args?: Args, options?: CallOptions): Promise<ResultSet<R>> {
+    return this.#disposed ? this.#refuse() : resultAs(this.#owner.execute(this.sql, args, options));
   }
 
-  async all(args?: Args, options?: CallOptions): Promise<R[]> {
-    this.#checkOpen();
-    return this.#executor.query<R>(this.sql, args, options);
+  all(args?: Args, options?: CallOptions): Promise<R[]> {
+    return this.#disposed ? this.#refuse() : this.#owner.query<R>(this.sql, args, options);
   }
 
-  async first(args?: Args, options?: CallOptions): Promise<R | undefined> {
-    this.#checkOpen();
-    return this.#executor.first<R>(this.sql, args, options);
+  first(args?: Args, options?: CallOptions): Promise<R | undefined> {
+    return this.#disposed ? this.#refuse() : this.#owner.first<R>(this.sql, args, options);
   }
 
   stream(args?: Args, options?: CallOptions): AsyncIterableIterator<R> {
-    this.#checkOpen();
-    return this.#executor.stream<R>(this.sql, args, options);
+    if (this.#disposed) throw closedError('prepared statement');
+    return this.#owner.stream<R>(this.sql, args, options);
   }
 
   [Symbol.dispose](): void {
     this.#disposed = true;
-    this.#info = undefined;
   }
 }

@@ -146,17 +146,13 @@ export class CallQueue {
 
   /** Waits at most until the call ends. The call's error then names what it waited for. */
   async #within(call: Call, promise: Promise<void>): Promise<void> {
-    call.obstacle = () => {
+    const obstacle = (): string => {
       const [first] = this.#running;
       return first === undefined ? '' : `it waits for ${first.name()}, which was called before`;
     };
-    try {
-      await call.race(promise);
-    } catch (error) {
+    await call.waitFor(promise, obstacle).catch((error: unknown) => {
       throw asQuorateError(error);
-    } finally {
-      call.obstacle = undefined;
-    }
+    });
   }
 
   #leave(turn: Turn): void {

@@ -1,15 +1,13 @@
 import { type Deadlines, QuorateError, withResolvers } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
-import type { ClientContext } from '../context.ts';
 import {
   failureDetails,
   invalidArgument,
   isInterruption,
   NotAnswered,
-  undecided,
   withOutcome,
 } from '../errors.ts';
-import { type Attempt, type Dispatcher, outcomeUnknown, type Task } from '../links/dispatcher.ts';
+import type { Attempt, Dispatcher, Task } from '../links/dispatcher.ts';
 import type { LinkStream, Place, Run, RunEnd, StreamOptions } from '../links/link.ts';
 import { mayBegin, refuseWrites, transactionEnd } from '../links/statement-effects.ts';
 import type { StatementInfo } from '../types.ts';
@@ -19,12 +17,6 @@ const GONE =
 const WAITS_FOR_TRANSACTION =
   'a transaction that was begun on this connection is open: inside it, use its own methods (tx.execute)';
 const WAITS_FOR_ROLLBACK = 'what was begun on this connection before is still being rolled back';
-
-/** A task that has the connection for itself; other calls wait for it. */
-interface Holder {
-  readonly ended: Promise<void>;
-  readonly obstacle: string;
-}
 
 /**
  * One SQLite connection at one node, used in place of all nodes. Requests that a database would send to the most
@@ -47,35 +39,15 @@ export class HeldConnection implements Place {
   #begun = false;
   /** Number of calls that the server has not answered. */
   #running = 0;
-  readonly #holders = new Set<Holder>();
+  /** Ends of the tasks that have the connection for themselves, each with the reason why other calls wait. */
+  readonly #holders = new Map<Promise<void>, string>();
   #lost: QuorateError | undefined;
 
-  private constructor(stream: LinkStream, deadlines: Deadlines, idleMs: number, rollback: Run) {
+  constructor(stream: LinkStream, deadlines: Deadlines, idleMs: number, rollback: Run) {
     this.#stream = stream;
     this.#deadlines = deadlines;
     this.#idleMs = idleMs;
     this.#rollback = rollback;
-  }
-
-  /** Opens a connection at the leader. `control` creates a request with one statement. */
-  static open(
-    { dispatcher, deadlines, transactions }: ClientContext,
-    options: StreamOptions,
-    control: (sql: string) => Run,
-    call: Call,
-  ): Promise<HeldConnection> {
-    const attempt = async (place: Place): Promise<HeldConnection> => {
-      const stream = transactions?.openStream(place, options) ?? place.openStream(options);
-      try {
-        // Only a leader answers this statement.
-        await stream.run(control('select changes()'), call);
-        return new HeldConnection(stream, deadlines, options.idleMs, control('rollback'));
-      } catch (error) {
-        stream.close();
-        throw error;
-      }
-    };
-    return dispatcher.run({ write: false, readFrom: 'leader' }, call, attempt);
   }
 
   get address(): string {
@@ -96,27 +68,15 @@ export class HeldConnection implements Place {
 
   /** Runs a task here, and never repeats it after a failure. */
   async #perform<T>(task: Task, call: Call, attempt: Attempt<T>): Promise<T> {
-    for (const holder of this.#holders) await this.#wait(holder, task, call);
-    if (this.closed) throw this.#gone();
     try {
+      for (const [ended, obstacle] of this.#holders) await call.waitFor(ended, () => obstacle);
+      if (this.closed) throw this.#gone();
       return await attempt(this);
     } catch (error) {
-      if (error instanceof NotAnswered) throw this.#unanswered(error, task.write);
+      if (error instanceof NotAnswered) throw error.final(task.write) ?? this.#gone(error);
       const isOfCall = error instanceof QuorateError && isInterruption(error);
       if (call.ended === undefined || !isOfCall) throw error;
       throw task.write ? withOutcome(call.ended, error.outcome ?? 'unknown', false) : call.ended;
-    }
-  }
-
-  async #wait({ ended, obstacle: reason }: Holder, task: Task, call: Call): Promise<void> {
-    const { obstacle } = call;
-    call.obstacle = () => reason;
-    try {
-      await call.race(ended);
-    } catch (error) {
-      throw error instanceof NotAnswered ? this.#unanswered(error, task.write) : error;
-    } finally {
-      call.obstacle = obstacle;
     }
   }
 
@@ -127,16 +87,6 @@ export class HeldConnection implements Place {
       const judged = this.#judge(error, run);
       this.#failed(error, run);
       throw judged;
-    }
-  }
-
-  /** Like `run`, for code that has the connection for itself and handles failures. */
-  async #runInside(run: Run, call: Call): Promise<RunEnd> {
-    try {
-      return await this.#send(run, call);
-    } catch (error) {
-      this.#failed(error, run);
-      throw error;
     }
   }
 
@@ -192,13 +142,6 @@ export class HeldConnection implements Place {
     return !this.#begun || (retryable && transactionEnd(run) !== undefined);
   }
 
-  #unanswered(error: NotAnswered, write: boolean): QuorateError {
-    const { ended, sent } = error;
-    if (ended === undefined) return write && sent ? outcomeUnknown(error) : this.#gone(error);
-    if (!write) return ended;
-    return sent ? undecided(ended) : withOutcome(ended, 'rolled-back');
-  }
-
   /** Not retryable, because a new connection would lack the settings of this one. */
   #gone(cause: unknown = this.#lost): QuorateError {
     return new QuorateError('CONNECTION_LOST', GONE, { outcome: 'rolled-back', cause });
@@ -206,12 +149,11 @@ export class HeldConnection implements Place {
 
   /** Makes other calls wait until the returned function is called. */
   #hold(obstacle: string): () => void {
-    const ended = withResolvers<void>();
-    const holder: Holder = { ended: ended.promise, obstacle };
-    this.#holders.add(holder);
+    const { promise, resolve } = withResolvers<void>();
+    this.#holders.set(promise, obstacle);
     return () => {
-      this.#holders.delete(holder);
-      ended.resolve();
+      this.#holders.delete(promise);
+      resolve();
     };
   }
 
@@ -237,9 +179,15 @@ export class HeldConnection implements Place {
       },
       run: async (run, call) => {
         if (readOnly) refuseWrites(run);
-        const end = await this.#runInside(run, call);
-        hasBegun = true;
-        return end;
+        try {
+          const end = await this.#send(run, call);
+          hasBegun = true;
+          return end;
+        } catch (error) {
+          // The transaction judges its failures itself.
+          this.#failed(error, run);
+          throw error;
+        }
       },
       close: () => {
         if (isOver) return;

@@ -1,7 +1,12 @@
 import { QuorateError } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
-import { atStatement, isInterruption, NotAnswered, withOutcome } from '../errors.ts';
-import { connectionLost } from '../links/dispatcher.ts';
+import {
+  atStatement,
+  connectionLost,
+  isInterruption,
+  NotAnswered,
+  withOutcome,
+} from '../errors.ts';
 import type { DatabaseRequest, Run, RunEnd } from '../links/link.ts';
 import { transactionEnd } from '../links/statement-effects.ts';
 import { keyMisplaced, NO_OPTIONS } from '../options.ts';
@@ -11,7 +16,6 @@ import type {
   Args,
   BatchStatement,
   CallOptions,
-  Prepared,
   ResultSet,
   Row,
   Statement,
@@ -21,16 +25,19 @@ import type {
 } from '../types.ts';
 import { BatchParts } from './batch-parts.ts';
 import { CallQueue } from './call-queue.ts';
-import {
-  controlRequest,
-  definedOnly,
-  quoted,
-  type ServerTransaction,
-} from './server-transaction.ts';
+import { controlRequest, quoted, type ServerTransaction } from './server-transaction.ts';
 
 const ROLLBACK_MS = 5_000;
 /** A signal that is never aborted. */
 const NEVER = new AbortController().signal;
+
+/** A migration in code while its statements are being sent. */
+export interface OpenMigration extends Transaction {
+  /** Answer to the request that began it, as JSON. */
+  readonly begun: string;
+  /** Sends the request that ends it. The transaction is then over, with or without success. */
+  schemaRequest(json: string, options?: CallOptions): Promise<string>;
+}
 
 /** The program's handle of a transaction, or of a savepoint in it. */
 export class RemoteTransaction extends ExecutorBase implements Transaction {
@@ -43,12 +50,8 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     this.#calls = calls;
   }
 
-  get begun(): string {
-    return this.#server.begun;
-  }
-
   get closed(): boolean {
-    return this.#server.closed || this.#calls.closed;
+    return !this.#server.isOpen || this.#server.calls.closed || this.#calls.closed;
   }
 
   begin(options: CallOptions, timeoutMs?: number): Call {
@@ -57,8 +60,13 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     return parent.begin({ signal, ...definedOnly(options) }, timeoutMs);
   }
 
-  runOf(request: DatabaseRequest, options: CallOptions): Run {
-    return this.#server.runOf(request, options);
+  /** Options that the call does not set come from the transaction. */
+  runOf({ kind, mode, statements, rows, repeatable }: DatabaseRequest, options: CallOptions): Run {
+    const { parent } = this.#server;
+    const write = parent.mode !== 'read';
+    const request = { kind, mode, statements, rows, repeatable, write, inTransaction: true };
+    const { integers, consistency, rows: form } = parent.options;
+    return parent.runOf(request, { integers, consistency, rows: form, ...definedOnly(options) });
   }
 
   protected async keyed(): Promise<never> {
@@ -90,14 +98,14 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     throw new QuorateError('TX_UNFINISHED', text);
   }
 
-  protected async describeStatement(sql: string, call: Call): Promise<StatementInfo> {
-    this.#server.checkOpen();
-    try {
-      return await this.#server.place.describe(this.#server.parent.database, sql, call);
-    } catch (error) {
-      if (error instanceof NotAnswered) throw error.ended ?? connectionLost(error);
-      throw error;
-    }
+  describe(sql: string, options: CallOptions): Promise<StatementInfo> {
+    const { stream, parent } = this.#server;
+    return this.within(options, (call) => {
+      this.#server.checkOpen();
+      return stream.place.describe(parent.database, sql, call).catch((error: unknown) => {
+        throw error instanceof NotAnswered ? (error.ended ?? connectionLost(error)) : error;
+      });
+    });
   }
 
   #control(sql: string, options: CallOptions = NO_OPTIONS): Promise<RunEnd> {
@@ -142,11 +150,6 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     else await this.commit();
   }
 
-  /** True if no change of it is or will be in effect. */
-  get rolledBack(): boolean {
-    return this.#server.rolledBack;
-  }
-
   close(): void {
     this.#server.close();
   }
@@ -156,7 +159,7 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     return this.#server.untaken.note(name, this.#calls.here, result);
   }
 
-  protected override given<T>(what: Statement, run: () => Promise<T>): Promise<T> {
+  override given<T>(what: Statement, run: () => Promise<T>): Promise<T> {
     return this.#noted(() => quoted(what), run());
   }
 
@@ -171,22 +174,9 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     return stream;
   }
 
-  override prepare<R extends object = Row>(sql: string): Prepared<R> {
-    const prepared = super.prepare<R>(sql);
-    const given =
-      <A extends unknown[], T>(run: (...args: A) => Promise<T>) =>
-      (...args: A): Promise<T> =>
-        this.given(sql, () => run.apply(prepared, args));
-    prepared.describe = given(prepared.describe);
-    prepared.execute = given(prepared.execute);
-    prepared.all = given(prepared.all);
-    prepared.first = given(prepared.first);
-    return prepared;
-  }
-
   savepoint<T>(run: (transaction: Transaction) => Promise<T>): Promise<T> {
-    const result = this.#savepoint('savepoint()', NO_OPTIONS, (inner, calls) =>
-      calls.enclose(() => run(inner)),
+    const result = this.#savepoint('savepoint()', NO_OPTIONS, (inner) =>
+      inner.#calls.enclose(() => run(inner)),
     );
     return this.#noted(() => 'savepoint()', result);
   }
@@ -205,13 +195,13 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     options: CallOptions = NO_OPTIONS,
   ): Promise<ResultSet[]> {
     const texts = toStatements(statements);
-    return this.#savepoint('batch()', options, async (inner, _calls, whole) => {
+    return this.#savepoint('batch()', options, async (inner, whole) => {
       const results: ResultSet[] = [];
       const parts = new BatchParts(texts);
       while (results.length < texts.length) {
         const first = results.length;
         // With dqlite's protocol, the statements would run one by one, each in a transaction of its own.
-        const isAlone = this.#server.place.protocol === 'plain';
+        const isAlone = this.#server.stream.place.protocol === 'plain';
         const part = isAlone ? [texts[first]] : parts.next(first);
         const timeoutMs = options.timeoutMs === undefined ? undefined : whole.remainingMs;
         const began = whole.clock.now();
@@ -238,19 +228,14 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   async #savepoint<T>(
     name: string,
     options: CallOptions,
-    run: (inner: RemoteTransaction, calls: CallQueue, whole: Call) => Promise<T>,
+    run: (inner: RemoteTransaction, whole: Call) => Promise<T>,
   ): Promise<T> {
-    const server = this.#server;
-    server.checkOpen();
+    this.#server.checkOpen();
     const outer = this.#calls.here;
     const call = this.begin(options);
     try {
-      return await outer.run(
-        () => name,
-        true,
-        call,
-        () => this.#inSavepoint(name, outer, (inner, calls) => run(inner, calls, call)),
-      );
+      const work = (): Promise<T> => this.#inSavepoint(name, outer, (inner) => run(inner, call));
+      return await outer.run(() => name, true, call, work);
     } finally {
       this.finish(call);
     }
@@ -259,7 +244,7 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   async #inSavepoint<T>(
     name: string,
     outer: CallQueue,
-    run: (inner: RemoteTransaction, calls: CallQueue) => Promise<T>,
+    run: (inner: RemoteTransaction) => Promise<T>,
   ): Promise<T> {
     const server = this.#server;
     const savepoint = `quorate_${++server.savepoints}`;
@@ -272,13 +257,14 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
         await send(`rollback to ${savepoint}`);
         await send(`release ${savepoint}`);
       } catch {
-        server.abort();
+        // The content of the transaction is uncertain.
+        server.terminate('aborted');
       }
     };
     await send(`savepoint ${savepoint}`);
     const calls = new CallQueue(outer);
     try {
-      const result = await run(new RemoteTransaction(server, calls), calls);
+      const result = await run(new RemoteTransaction(server, calls));
       calls.close(`the end of ${name}`);
       if (!calls.idle) await this.within(NO_OPTIONS, (call) => calls.settle(call));
       calls.checkKept(() => name);
@@ -296,4 +282,9 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   [Symbol.asyncDispose](): Promise<void> {
     return this.rollback();
   }
+}
+
+/** Returns only options that were given, so that undefined ones do not replace defaults. */
+function definedOnly(options: CallOptions): CallOptions {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

@@ -1,0 +1,23 @@
+import type { Call } from '../call.ts';
+import type { ClientContext } from '../context.ts';
+import type { LinkStream, Run, StreamOptions } from '../links/link.ts';
+
+/** Opens a stream on a suitable node, and sends its first request. If this fails, nothing has happened. */
+export function beginStream(
+  { dispatcher, transactions }: ClientContext,
+  options: StreamOptions,
+  first: Run,
+  call: Call,
+): Promise<LinkStream> {
+  // Nothing is written yet, so another node may try again.
+  return dispatcher.run({ write: false, readFrom: first.readFrom }, call, async (place) => {
+    const stream = transactions?.openStream(place, options) ?? place.openStream(options);
+    try {
+      await stream.run(first, call);
+      return stream;
+    } catch (error) {
+      stream.close();
+      throw error;
+    }
+  });
+}
