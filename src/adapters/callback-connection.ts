@@ -1,4 +1,9 @@
-import { AdapterConnection, type AdapterResult, type Parameters } from './connection.ts';
+import {
+  AdapterConnection,
+  type AdapterResult,
+  mapParameters,
+  type Parameters,
+} from './connection.ts';
 
 /** A callback in the style of the package `sqlite3`, whose `this` has the counters. */
 type Callback = (
@@ -77,7 +82,5 @@ function parametersOf(given: Rest): Parameters {
   const isValue = first instanceof Date || ArrayBuffer.isView(first);
   const separate = given.some((value) => value !== undefined) ? given : [];
   const all = isAll && !isValue ? (first as Parameters) : separate;
-  const stored = (value: unknown): unknown => (value instanceof Date ? value.getTime() : value);
-  if (Array.isArray(all)) return all.map(stored);
-  return Object.fromEntries(Object.entries(all).map(([name, value]) => [name, stored(value)]));
+  return mapParameters(all, (value) => (value instanceof Date ? value.getTime() : value));
 }

@@ -3,7 +3,6 @@ import type {
   CallOptions,
   Database,
   DatabaseConnection,
-  Executor,
   InValue,
   ResultSet,
   Row,
@@ -32,10 +31,6 @@ export interface AdapterResult<R = Record<string, Value>> {
   readonly lastInsertRowid: bigint | undefined;
 }
 
-interface OpenTransaction extends Pick<Transaction, 'commit' | 'rollback'> {
-  readonly place: Executor;
-}
-
 /**
  * Matches a text that only begins a transaction. A text with anything else goes to the client, which refuses several
  * statements in one.
@@ -45,8 +40,7 @@ const BEGIN =
 const END = /^\s*(commit|end|rollback)(?:\s+transaction)?\s*;?\s*$/i;
 const SAVEPOINT = /^\s*savepoint\s+(\w+)\s*;?\s*$/i;
 const RELEASE = /^\s*release(?:\s+savepoint)?\s+(\w+)\s*;?\s*$/i;
-/** Result of statements that have none of their own. */
-const NOTHING = { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
+const INDEXED = { rows: 'indexed' } as const;
 const KEYS_ON = /^\s*pragma\s+foreign_keys\s*=\s*(?:on|1|true|yes)\s*;?\s*$/i;
 /**
  * Statements that set something on the connection. Questions about counters are not included, since a new connection
@@ -72,7 +66,7 @@ export class AdapterConnection {
   #isSpent = false;
   /** Number of calls that may run on the held connection, since Knex does not wait for each one before the next. */
   #callsOnHeld = 0;
-  #transaction: OpenTransaction | undefined;
+  #transaction: Transaction | undefined;
   /** Name of the savepoint that has begun the transaction, if one has. */
   #outermost: string | undefined;
   /** Returns what is lost if the connection is given back now. */
@@ -99,9 +93,9 @@ export class AdapterConnection {
     return this.#held?.closed === true;
   }
 
-  #place(): Executor {
+  #place(): AdapterPlace {
     if (this.#end !== '') throw new QuorateError('TX_CLOSED', `the query came after ${this.#end}`);
-    return this.#transaction?.place ?? this.#held ?? this.#database;
+    return this.#transaction ?? this.#held ?? this.#database;
   }
 
   /** `cancel` ends the statement if it `isCancellable`. */
@@ -115,26 +109,16 @@ export class AdapterConnection {
     const ended = withResolvers<void>();
     this.#newest = ended.promise;
     try {
-      return await this.#execute<R>(sql, values, { signal: this.#running?.signal });
+      const done = this.#control(sql);
+      if (done !== undefined) {
+        await done;
+        return { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
+      }
+      const options = { signal: this.#running?.signal, rows: 'indexed' } as const;
+      return adapterResult<R>(await this.#run(sql, toArguments(values), options));
     } finally {
       ended.resolve();
     }
-  }
-
-  async #execute<R>(
-    sql: string,
-    values: Parameters,
-    options: CallOptions,
-  ): Promise<AdapterResult<R>> {
-    const done = this.#control(sql);
-    if (done !== undefined) {
-      await done;
-      return { ...NOTHING, rows: [] };
-    }
-    const result = await this.#run(sql, toArguments(values), { ...options, rows: 'indexed' });
-    const { columns, rowsAffected, lastInsertRowid } = result;
-    const rows = result.rows.map((row) => plainRow(row, columns) as R);
-    return { columns, rows, rowsAffected, lastInsertRowid };
   }
 
   async #run(sql: string, args: Args, options: CallOptions): Promise<ResultSet> {
@@ -190,7 +174,7 @@ export class AdapterConnection {
     const script = `PRAGMA foreign_keys = OFF; ${sql}; PRAGMA foreign_keys = ON`;
     this.#place();
     // Outside of a transaction this uses another connection, because foreign keys may be off on the held one.
-    await (this.#transaction?.place ?? this.#database).executeMultiple(script);
+    await (this.#transaction ?? this.#database).executeMultiple(script);
     this.#copied = undefined;
   }
 
@@ -243,15 +227,9 @@ export class AdapterConnection {
     const database = this.#held ?? this.#database;
     this.#callsOnHeld++;
     try {
-      if ('savepoint' in database) this.#transaction = await openSavepoint(database);
-      else {
-        const begun = await database.transaction(mode, this.#options);
-        this.#transaction = {
-          place: begun,
-          commit: () => begun.commit(),
-          rollback: () => begun.rollback(),
-        };
-      }
+      this.#transaction = await ('savepoint' in database
+        ? openSavepoint(database)
+        : database.transaction(mode, this.#options));
     } finally {
       this.#callsOnHeld--;
     }
@@ -268,14 +246,10 @@ export class AdapterConnection {
     let rows: R[] = [];
     const undo = new QuorateError('TX_ABORTED', 'tried out');
     const run = async (tx: Transaction): Promise<never> => {
-      const result = await tx.execute(sql, toArguments(values), { rows: 'indexed' });
-      rows = result.rows.map((row) => plainRow(row, result.columns) as R);
+      rows = adapterResult<R>(await tx.execute(sql, toArguments(values), INDEXED)).rows;
       throw undo;
     };
-    const tried =
-      'savepoint' in place
-        ? (place as Transaction).savepoint(run)
-        : (place as Transactional).transaction(run);
+    const tried = 'savepoint' in place ? place.savepoint(run) : place.transaction(run);
     await tried.catch((error: unknown) => {
       if (error !== undo) throw error;
     });
@@ -290,10 +264,7 @@ export class AdapterConnection {
   ): AsyncGenerator<R, undefined> {
     const place = this.#place();
     let columns: readonly string[] | undefined;
-    for await (const row of place.stream(sql, toArguments(values), {
-      ...options,
-      rows: 'indexed',
-    })) {
+    for await (const row of place.stream(sql, toArguments(values), { ...options, ...INDEXED })) {
       if (columns === undefined) {
         const names = Object.keys(row);
         // Names that several columns share occur only once in a row, and names that are numbers come first.
@@ -303,6 +274,14 @@ export class AdapterConnection {
       }
       yield plainRow(row, columns) as R;
     }
+  }
+
+  /**
+   * Begins anew if the held connection was lost with its leader. Call this when the program is being told of the loss,
+   * so that it knows that its settings are gone.
+   */
+  async recover(): Promise<void> {
+    if (this.isLost && !this.inTransaction) await this.release();
   }
 
   /** Ends the running statement. */
@@ -344,42 +323,60 @@ function modeOf([, kind, readonly]: RegExpExecArray): TransactionMode {
   return kind?.toLowerCase() === 'deferred' ? 'deferred' : 'write';
 }
 
-function canHold(place: Executor): place is Database {
+function canHold(place: AdapterPlace): place is Database {
   return 'connection' in place;
 }
 
-/** A savepoint lasts as long as its function runs, so the function waits for the end that the builder asks for. */
-function openSavepoint(outer: Transaction): Promise<OpenTransaction> {
-  return new Promise((resolve, reject) => {
-    const ended = outer.savepoint(
-      (place) =>
-        new Promise<void>((keep, undo) => {
-          resolve({
-            place,
-            commit: () => {
-              keep();
-              return ended;
-            },
-            rollback: () => {
-              undo(new QuorateError('TX_CLOSED', 'the savepoint was rolled back'));
-              return ended.catch(() => undefined);
-            },
-          });
-        }),
-    );
-    ended.catch(reject);
+/**
+ * Returns a savepoint whose `commit` and `rollback` end only the savepoint. It lasts as long as its function runs, so
+ * the function waits for the end that the builder asks for.
+ */
+function openSavepoint(outer: Transaction): Promise<Transaction> {
+  const opened = withResolvers<Transaction>();
+  const decided = withResolvers<void>();
+  const commit = (): Promise<void> => {
+    decided.resolve();
+    return ended;
+  };
+  const rollback = (): Promise<void> => {
+    decided.reject(new QuorateError('TX_CLOSED', 'the savepoint was rolled back'));
+    return ended.catch(() => undefined);
+  };
+  const ended = outer.savepoint((inner) => {
+    opened.resolve(Object.assign(inner, { commit, rollback }));
+    return decided.promise;
   });
+  ended.catch(opened.reject);
+  return opened.promise;
 }
 
 /**
  * Replaces undefined by NULL, as SQLite drivers do, for example for a row without a key. The client would refuse it.
  */
 function toArguments(values: Parameters): Args {
-  const toArgument = (value: unknown): InValue => (value ?? null) as InValue;
-  if (Array.isArray(values)) return values.map(toArgument);
-  return Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [name, toArgument(value)]),
-  );
+  return mapParameters(values, (value) => (value ?? null) as InValue);
+}
+
+export function mapParameters<T>(
+  values: Parameters,
+  convert: (value: unknown) => T,
+): T[] | Record<string, T> {
+  if (Array.isArray(values)) return values.map(convert);
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, convert(value)]));
+}
+
+function adapterResult<R>({
+  columns,
+  rows,
+  rowsAffected,
+  lastInsertRowid,
+}: ResultSet): AdapterResult<R> {
+  return {
+    columns,
+    rows: rows.map((row) => plainRow(row, columns) as R),
+    rowsAffected,
+    lastInsertRowid,
+  };
 }
 
 /**

@@ -16,7 +16,7 @@ import type { Transaction, Transactional, TransactionOptions } from '../../clien
 import type { AdapterPlace } from '../connection.ts';
 import { KyselyConnection } from './connection.ts';
 import { QuorateDriver } from './driver.ts';
-import { MigrationLock } from './migration-lock.ts';
+import { type MigrationLock, takeMigrationLock } from './migration-lock.ts';
 
 export interface QuorateDialectConfig {
   /**
@@ -89,10 +89,8 @@ class QuorateAdapter extends SqliteAdapter {
     options: MigrationLockOptions,
   ): Promise<void> {
     if (db.isTransaction || 'savepoint' in this.#database) return;
-    const lock = new MigrationLock(this.#database, options);
-    await lock.acquire();
-    this.#lock = lock;
-    await guard(db, () => lock.check());
+    this.#lock = await takeMigrationLock(this.#database, options);
+    await guard(db, this.#lock.check);
   }
 
   override async releaseMigrationLock(db: Kysely<unknown>): Promise<void> {

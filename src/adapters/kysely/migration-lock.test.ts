@@ -3,7 +3,7 @@ import type { World } from '../../../proof/sim/world/world.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { story } from '../../migrations/testing/copies.ts';
-import { MigrationLock } from './migration-lock.ts';
+import { takeMigrationLock } from './migration-lock.ts';
 
 const OPTIONS = { lockTable: 'kysely_migration_lock', lockRowId: 'migration_lock' };
 const LOCKED = 'select is_locked as n from kysely_migration_lock';
@@ -33,17 +33,15 @@ async function within(world: World, ms: number, promise: Promise<unknown>): Prom
 test('one copy after another has the lock, also where Kysely was given a session or connection', () =>
   story(101, async (world) => {
     const [one, two] = await copies(world);
-    const [first, second] = [one.session(), await two.connection()].map(
-      (place) => new MigrationLock(place, OPTIONS),
-    );
-    await first.acquire();
-    const acquired = second.acquire();
+    const connection = await two.connection();
+    const first = await takeMigrationLock(one.session(), OPTIONS);
+    const acquired = takeMigrationLock(connection, OPTIONS);
     expect(await within(world, 40_000, acquired)).toBe(false);
     await first.check();
     await first.release();
     expect(await within(world, 1_000, acquired)).toBe(true);
     await expect(first.check()).rejects.toMatchObject({ code: 'MIGRATION_LOCK_LOST' });
-    await second.release();
+    await (await acquired).release();
     expect(await one.first(LOCKED)).toEqual({ n: 0 });
   }));
 
@@ -55,8 +53,7 @@ test('a copy of an earlier release waits, and is waited for until it is silent',
       const sql = 'update kysely_migration_lock set is_locked = 7340032 where is_locked = ?';
       return (await earlier.execute(sql, [Number(seen)])).rowsAffected === 1;
     };
-    const lock = new MigrationLock(database, OPTIONS);
-    await lock.acquire();
+    const lock = await takeMigrationLock(database, OPTIONS);
     for (let i = 0; i < 2; i++) {
       const seen = (await earlier.first(LOCKED))?.n;
       await world.sleep(15_000);
@@ -64,23 +61,22 @@ test('a copy of an earlier release waits, and is waited for until it is silent',
     }
     await lock.release();
     expect(await take(0)).toBe(true);
-    const acquired = lock.acquire();
+    const acquired = takeMigrationLock(database, OPTIONS);
     for (let i = 0; i < 6; i++) {
       expect(await within(world, 3_000, acquired)).toBe(false);
       await earlier.execute('update kysely_migration_lock set is_locked = is_locked + 1');
     }
     expect(await within(world, 40_000, acquired)).toBe(true);
-    await lock.release();
+    await (await acquired).release();
   }));
 
 test('a copy that has lost the lock does not let earlier releases in beside the next copy', () =>
   story(103, async (world) => {
     const [one, two] = await copies(world);
-    const [first, second] = [one, two].map((database) => new MigrationLock(database, OPTIONS));
-    await first.acquire();
+    const first = await takeMigrationLock(one, OPTIONS);
     // The other copies do this while this one is frozen.
     await two.execute('delete from __quorate_lock');
-    await second.acquire();
+    const second = await takeMigrationLock(two, OPTIONS);
     await first.release();
     expect(Number((await one.first(LOCKED))?.n)).toBeLessThan(0);
     await second.release();
@@ -93,14 +89,12 @@ test('one copy after another has the lock while a leader of an earlier release r
     const refuse = async (): Promise<never> => {
       throw new QuorateError('NOT_SUPPORTED', 'the leader runs a release without locks');
     };
-    const [first, second] = databases.map(
-      (database) => new MigrationLock(Object.assign(database, { lock: refuse }), OPTIONS),
-    );
-    await first.acquire();
-    const acquired = second.acquire();
+    const [one, two] = databases.map((database) => Object.assign(database, { lock: refuse }));
+    const first = await takeMigrationLock(one, OPTIONS);
+    const acquired = takeMigrationLock(two, OPTIONS);
     expect(await within(world, 40_000, acquired)).toBe(false);
     await first.release();
     expect(await within(world, 20_000, acquired)).toBe(true);
-    await second.release();
+    await (await acquired).release();
     expect(await databases[0].first(LOCKED)).toEqual({ n: 0 });
   }));

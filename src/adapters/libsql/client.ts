@@ -1,8 +1,8 @@
-import type { AnyDatabase, CallOptions, PlainRows } from '../../client/public.ts';
+import type { AnyDatabase } from '../../client/public.ts';
 import { LibsqlError, translated } from './errors.ts';
-import { toResultSet } from './results.ts';
+import { optionsFor, Result } from './results.ts';
 import { toStatement } from './statements.ts';
-import { LibsqlTransaction } from './transaction.ts';
+import { executeOn, libsqlTransaction } from './transaction.ts';
 import type {
   Client,
   InArgs,
@@ -42,7 +42,6 @@ export function createClient(config: Config): Client {
 class LibsqlClient implements Client {
   readonly #database: AnyDatabase;
   readonly #intMode: IntMode;
-  readonly #options: CallOptions & PlainRows;
   readonly #transactions = new Set<Transaction>();
   readonly protocol = 'quorate';
   closed = false;
@@ -50,7 +49,6 @@ class LibsqlClient implements Client {
   constructor(database: AnyDatabase, intMode: IntMode) {
     this.#database = database;
     this.#intMode = intMode;
-    this.#options = { rows: 'plain', integers: intMode === 'number' ? 'auto' : 'bigint' };
   }
 
   #checkOpen(): void {
@@ -59,9 +57,7 @@ class LibsqlClient implements Client {
 
   async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
     this.#checkOpen();
-    const { sql, args: values } = toStatement(statement, args);
-    const result = await translated(this.#database.execute(sql, values, this.#options));
-    return toResultSet(result, this.#intMode);
+    return executeOn(this.#database, toStatement(statement, args), this.#intMode);
   }
 
   async batch(
@@ -70,8 +66,8 @@ class LibsqlClient implements Client {
   ): Promise<ResultSet[]> {
     this.#checkOpen();
     const batch = statements.map((statement) => toStatement(statement));
-    const results = await translated(this.#database.batch(batch, mode, this.#options));
-    return results.map((result) => toResultSet(result, this.#intMode));
+    const results = await translated(this.#database.batch(batch, mode, optionsFor(this.#intMode)));
+    return results.map((result) => new Result(result, this.#intMode));
   }
 
   async migrate(statements: InStatement[]): Promise<ResultSet[]> {
@@ -81,8 +77,8 @@ class LibsqlClient implements Client {
     const connection = await translated(this.#database.connection());
     try {
       await translated(connection.execute('PRAGMA foreign_keys = OFF'));
-      const results = await translated(connection.batch(batch, 'write', this.#options));
-      return results.map((result) => toResultSet(result, this.#intMode));
+      const results = await translated(connection.batch(batch, 'write', optionsFor(this.#intMode)));
+      return results.map((result) => new Result(result, this.#intMode));
     } finally {
       await connection.close();
     }
@@ -91,7 +87,7 @@ class LibsqlClient implements Client {
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     this.#checkOpen();
     const begun = await translated(this.#database.transaction(mode, { rows: 'plain' }));
-    const transaction = new LibsqlTransaction(begun, this.#intMode, this.#options);
+    const transaction = libsqlTransaction(begun, this.#intMode);
     for (const other of this.#transactions) if (other.closed) this.#transactions.delete(other);
     this.#transactions.add(transaction);
     if (this.closed) transaction.close();

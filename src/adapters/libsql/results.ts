@@ -1,28 +1,28 @@
 import { jsonValue, plainNames } from '../../client/index.ts';
-import type { PlainRow, ResultSet as QuorateResult } from '../../client/public.ts';
+import type {
+  CallOptions,
+  PlainRow,
+  PlainRows,
+  ResultSet as QuorateResult,
+} from '../../client/public.ts';
 import type { Value as QuorateValue } from '../../common/base/public.ts';
 import type { IntMode, ResultSet, Row, Value } from './types.ts';
 
 /**
- * Returns a result in the form of the other client. Throws RangeError for an integer that a number cannot hold, if
- * numbers are requested.
+ * A result in the form of the other client. The constructor throws RangeError for an integer that a number cannot hold,
+ * if numbers are requested.
  */
-export function toResultSet(result: QuorateResult<PlainRow>, intMode: IntMode): ResultSet {
-  const toRow = rowFactory(result.columns, intMode);
-  return new Result(result, result.rows.map(toRow));
-}
-
-class Result implements ResultSet {
+export class Result implements ResultSet {
   columns: string[];
   columnTypes: string[];
   rows: Row[];
   rowsAffected: number;
   lastInsertRowid: bigint | undefined;
 
-  constructor(source: QuorateResult<PlainRow>, rows: Row[]) {
+  constructor(source: QuorateResult<PlainRow>, intMode: IntMode) {
     this.columns = source.columns;
     this.columnTypes = source.columnTypes;
-    this.rows = rows;
+    this.rows = source.rows.map(rowFactory(source.columns, intMode));
     this.rowsAffected = source.rowsAffected;
     this.lastInsertRowid = source.lastInsertRowid;
   }
@@ -36,6 +36,11 @@ class Result implements ResultSet {
       lastInsertRowid: this.lastInsertRowid?.toString() ?? null,
     };
   }
+}
+
+/** Returns the options with which the client provides what `Result` needs. */
+export function optionsFor(intMode: IntMode): CallOptions & PlainRows {
+  return { rows: 'plain', integers: intMode === 'number' ? 'auto' : 'bigint' };
 }
 
 function toJson(value: Value): unknown {

@@ -11,19 +11,10 @@ export interface Statement {
  * Returns a statement from any of its forms. Throws RangeError and TypeError for values that SQL does not have, as the
  * other client does.
  */
-export function toStatement(
-  statement: InStatement | readonly [string, InArgs?],
-  args?: InArgs,
-): Statement {
-  if (isPair(statement)) return withArgs(statement[0], statement[1]);
+export function toStatement(statement: InStatement | [string, InArgs?], args?: InArgs): Statement {
   if (typeof statement === 'string') return withArgs(statement, args);
+  if (Array.isArray(statement)) return withArgs(statement[0], statement[1]);
   return withArgs(statement.sql, statement.args);
-}
-
-function isPair(
-  statement: InStatement | readonly [string, InArgs?],
-): statement is readonly [string, InArgs?] {
-  return Array.isArray(statement);
 }
 
 function withArgs(sql: string, args: InArgs | undefined): Statement {

@@ -1,64 +1,40 @@
-import type {
-  CallOptions,
-  PlainRow,
-  PlainRows,
-  Transaction as QuorateTransaction,
-} from '../../client/public.ts';
+import type { Executor, PlainRow, Transaction as QuorateTransaction } from '../../client/public.ts';
 import { translated } from './errors.ts';
-import { toResultSet } from './results.ts';
-import { toStatement } from './statements.ts';
-import type { InArgs, InStatement, IntMode, ResultSet, Transaction } from './types.ts';
+import { optionsFor, Result } from './results.ts';
+import { type Statement, toStatement } from './statements.ts';
+import type { InArgs, IntMode, ResultSet, Transaction } from './types.ts';
 
-export class LibsqlTransaction implements Transaction {
-  readonly #transaction: QuorateTransaction<PlainRow>;
-  readonly #intMode: IntMode;
-  readonly #options: CallOptions & PlainRows;
+/** Runs one statement. `index` is its position in a batch. */
+export async function executeOn(
+  place: Executor<PlainRow>,
+  { sql, args }: Statement,
+  intMode: IntMode,
+  index?: number,
+): Promise<ResultSet> {
+  const result = await translated(place.execute(sql, args, optionsFor(intMode)), index);
+  return new Result(result, intMode);
+}
 
-  constructor(
-    transaction: QuorateTransaction<PlainRow>,
-    intMode: IntMode,
-    options: CallOptions & PlainRows,
-  ) {
-    this.#transaction = transaction;
-    this.#intMode = intMode;
-    this.#options = options;
-  }
-
-  get closed(): boolean {
-    return this.#transaction.closed;
-  }
-
-  async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
-    return this.#execute(statement, args);
-  }
-
-  async #execute(statement: InStatement, args?: InArgs, index?: number): Promise<ResultSet> {
-    const { sql, args: values } = toStatement(statement, args);
-    const result = await translated(this.#transaction.execute(sql, values, this.#options), index);
-    return toResultSet(result, this.#intMode);
-  }
-
-  async batch(statements: InStatement[]): Promise<ResultSet[]> {
-    const results: ResultSet[] = [];
-    for (const [index, statement] of statements.entries()) {
-      results.push(await this.#execute(statement, undefined, index));
-    }
-    return results;
-  }
-
-  executeMultiple(sql: string): Promise<void> {
-    return translated(this.#transaction.executeMultiple(sql));
-  }
-
-  rollback(): Promise<void> {
-    return translated(this.#transaction.rollback());
-  }
-
-  commit(): Promise<void> {
-    return translated(this.#transaction.commit());
-  }
-
-  close(): void {
-    this.#transaction.close();
-  }
+export function libsqlTransaction(
+  begun: QuorateTransaction<PlainRow>,
+  intMode: IntMode,
+): Transaction {
+  return {
+    get closed() {
+      return begun.closed;
+    },
+    execute: async (statement, args?: InArgs) =>
+      executeOn(begun, toStatement(statement, args), intMode),
+    async batch(statements) {
+      const results: ResultSet[] = [];
+      for (const [index, statement] of statements.entries()) {
+        results.push(await executeOn(begun, toStatement(statement), intMode, index));
+      }
+      return results;
+    },
+    executeMultiple: (sql) => translated(begun.executeMultiple(sql)),
+    rollback: () => translated(begun.rollback()),
+    commit: () => translated(begun.commit()),
+    close: () => begun.close(),
+  };
 }

@@ -12,7 +12,6 @@ import type {
   SqlDriverAdapter,
   SqlQuery,
   SqlQueryable,
-  SqlResultSet,
   SqlTransaction,
 } from './types.ts';
 import { type TimestampFormat, toArguments, toPrismaResult } from './values.ts';
@@ -52,118 +51,77 @@ export class PrismaQuorate implements AdapterInfo {
 
   async connect(): Promise<SqlDriverAdapter> {
     const { database, timestampFormat = 'iso8601' } = this.#options;
-    return new DatabaseAdapter(database, timestampFormat);
+    return databaseAdapter(database, timestampFormat);
+  }
+}
+
+/** Returns the result of a call, or throws its error in Prisma's form. */
+async function mapped<T>(inTransaction: boolean, run: () => Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    throw prismaError(error, inTransaction);
   }
 }
 
 /** Runs Prisma's statements on a database or in a transaction. */
-class Queryable implements SqlQueryable {
-  readonly provider = INFO.provider;
-  readonly adapterName = INFO.adapterName;
-  readonly #place: Executor;
-  protected readonly dates: TimestampFormat;
-  protected readonly inTransaction: boolean = false;
-
-  constructor(place: Executor, dates: TimestampFormat) {
-    this.#place = place;
-    this.dates = dates;
-  }
-
-  async queryRaw(query: SqlQuery): Promise<SqlResultSet> {
-    return toPrismaResult(await this.#execute(query));
-  }
-
-  async executeRaw(query: SqlQuery): Promise<number> {
-    return (await this.#execute(query)).rowsAffected;
-  }
-
-  #execute(query: SqlQuery): Promise<ResultSet> {
-    return this.mapped(async () => {
-      const args = toArguments(query, this.dates) as InValue[];
-      return await this.#place.execute(query.sql, args, { rows: 'indexed' });
-    });
-  }
-
-  protected async mapped<T>(run: () => Promise<T>): Promise<T> {
-    try {
-      return await run();
-    } catch (error) {
-      throw prismaError(error, this.inTransaction);
-    }
-  }
+function queryable(place: Executor, dates: TimestampFormat, inTransaction: boolean): SqlQueryable {
+  const execute = (query: SqlQuery): Promise<ResultSet> =>
+    mapped(inTransaction, () =>
+      place.execute(query.sql, toArguments(query, dates) as InValue[], { rows: 'indexed' }),
+    );
+  return {
+    ...INFO,
+    queryRaw: async (query) => toPrismaResult(await execute(query)),
+    executeRaw: async (query) => (await execute(query)).rowsAffected,
+  };
 }
 
-class DatabaseAdapter extends Queryable implements SqlDriverAdapter {
-  readonly #database: Transactional;
-  readonly #transactions = new Set<Transaction>();
-
-  constructor(database: Transactional, dates: TimestampFormat) {
-    super(database, dates);
-    this.#database = database;
-  }
-
-  executeScript(script: string): Promise<void> {
-    return this.mapped(() => this.#database.executeMultiple(script));
-  }
-
-  /** Transactions are serialisable, which fulfils any isolation level. */
-  async startTransaction(isolationLevel = 'SERIALIZABLE'): Promise<SqlTransaction> {
-    if (!ISOLATION_LEVELS.has(isolationLevel)) {
-      throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level: isolationLevel });
-    }
-    const transaction = await this.mapped(() => this.#database.transaction('write'));
-    this.#transactions.add(transaction);
-    const ended = (): void => void this.#transactions.delete(transaction);
-    return new TransactionAdapter(transaction, this.dates, ended);
-  }
-
-  getConnectionInfo(): { readonly maxBindValues: number; readonly supportsRelationJoins: boolean } {
-    return { maxBindValues: PARAMETERS_MAX, supportsRelationJoins: false };
-  }
-
-  /** Rolls back open transactions. The database belongs to the program. */
-  async dispose(): Promise<void> {
-    for (const transaction of [...this.#transactions]) await transaction.rollback();
-    this.#transactions.clear();
-  }
+function databaseAdapter(database: Transactional, dates: TimestampFormat): SqlDriverAdapter {
+  const open = new Set<Transaction>();
+  return {
+    ...queryable(database, dates, false),
+    executeScript: (script) => mapped(false, () => database.executeMultiple(script)),
+    // Transactions are serialisable, which fulfils any isolation level.
+    async startTransaction(level = 'SERIALIZABLE') {
+      if (!ISOLATION_LEVELS.has(level)) {
+        throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level });
+      }
+      const transaction = await mapped(false, () => database.transaction('write'));
+      open.add(transaction);
+      return transactionAdapter(transaction, dates, () => open.delete(transaction));
+    },
+    getConnectionInfo: () => ({ maxBindValues: PARAMETERS_MAX, supportsRelationJoins: false }),
+    // The database stays open, since it belongs to the program.
+    async dispose() {
+      for (const transaction of [...open]) await transaction.rollback();
+      open.clear();
+    },
+  };
 }
 
-class TransactionAdapter extends Queryable implements SqlTransaction {
-  /** Prisma only logs COMMIT and ROLLBACK, and calls `commit` and `rollback`. */
-  readonly options = { usePhantomQuery: true };
-  protected override readonly inTransaction = true;
-  readonly #transaction: Transaction;
-  readonly #ended: () => void;
-
-  constructor(transaction: Transaction, dates: TimestampFormat, ended: () => void) {
-    super(transaction, dates);
-    this.#transaction = transaction;
-    this.#ended = ended;
-  }
-
-  async commit(): Promise<void> {
-    await this.mapped(() => this.#transaction.commit());
-    this.#ended();
-  }
-
-  async rollback(): Promise<void> {
-    this.#ended();
-    await this.#transaction.rollback();
-  }
-
-  createSavepoint(name: string): Promise<void> {
-    return this.#run(`savepoint ${quoteIdentifier(name)}`);
-  }
-
-  rollbackToSavepoint(name: string): Promise<void> {
-    return this.#run(`rollback to ${quoteIdentifier(name)}`);
-  }
-
-  releaseSavepoint(name: string): Promise<void> {
-    return this.#run(`release ${quoteIdentifier(name)}`);
-  }
-
-  async #run(sql: string): Promise<void> {
-    await this.mapped(() => this.#transaction.execute(sql));
-  }
+function transactionAdapter(
+  transaction: Transaction,
+  dates: TimestampFormat,
+  ended: () => void,
+): SqlTransaction {
+  const onSavepoint = async (verb: string, name: string): Promise<void> => {
+    await mapped(true, () => transaction.execute(`${verb} ${quoteIdentifier(name)}`));
+  };
+  return {
+    ...queryable(transaction, dates, true),
+    // Prisma only logs COMMIT and ROLLBACK, and calls `commit` and `rollback`.
+    options: { usePhantomQuery: true },
+    async commit() {
+      await mapped(true, () => transaction.commit());
+      ended();
+    },
+    async rollback() {
+      ended();
+      await transaction.rollback();
+    },
+    createSavepoint: (name) => onSavepoint('savepoint', name),
+    rollbackToSavepoint: (name) => onSavepoint('rollback to', name),
+    releaseSavepoint: (name) => onSavepoint('release', name),
+  };
 }

@@ -53,19 +53,15 @@ export function sqlite3({ database, transaction }: Sqlite3Config): Sqlite3Module
     }
 
     close(callback?: (error: null) => void): void {
-      const end = async (): Promise<void> => {
-        await this.settled();
-        await this.release('close()');
-      };
-      void end().then(() => callback?.(null));
+      const released = this.settled().then(() => this.release('close()'));
+      void released.then(() => callback?.(null));
     }
 
     override async execute<R>(sql: string, parameters: Parameters): Promise<AdapterResult<R>> {
       try {
         return await super.execute<R>(sql, parameters);
       } catch (error) {
-        // The settings were lost with the leader. The program knows that, so the connection begins anew.
-        if (this.isLost && !this.inTransaction) await this.release();
+        await this.recover();
         throw sqlite3Error(error);
       }
     }

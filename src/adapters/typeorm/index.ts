@@ -3,9 +3,8 @@
  * @module quorate/typeorm
  */
 import type { Transactional } from '../../client/public.ts';
-import type { Value } from '../../common/base/public.ts';
-import { AdapterConnection, type AdapterResult } from '../connection.ts';
-import { upserted } from './inserted-ids.ts';
+import { AdapterConnection } from '../connection.ts';
+import { executeWithIds } from './inserted-ids.ts';
 
 interface ExpoResult {
   readonly changes: number;
@@ -35,54 +34,26 @@ export interface TypeormDriver {
  * @example new DataSource({ type: 'expo', database: 'app', driver: typeormDriver({ database: db }) });
  */
 export function typeormDriver({ database }: { readonly database: Transactional }): TypeormDriver {
-  return { openDatabaseAsync: async () => new OnlyConnection(database) };
+  return { openDatabaseAsync: async () => expoDatabase(new AdapterConnection(database)) };
 }
 
 /** TypeORM has a single connection for SQLite. */
-class OnlyConnection implements ExpoDatabase {
-  readonly #connection: AdapterConnection;
-
-  constructor(database: Transactional) {
-    this.#connection = new AdapterConnection(database);
-  }
-
-  async #execute(
-    sql: string,
-    parameters: readonly unknown[] = [],
-  ): Promise<{ readonly result: AdapterResult; readonly ids: ExpoResult['lastInsertRowId'] }> {
-    const connection = this.#connection;
+function expoDatabase(connection: AdapterConnection): ExpoDatabase {
+  const execute = async (sql: string, values: readonly unknown[] = []): Promise<ExpoResult> => {
     try {
-      const found = await upserted(connection, sql, parameters);
-      if (found !== undefined) return found;
-      const result = await connection.execute<Record<string, Value>>(sql, parameters);
-      const { lastInsertRowid } = result;
-      return { result, ids: lastInsertRowid === undefined ? undefined : Number(lastInsertRowid) };
+      const { rowsAffected: changes, rows, ids } = await executeWithIds(connection, sql, values);
+      return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
     } catch (error) {
-      // A migration has lost its settings with the leader and knows that, so the connection begins anew.
-      if (connection.isLost && !connection.inTransaction) await connection.release();
+      await connection.recover();
       throw error;
     }
-  }
-
-  async runAsync(sql: string): Promise<void> {
-    await this.#execute(sql);
-  }
-
-  async prepareAsync(sql: string): Promise<ExpoStatement> {
-    return {
-      executeAsync: async (parameters) => {
-        const { result, ids } = await this.#execute(sql, parameters);
-        return {
-          changes: result.rowsAffected,
-          lastInsertRowId: ids,
-          getAllAsync: async () => result.rows,
-        };
-      },
+  };
+  return {
+    runAsync: async (sql) => void (await execute(sql)),
+    prepareAsync: async (sql) => ({
+      executeAsync: (values) => execute(sql, values),
       finalizeAsync: async () => undefined,
-    };
-  }
-
-  async closeAsync(): Promise<void> {
-    await this.#connection.release('destroy()');
-  }
+    }),
+    closeAsync: async () => void (await connection.release('destroy()')),
+  };
 }

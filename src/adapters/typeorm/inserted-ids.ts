@@ -9,20 +9,30 @@ const IDS = 'RETURNING rowid AS "id"';
  */
 type LastIds = number | number[] | undefined;
 
-interface Upserted {
-  readonly result: AdapterResult;
+interface ResultWithIds extends Pick<AdapterResult<unknown>, 'rows' | 'rowsAffected'> {
   readonly ids: LastIds;
+}
+
+export async function executeWithIds(
+  connection: AdapterConnection,
+  sql: string,
+  values: readonly unknown[],
+): Promise<ResultWithIds> {
+  const found = await upserted(connection, sql, values);
+  if (found !== undefined) return found;
+  const { rows, rowsAffected, lastInsertRowid: id } = await connection.execute(sql, values);
+  return { rows, rowsAffected, ids: id === undefined ? undefined : Number(id) };
 }
 
 /**
  * Runs an INSERT that may find existing rows, and finds out which ones. SQLite reports only the ids of inserted rows,
  * and TypeORM treats an entity without an id as a failure. Returns undefined for every other statement.
  */
-export async function upserted(
+async function upserted(
   connection: AdapterConnection,
   sql: string,
   values: readonly unknown[],
-): Promise<Upserted | undefined> {
+): Promise<ResultWithIds | undefined> {
   const found = sql.startsWith('INSERT INTO') ? partsOf(sql) : undefined;
   if (found === undefined) return undefined;
   let result: AdapterResult<{ readonly id: number }>;
@@ -40,7 +50,7 @@ export async function upserted(
     rows = await connection.tryOut<{ readonly id: number }>(finding, values).catch(() => []);
   }
   const ids = rows.length === found.rows ? lastIds(rows.map(({ id }) => id)) : undefined;
-  return { result: { ...result, columns: [], rows: [] }, ids };
+  return { rows: [], rowsAffected: result.rowsAffected, ids };
 }
 
 /**
