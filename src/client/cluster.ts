@@ -10,14 +10,20 @@ import {
 import type { ClientRequest, ClientResponse } from '../common/wire/index.ts';
 import { Call } from './call.ts';
 import type { ClientContext } from './context.ts';
-import { asQuorateError, connectionLost, NotAnswered, tlsRefusal } from './errors.ts';
+import {
+  asQuorateError,
+  connectionLost,
+  invalidArgument,
+  NotAnswered,
+  tlsRefusal,
+} from './errors.ts';
 import { ExtensionLink } from './links/extension-link.ts';
 import type { Place } from './links/link.ts';
 import { dialWithin, PlainConnection } from './links/plain-connection.ts';
 import { membershipError } from './membership-error.ts';
 import { checkOptions } from './options.ts';
 import { parseStatusReport } from './status-report.ts';
-import { ClusterTokens } from './tokens.ts';
+import { clusterTokens } from './tokens.ts';
 import type {
   CallOptions,
   Cluster,
@@ -38,7 +44,7 @@ export class RemoteCluster implements Cluster {
 
   constructor(context: ClientContext, openTokens: () => Database) {
     this.#context = context;
-    this.tokens = new ClusterTokens(context.random, openTokens);
+    this.tokens = clusterTokens(context.random, openTokens);
   }
 
   async #within<T>(
@@ -77,9 +83,7 @@ export class RemoteCluster implements Cluster {
 
   #change(request: ClientRequest, options: CallOptions = {}): Promise<void> {
     return this.#within(options, async (call) => {
-      const attempt = async ({ address }: Place) => {
-        await this.#ask(address, 'empty', request, call);
-      };
+      const attempt = ({ address }: Place) => this.#ask(address, 'empty', request, call);
       try {
         await this.#context.dispatcher.run({ write: true, readFrom: 'leader' }, call, attempt);
       } catch (error) {
@@ -89,18 +93,13 @@ export class RemoteCluster implements Cluster {
   }
 
   async leader(options: CallOptions = {}): Promise<Member | undefined> {
+    const find = async (call: Call): Promise<Member | undefined> => {
+      const { address, nodeId } = await this.#context.tracker.leader(call);
+      const members = await this.#membersAt(address, call);
+      return members.find((each) => each.id === nodeId || sameAddress(each.address, address));
+    };
     try {
-      return await this.#within(
-        options,
-        async (call) => {
-          const link = await this.#context.tracker.leader(call);
-          const members = await this.#membersAt(link.address, call);
-          return members.find(
-            ({ id, address }) => id === link.nodeId || sameAddress(address, link.address),
-          );
-        },
-        LEADER_MS,
-      );
+      return await this.#within(options, find, LEADER_MS);
     } catch (error) {
       if (error instanceof QuorateError && error.code === 'TIMEOUT') return undefined;
       throw error;
@@ -149,10 +148,7 @@ export class RemoteCluster implements Cluster {
     return this.#change({ type: 'transfer', id: to }, options);
   }
 
-  describe(
-    id: NodeId,
-    options: CallOptions = {},
-  ): Promise<{ readonly failureDomain: number; readonly weight: number }> {
+  describe(id: NodeId, options: CallOptions = {}): ReturnType<Cluster['describe']> {
     return this.#within(options, async (call) => {
       const member = (await this.#members(call)).find((candidate) => candidate.id === id);
       if (member === undefined) {
@@ -190,7 +186,7 @@ export class RemoteCluster implements Cluster {
 
 function checkId(id: NodeId): NodeId {
   if (typeof id !== 'bigint' || id <= 0n || id >= 2n ** 64n) {
-    throw new QuorateError('INVALID_ARGUMENT', 'a node id is a bigint from 1 to 2^64 - 1');
+    throw invalidArgument('a node id is a bigint from 1 to 2^64 - 1');
   }
   return id;
 }

@@ -8,9 +8,8 @@ import type { InProcessTransactions } from './in-process/transactions.ts';
 import type { Dispatcher } from './links/dispatcher.ts';
 import type { LeaderTracker } from './links/leader-tracker.ts';
 import type { LinkPool, LocalServer } from './links/pool.ts';
-import type { OptionCheck } from './options.ts';
 import type { SentStatements } from './sent-statements.ts';
-import type { Database, Schema, SchemaOptions } from './types.ts';
+import type { CallOptions, Database, Schema, SchemaOptions } from './types.ts';
 
 export interface ClientOptions {
   readonly network: Pick<Network, 'dial'>;
@@ -25,7 +24,7 @@ export interface ClientOptions {
   /** That node's interface for short reads of other consistency levels, and for write transactions. */
   readonly inProcess?: InProcessNode | undefined;
   /** Starts taking part in the migrations of a database (room `migrations`), for the option `schema`. */
-  readonly openSchema?: OpenSchema | undefined;
+  readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
   /** Finds the directory of a new file for `Database.backup`. The returned function opens it. */
   readonly backupDestination?: ((path: string) => () => Promise<FilePlace>) | undefined;
   /** Whether the process stays alive for a while after its last call, until `close`. Default true. */
@@ -35,8 +34,6 @@ export interface ClientOptions {
   /** Called for mistakes in a program that are not errors. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }
-
-export type OpenSchema = (database: Database, options: SchemaOptions) => Schema;
 
 /** What a program that takes part in migrations reports about its code. */
 export interface DeclaredCode {
@@ -57,5 +54,5 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   /** Declared code, by database (docs/migrations.md). */
   readonly declared: Map<string, DeclaredCode>;
   readonly news: News;
-  readonly options: OptionCheck;
+  readonly checkOptions: (options: CallOptions) => void;
 }

@@ -136,7 +136,11 @@ export class NotAnswered extends Error {
  */
 export function tlsRefusal(error: unknown): QuorateError | undefined {
   const cause = error instanceof NotAnswered ? error.cause : error;
-  return cause instanceof QuorateError && cause.code === 'TLS_REFUSED' ? cause : undefined;
+  return hasCode(cause, 'TLS_REFUSED') ? cause : undefined;
+}
+
+export function hasCode(error: unknown, code: string): error is QuorateError {
+  return error instanceof QuorateError && error.code === code;
 }
 
 export function transactionAborted(message: string): QuorateError {

@@ -47,28 +47,20 @@ function isStaleness(value: unknown): boolean {
   return Object.keys(value).every((name) => name === 'ms' || name === 'entries');
 }
 
-export class OptionCheck {
-  /** Reports mistakes in a program that are not errors of a call. */
-  readonly warn: (error: QuorateError) => void;
-  /** Names that exist or were already reported. */
-  readonly #known = new Set(RULES.keys());
-
-  constructor(warn: (error: QuorateError) => void = () => undefined) {
-    this.warn = warn;
-  }
-
-  /**
-   * Like `checkOptions`, and also warns once for each unknown name. A misspelt option has no effect, which would be
-   * hard to notice. It is not an error, since the same object may contain options of other libraries.
-   */
-  check(options: CallOptions): void {
+/**
+ * Returns a function like `checkOptions` that also warns once for each unknown name. A misspelt option has no effect,
+ * which would be hard to notice. It is not an error, since the same object may contain options of other libraries.
+ */
+export function warningCheck(warn?: (error: QuorateError) => void): typeof checkOptions {
+  const known = new Set(RULES.keys());
+  return (options) => {
     checkOptions(options);
     for (const name in options) {
-      if (this.#known.has(name)) continue;
-      this.#known.add(name);
-      this.warn(invalidArgument(`there is no option ${name}, so it has no effect`));
+      if (known.has(name)) continue;
+      known.add(name);
+      warn?.(invalidArgument(`there is no option ${name}, so it has no effect`));
     }
-  }
+  };
 }
 
 /**

@@ -8,7 +8,7 @@ import {
 import { digestOf } from '../common/migration-rules/index.ts';
 import { NOW_MS } from '../common/sql/index.ts';
 import { invalidArgument } from './errors.ts';
-import type { CallOptions, Database, Row, TokenInfo, TokenOptions, Tokens } from './types.ts';
+import type { BatchStatement, CallOptions, Database, Row, Tokens } from './types.ts';
 
 /** The database of the tokens, replicated and backed up like any other. It has only checksums of the tokens. */
 export const TOKENS_DATABASE = '_quorate-tokens';
@@ -20,6 +20,10 @@ const TABLE = `create table if not exists token (
   read_only integer not null,
   created_ms integer not null
 ) without rowid`;
+const ADD = `insert or ignore into token values (?, ?, ?, ?, ?, ${NOW_MS})`;
+const LIST = 'select name, databases, read_only, created_ms from token order by name';
+const FIND = 'select digest, databases, read_only from token where id = ?';
+const REMOVE = 'delete from token where name = ?';
 const ID_BYTES = 8;
 const SECRET_BYTES = 32;
 /** The id finds the token, so that only checksums are compared, which can take the same time for all that are wrong. */
@@ -36,67 +40,51 @@ export interface StoredToken {
 }
 
 /** Tokens that the cluster keeps for the HTTP ports of its nodes. */
-export class ClusterTokens implements Tokens {
-  readonly #random: Random;
-  readonly #open: () => Database;
-  #opened: Database | undefined;
+export function clusterTokens(random: Random, open: () => Database): Tokens {
+  let opened: Database | undefined;
+  const database = (): Database => {
+    opened ??= open();
+    return opened;
+  };
+  /** Returns whether the statement has changed a token. */
+  const change = async (statement: BatchStatement, call?: CallOptions): Promise<boolean> => {
+    const [, changed] = await database().batch([TABLE, statement], 'write', call);
+    return changed?.rowsAffected === 1;
+  };
+  return {
+    async add(name, { databases, readOnly = false }, call) {
+      if (typeof name !== 'string' || !NAME.test(name)) {
+        throw invalidArgument('the name of a token has 1 to 100 characters that can be shown');
+      }
+      if (typeof databases !== 'string' || databases === '' || isInternalDatabase(databases)) {
+        throw invalidArgument("databases: name a database, or a pattern such as 'customer-*'");
+      }
+      if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly: true or false');
+      const [id, secret] = [ID_BYTES, SECRET_BYTES].map((length) => {
+        const bytes = new Uint8Array(length);
+        fillRandom(random, bytes);
+        return hexadecimal(bytes);
+      });
+      const text = `quorate_${id}_${secret}`;
+      if (await change([ADD, [name, id, digestOf(text), databases, readOnly]], call)) return text;
+      const message = `there is a token ${name}: remove it first, or choose another name`;
+      throw new QuorateError('TOKEN_EXISTS', message);
+    },
 
-  constructor(random: Random, open: () => Database) {
-    this.#random = random;
-    this.#open = open;
-  }
+    async list(call) {
+      const rows = await rowsOf(database(), LIST, [], call);
+      return rows.map((row) => ({
+        name: String(row.name),
+        ...rightsOf(row),
+        created: new Date(Number(row.created_ms)),
+      }));
+    },
 
-  get #database(): Database {
-    this.#opened ??= this.#open();
-    return this.#opened;
-  }
-
-  async add(name: string, options: TokenOptions, call?: CallOptions): Promise<string> {
-    const { databases, readOnly = false } = options;
-    if (typeof name !== 'string' || !NAME.test(name)) {
-      throw invalidArgument('the name of a token has 1 to 100 characters that can be shown');
-    }
-    if (typeof databases !== 'string' || databases === '' || isInternalDatabase(databases)) {
-      throw invalidArgument("databases: name a database, or a pattern such as 'customer-*'");
-    }
-    if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly: true or false');
-    const [id, secret] = [ID_BYTES, SECRET_BYTES].map((length) => {
-      const bytes = new Uint8Array(length);
-      fillRandom(this.#random, bytes);
-      return hexadecimal(bytes);
-    });
-    const text = `quorate_${id}_${secret}`;
-    const values = [name, id, digestOf(text), databases, Number(readOnly)];
-    const insert = `insert or ignore into token values (?, ?, ?, ?, ?, ${NOW_MS})`;
-    const [, added] = await this.#database.batch([TABLE, [insert, values]], 'write', call);
-    if (added?.rowsAffected === 1) return text;
-    throw new QuorateError(
-      'TOKEN_EXISTS',
-      `there is a token ${name}: remove it first, or choose another name`,
-    );
-  }
-
-  async list(call?: CallOptions): Promise<TokenInfo[]> {
-    const rows = await rowsOf(
-      this.#database,
-      'select name, databases, read_only, created_ms from token order by name',
-      [],
-      { ...call, consistency: 'linearizable' },
-    );
-    return rows.map((row) => ({
-      name: String(row.name),
-      databases: String(row.databases),
-      readOnly: Number(row.read_only) === 1,
-      created: new Date(Number(row.created_ms)),
-    }));
-  }
-
-  async remove(name: string, call?: CallOptions): Promise<void> {
-    const sql = 'delete from token where name = ?';
-    const [, removed] = await this.#database.batch([TABLE, [sql, [name]]], 'write', call);
-    if (removed?.rowsAffected === 1) return;
-    throw new QuorateError('TOKEN_NOT_FOUND', `there is no token ${name}`);
-  }
+    async remove(name, call) {
+      if (await change([REMOVE, [name]], call)) return;
+      throw new QuorateError('TOKEN_NOT_FOUND', `there is no token ${name}`);
+    },
+  };
 }
 
 /** Returns the token with the id in this text, whose checksum may differ, from TOKENS_DATABASE; undefined = none. */
@@ -106,28 +94,24 @@ export async function findToken(
 ): Promise<StoredToken | undefined> {
   const id = TEXT.exec(text)?.[1];
   if (id === undefined) return undefined;
-  const sql = 'select digest, databases, read_only from token where id = ?';
-  // This node's data may be behind, and a revoked token would remain valid for a moment.
-  const call = { consistency: 'linearizable', timeoutMs: FIND_MS } as const;
-  const [row] = await rowsOf(database, sql, [id], call);
-  return (
-    row && {
-      digest: String(row.digest),
-      databases: String(row.databases),
-      readOnly: Number(row.read_only) === 1,
-    }
-  );
+  const [row] = await rowsOf(database, FIND, [id], { timeoutMs: FIND_MS });
+  return row && { digest: String(row.digest), ...rightsOf(row) };
 }
 
-/** No rows where there has never been a token. */
+function rightsOf(row: Row): Omit<StoredToken, 'digest'> {
+  return { databases: String(row.databases), readOnly: Number(row.read_only) === 1 };
+}
+
+/** Returns no rows if there has never been a token. */
 async function rowsOf(
-  database: Database,
+  from: Database,
   sql: string,
-  values: string[],
-  call: CallOptions,
+  ids: string[],
+  call?: CallOptions,
 ): Promise<Row[]> {
   try {
-    return await database.query(sql, values, call);
+    // This node's data may be behind, and a revoked token would remain valid for a moment.
+    return await from.query(sql, ids, { ...call, consistency: 'linearizable' });
   } catch (error) {
     const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);
     if (isNew) return [];

@@ -74,7 +74,7 @@ function setUp(options: { fault?: (call: DiskCall) => DiskFault | undefined } = 
     { address: 'n1:1', database: 'app', connection: source },
     () => Promise.resolve({ disk, name: 'app.sqlite', isTaken, publish }),
     call,
-    { clock, random },
+    random,
     (done, total) => told.push(`${done}/${total}`),
   );
   const outcome = pages.then(

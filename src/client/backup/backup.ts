@@ -1,15 +1,13 @@
 import {
-  type Clock,
   type Connection,
   DecodeError,
   hangUp,
   QuorateError,
   type Random,
-  type Timer,
   withResolvers,
 } from '../../common/base/index.ts';
 import { DumpDecoder, encodeClientRequest } from '../../common/wire/index.ts';
-import type { Call } from '../call.ts';
+import type { Call, EndListener } from '../call.ts';
 import { connectionLost, NotAnswered } from '../errors.ts';
 import { HANDSHAKE } from '../links/plain-connection.ts';
 import { plainFailure } from '../links/plain-failure.ts';
@@ -35,144 +33,105 @@ export async function receiveBackup(
   source: BackupSource,
   place: () => Promise<FilePlace>,
   call: Call,
-  platform: { readonly clock: Clock; readonly random: Random },
-  progress: BackupOptions['progress'],
+  random: Random,
+  progress?: BackupOptions['progress'],
 ): Promise<number> {
-  let transfer: Transfer | undefined;
-  const listener = { callEnded: (reason: QuorateError) => transfer?.fail(reason) };
-  call.listeners.add(listener);
   let file: BackupFile | undefined;
+  let transferred: Promise<number> | undefined;
   try {
-    file = await BackupFile.create(await place(), platform.random.uint32().toString(36));
+    file = await BackupFile.create(await place(), random.uint32().toString(36));
     call.check();
-    transfer = new Transfer(source, file, platform.clock, progress);
-    const pages = await transfer.pages;
+    transferred = transfer(source, file, call, progress);
+    const pages = await transferred;
     await file.finish(pages);
     progress?.(pages, pages);
     return pages;
   } catch (error) {
     await file?.discard();
+    if (transferred === undefined) hangUp(source.connection);
     throw error instanceof NotAnswered ? (error.ended ?? connectionLost(error)) : error;
-  } finally {
-    call.listeners.delete(listener);
-    if (transfer === undefined) hangUp(source.connection);
-    else transfer.stop();
   }
 }
 
-class Transfer {
-  readonly #outcome = withResolvers<number>();
-  readonly pages = this.#outcome.promise;
-  readonly #source: BackupSource;
-  readonly #file: BackupFile;
-  readonly #clock: Clock;
-  #silence: Timer | undefined;
-  #heardAt: number;
-  #isPaused = false;
-  #isOver = false;
-  #totalPages = 0;
-  #toldPages = 0;
+/** Passes the pages of a dump to the file, and resolves to their number. Closes the connection in any case. */
+function transfer(
+  { connection, address, database }: BackupSource,
+  file: BackupFile,
+  call: Call,
+  progress: BackupOptions['progress'],
+): Promise<number> {
+  const { clock } = call;
+  const outcome = withResolvers<number>();
+  let isOver = false;
+  let isPaused = false;
+  let heardAt = clock.now();
+  let silence = clock.after(SILENCE_MS, checkSilence);
+  let totalPages = 0;
+  let toldPages = 0;
+  const listener: EndListener = { callEnded: end };
 
-  constructor(
-    source: BackupSource,
-    file: BackupFile,
-    clock: Clock,
-    progress: BackupOptions['progress'],
-  ) {
-    this.#source = source;
-    this.#file = file;
-    this.#clock = clock;
-    this.#heardAt = clock.now();
-    // This promise may reject before anybody waits for it.
-    this.pages.catch(() => undefined);
-    const decoder = this.#newDecoder();
-    const { connection, address, database } = source;
-    connection.start({
-      data: (bytes) => {
-        if (this.#isOver) return;
-        this.#heardAt = clock.now();
-        try {
-          decoder.write(bytes);
-          this.#tell(progress);
-        } catch (error) {
-          this.fail(error instanceof DecodeError ? malformed(address, error) : error);
-          return;
-        }
-        void this.#pauseIfBehind();
-      },
-      close: (reason) => {
-        if (!this.#isOver) this.fail(lost(address, reason));
-      },
-    });
-    connection.write(HANDSHAKE);
-    connection.write(encodeClientRequest({ type: 'dump', name: database }));
-    this.#watchSilence();
+  function end(result: number | Error): void {
+    if (isOver) return;
+    isOver = true;
+    silence.cancel();
+    call.listeners.delete(listener);
+    connection.destroy();
+    if (typeof result === 'number') outcome.resolve(result);
+    else outcome.reject(result);
   }
 
-  #newDecoder(): DumpDecoder {
-    const { database } = this.#source;
-    return new DumpDecoder({
-      refused: ({ code, message }) => {
-        const failure = plainFailure(code, message, false);
-        this.fail(failure.code === 'DATABASE_NOT_FOUND' ? notFound(database) : failure);
-      },
-      absent: () => this.fail(notFound(database)),
-      begin: (pages) => {
-        this.#totalPages = pages;
-      },
-      page: (pageNumber, image) => this.#file.add(pageNumber, image),
-      end: (pages) => {
-        this.#totalPages = pages;
-        this.#end(() => this.#outcome.resolve(pages));
-      },
-    });
+  function checkSilence(): void {
+    const silentMs = clock.now() - heardAt;
+    if (isPaused || silentMs < SILENCE_MS) silence = clock.after(SILENCE_MS, checkSilence);
+    else end(lost(address, new Error(`nothing came for ${silentMs} ms`)));
   }
 
-  fail(error: unknown): void {
-    this.#end(() =>
-      this.#outcome.reject(error instanceof Error ? error : new Error(String(error))),
-    );
-  }
-
-  stop(): void {
-    this.#isOver = true;
-    this.#silence?.cancel();
-    this.#source.connection.destroy();
-  }
-
-  #end(settle: () => void): void {
-    if (this.#isOver) return;
-    this.stop();
-    settle();
-  }
-
-  #tell(progress: BackupOptions['progress']): void {
-    const { writtenPages } = this.#file;
-    const done = Math.min(writtenPages, this.#totalPages);
-    if (progress === undefined || done === this.#toldPages) return;
-    this.#toldPages = done;
-    progress(done, this.#totalPages);
-  }
-
-  async #pauseIfBehind(): Promise<void> {
-    const { backlog } = this.#file;
-    if (backlog === undefined || this.#isPaused || this.#isOver) return;
-    const { connection } = this.#source;
-    this.#isPaused = true;
+  async function pauseIfBehind(): Promise<void> {
+    const { backlog } = file;
+    if (backlog === undefined || isPaused || isOver) return;
+    isPaused = true;
     connection.pause();
     await backlog;
-    this.#isPaused = false;
-    this.#heardAt = this.#clock.now();
+    isPaused = false;
+    heardAt = clock.now();
     connection.resume();
   }
 
-  #watchSilence(): void {
-    this.#silence = this.#clock.after(SILENCE_MS, () => {
-      const silentMs = this.#clock.now() - this.#heardAt;
-      if (this.#isPaused || silentMs < SILENCE_MS) this.#watchSilence();
-      else this.fail(lost(this.#source.address, new Error(`nothing came for ${silentMs} ms`)));
-    });
+  function data(bytes: Uint8Array): void {
+    if (isOver) return;
+    heardAt = clock.now();
+    try {
+      decoder.write(bytes);
+      const donePages = Math.min(file.writtenPages, totalPages);
+      if (donePages !== toldPages) progress?.(donePages, totalPages);
+      toldPages = donePages;
+    } catch (error) {
+      if (error instanceof DecodeError) end(malformed(address, error));
+      else end(error instanceof Error ? error : new Error(String(error)));
+    }
+    void pauseIfBehind();
   }
+
+  const decoder = new DumpDecoder({
+    refused: ({ code, message }) => {
+      const failure = plainFailure(code, message, false);
+      end(failure.code === 'DATABASE_NOT_FOUND' ? notFound(database) : failure);
+    },
+    absent: () => end(notFound(database)),
+    begin: (pages) => {
+      totalPages = pages;
+    },
+    page: (pageNumber, image) => file.add(pageNumber, image),
+    end: (pages) => {
+      totalPages = pages;
+      end(pages);
+    },
+  });
+  call.listeners.add(listener);
+  connection.start({ data, close: (reason) => end(lost(address, reason)) });
+  connection.write(HANDSHAKE);
+  connection.write(encodeClientRequest({ type: 'dump', name: database }));
+  return outcome.promise;
 }
 
 export function notFound(database: string): QuorateError {

@@ -1,9 +1,10 @@
 import { onAbort, QuorateError } from '../../common/base/index.ts';
-import { invalidArgument } from '../errors.ts';
+import type { Call } from '../call.ts';
+import { hasCode, invalidArgument } from '../errors.ts';
 import { rowsAs } from '../rows/results.ts';
 import type { Args, CallOptions, Change, ChangesOptions, ResultSet, Session } from '../types.ts';
 import type { Site } from './lease.ts';
-import { SCHEMA, SCHEMA_ROWS, TableNames } from './table-names.ts';
+import { SCHEMA, SCHEMA_ROWS, type ToldBy, tableNames } from './table-names.ts';
 import { mayPass } from './tables.ts';
 
 /** Pause in ms before a node is asked again that did not answer, or was behind. */
@@ -16,9 +17,7 @@ const LOOK = `
   select quorate_changes(?, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
 const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
 
-interface LiveOptions extends CallOptions, Pick<ChangesOptions, 'tables'> {
-  readonly signal: AbortSignal;
-}
+type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
 
 /** Reports changes to all listeners of one database object. Together they send one question at a time. */
 export class Changes {
@@ -40,20 +39,17 @@ export class Changes {
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
       throw invalidArgument(`after: ${after} is no index of a change or result`);
     }
-    const began = after === undefined ? this.#now() : Promise.resolve(after);
-    return endable((ended) => this.#follow(began, after, tables, ended), signal);
+    const began = after ?? this.#now();
+    return endable((ended) => this.#follow(began, tables, ended), signal);
   }
 
   /**
    * Returns a log index that is not newer than any later write. The index of any node is suitable, since no node is
    * ahead of the cluster; 0 if none answers.
    */
-  #now(): Promise<number> {
+  async #now(): Promise<number> {
     const answer = this.#site.execute('select 1', [], { consistency: 'local' });
-    return answer.then(
-      ({ index }) => index,
-      () => 0,
-    );
+    return (await answer.catch(() => undefined))?.index ?? 0;
   }
 
   /**
@@ -61,20 +57,19 @@ export class Changes {
    * is refused.
    */
   async *#follow(
-    began: Promise<number>,
-    given: number | undefined,
+    began: number | Promise<number>,
     wanted: readonly string[] | undefined,
     signal: AbortSignal,
   ): AsyncGenerator<Change, void, undefined> {
-    const session = this.sessionAt(given ?? 0);
+    const session = this.sessionAt(typeof began === 'number' ? began : 0);
     let after = await began;
-    let names = wanted && (await this.#namesOf(wanted, session, signal));
+    let toldBy = wanted && (await this.#namesOf(wanted, session, signal));
     for (;;) {
       const change = await this.#look(session, after, signal);
       if (wanted !== undefined && change.tables.includes(SCHEMA)) {
-        names = await this.#namesOf(wanted, session, signal);
+        toldBy = await this.#namesOf(wanted, session, signal);
       }
-      const tables = names === undefined ? change.tables : names.toldBy(change.tables);
+      const tables = toldBy?.(change.tables) ?? change.tables;
       const isNews = change.index > after;
       if (isNews) after = change.index;
       if (tables.length > 0) yield { index: change.index, tables };
@@ -89,47 +84,39 @@ export class Changes {
     wanted: readonly string[],
     session: Session,
     signal: AbortSignal,
-  ): Promise<TableNames> {
-    const { rows } = await this.patiently(signal, () =>
-      session.execute(SCHEMA_ROWS, [], { signal }),
-    );
-    const names = new TableNames(wanted, rows);
-    if (names.unknown.length > 0) {
-      const text = `changes of ${names.unknown.join(', ')}: the database ${this.#site.name} has no such table`;
-      this.#site.context.options.warn(new QuorateError('NO_SUCH_TABLE', text));
+  ): Promise<ToldBy> {
+    const rows = await this.patiently(signal, () => session.query(SCHEMA_ROWS, [], { signal }));
+    const { unknown, toldBy } = tableNames(wanted, rows);
+    if (unknown.length > 0) {
+      const text = `changes of ${unknown.join(', ')}: the database ${this.#site.name} has no such table`;
+      this.#site.context.warn?.(new QuorateError('NO_SUCH_TABLE', text));
     }
-    return names;
+    return toldBy;
   }
 
   /** Waits for a change newer than `after`. */
-  async #until(after: number, signal: AbortSignal | undefined): Promise<void> {
+  async #until(after: number, signal: AbortSignal): Promise<void> {
     while (this.#newest <= after) {
-      const asking = this.#asking ?? this.#ask();
-      this.#asking = asking;
+      this.#asking ??= this.#ask();
+      const asking = this.#asking;
+      // When the question fails, there may be no listener left.
+      asking.catch(() => undefined);
       await this.#within(signal, (call) => call.race(asking));
     }
   }
 
-  #ask(): Promise<void> {
-    const ask = async (): Promise<void> => {
-      try {
-        await this.#within(undefined, async (call) => {
-          const { context, name } = this.#site;
-          this.#seen = await context.news.after(this.#seen, name, call);
-        });
-        const session = this.sessionAt(this.#seen);
-        this.#newest = (await this.#look(session, NO_CHANGE_YET, undefined)).index;
-      } finally {
-        this.#asking = undefined;
-      }
-    };
-    const asking = ask();
-    // When this fails, there may be no listener left.
-    asking.catch(() => undefined);
-    return asking;
+  async #ask(): Promise<void> {
+    const { context, name } = this.#site;
+    try {
+      const news = (call: Call): Promise<number> => context.news.after(this.#seen, name, call);
+      this.#seen = await this.#within(undefined, news);
+      this.#newest = (await this.#look(this.sessionAt(this.#seen), NO_CHANGE_YET)).index;
+    } finally {
+      this.#asking = undefined;
+    }
   }
 
-  async #look(session: Session, after: number, signal: AbortSignal | undefined): Promise<Change> {
+  async #look(session: Session, after: number, signal?: AbortSignal): Promise<Change> {
     for (;;) {
       const row = await this.patiently(signal, () =>
         session.first<{ answer: string | null }>(LOOK, [after], { signal }),
@@ -143,7 +130,7 @@ export class Changes {
   live<R extends object>(
     sql: string,
     args: Args | undefined,
-    options: Omit<LiveOptions, 'signal'> & Pick<CallOptions, 'signal'>,
+    options: LiveOptions,
   ): AsyncIterableIterator<R[]> {
     return endable((signal) => this.#live<R>(sql, args, { ...options, signal }), options.signal);
   }
@@ -151,14 +138,14 @@ export class Changes {
   async *#live<R extends object>(
     sql: string,
     args: Args | undefined,
-    { tables, ...options }: LiveOptions,
+    { tables, ...options }: LiveOptions & { readonly signal: AbortSignal },
   ): AsyncGenerator<R[], void, undefined> {
     const { signal } = options;
     // Later reads are reads of a session, which any copy with the change can answer.
     const { consistency: _, maxStaleness: __, ...later } = options;
     let shown: string | undefined;
     let result: ResultSet = await this.#site.execute(sql, args, options);
-    const news = this.#follow(Promise.resolve(result.index), result.index, tables, signal);
+    const news = this.#follow(result.index, tables, signal);
     for (;;) {
       const text = JSON.stringify(result);
       if (text !== shown) yield rowsAs<R>(result.rows);
@@ -190,10 +177,8 @@ export class Changes {
     return this.#within(signal, (call) => call.sleep(LOOK_MS));
   }
 
-  #within(signal: AbortSignal | undefined, wait: Parameters<Site['within']>[1]): Promise<void> {
-    return this.#site.within({ signal, timeoutMs: Number.POSITIVE_INFINITY }, async (call) => {
-      await wait(call);
-    });
+  #within<T>(signal: AbortSignal | undefined, wait: (call: Call) => Promise<T>): Promise<T> {
+    return this.#site.within({ signal, timeoutMs: Number.POSITIVE_INFINITY }, wait);
   }
 }
 
@@ -232,13 +217,10 @@ export function endable<T>(
         const next = await values.next();
         return next.done === true ? end() : next;
       } catch (error) {
-        const isClosed = error instanceof QuorateError && error.code === 'CLOSED';
-        if (!isLeft && !isClosed) throw error;
+        if (!isLeft && !hasCode(error, 'CLOSED')) throw error;
         return end();
       }
     },
-    async return() {
-      return end();
-    },
+    return: async () => end(),
   };
 }

@@ -1,7 +1,7 @@
 import { onAbort, QuorateError } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
-import { invalidArgument } from '../errors.ts';
+import { hasCode, invalidArgument } from '../errors.ts';
 import type { BatchStatement, CallOptions, Job, JobOptions, Lock } from '../types.ts';
 import type { Site } from './lease.ts';
 import type { Locks } from './lock.ts';
@@ -51,22 +51,20 @@ const prune = (everyMs: number): readonly string[] => [
   `delete ${OLD}`,
 ];
 
+type JobSite = Site & { readonly locks: Locks };
+type JobRun = (lock: Lock, time: Date) => Promise<void>;
+
 /** Runs a function at regular times. Of all programs that take part, the one that holds the job's lock runs it. */
 export class ScheduledJob implements Job {
-  readonly #site: Site & { readonly locks: Locks };
+  readonly #site: JobSite;
   readonly #name: string;
   readonly #schedule: Schedule;
   readonly #options: JobOptions;
-  readonly #run: (lock: Lock, time: Date) => Promise<void>;
+  readonly #run: JobRun;
   readonly #controller = new AbortController();
   readonly #ended: Promise<void>;
 
-  constructor(
-    site: Site & { readonly locks: Locks },
-    name: string,
-    options: JobOptions,
-    run: (lock: Lock, time: Date) => Promise<void>,
-  ) {
+  constructor(site: JobSite, name: string, options: JobOptions, run: JobRun) {
     if (typeof run !== 'function')
       throw invalidArgument('once(name, options, run): run is missing');
     this.#site = site;
@@ -82,15 +80,13 @@ export class ScheduledJob implements Job {
   async #go(): Promise<void> {
     const { signal } = this.#controller;
     const options = { signal, timeoutMs: Number.POSITIVE_INFINITY };
-    await this.#site
-      .within(options, async (call) => {
+    try {
+      await this.#site.within(options, async (call) => {
         while (call.ended === undefined) await call.sleep(await this.#step());
-      })
-      .catch((error: unknown) => {
-        const isMeant =
-          signal.aborted || (error instanceof QuorateError && error.code === 'CLOSED');
-        if (!isMeant) this.#failed(error);
       });
+    } catch (error) {
+      if (!signal.aborted && !hasCode(error, 'CLOSED')) this.#failed(error);
+    }
   }
 
   /** Runs the function if its time has come. Returns the pause before the next look, in ms. */
@@ -106,10 +102,9 @@ export class ScheduledJob implements Job {
       };
       await this.#site.locks.hold(`once ${this.#name}`, options, run, LOOK_MS);
     } catch (error) {
-      const isOver = error instanceof QuorateError && error.code === 'CLOSED';
-      if (isOver || signal.aborted || mayPass(error)) return LOOK_MS;
+      if (hasCode(error, 'CLOSED') || signal.aborted || mayPass(error)) return LOOK_MS;
       if (!isTold) this.#failed(error);
-      return error instanceof QuorateError && error.code === 'LOCK_LOST' ? LOOK_MS : ASK_MS;
+      return hasCode(error, 'LOCK_LOST') ? LOOK_MS : ASK_MS;
     }
     return 0;
   }
@@ -168,7 +163,7 @@ export class ScheduledJob implements Job {
   #warn(what: string, cause: unknown): void {
     const why = cause instanceof Error ? cause.message : String(cause);
     const text = `the job ${this.#name} ${what}: ${why}`;
-    this.#site.context.options.warn(new QuorateError('JOB_FAILED', text, { cause }));
+    this.#site.context.warn?.(new QuorateError('JOB_FAILED', text, { cause }));
   }
 
   async close(): Promise<void> {

@@ -1,14 +1,8 @@
-import {
-  fromHexadecimal,
-  hexadecimal,
-  type LogIndex,
-  QuorateError,
-  type Value,
-} from '../../common/base/index.ts';
+import { fromHexadecimal, hexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
-import { withOutcome } from '../errors.ts';
+import { invalidArgument, withOutcome } from '../errors.ts';
 import type { StatementText } from '../links/link.ts';
 import { integerRange, rowFactory, StatementResultSet } from '../rows/results.ts';
 import type {
@@ -49,12 +43,6 @@ const KEEP_COUNTERS = KEEP.replace(
 /** Matches statements whose answer consists only of these counters. */
 const COUNTED = /^\s*(?:insert|replace|update|delete)\b(?![\s\S]*\breturning\b)/i;
 
-/** Form of results for the caller. */
-export interface Form {
-  readonly rows: RowForm;
-  readonly integers: Integers;
-}
-
 /** The stored part of a result. */
 interface KeptResult {
   readonly columns: string[];
@@ -82,27 +70,26 @@ type Packed =
   | { readonly float: string }
   | { readonly blob: string };
 
-/** Answer to an attempt, with results as JSON. */
+/** The answer to a write, as it is stored with the key. */
 interface Answered {
-  readonly answer: string;
+  readonly results: readonly KeptResult[];
   readonly executedBy: ResultSet['executedBy'];
 }
 
 /**
  * Runs a write that takes effect only once for its key. The transaction of the first attempt stores its answer with the
- * key, and later attempts find it. So an attempt with an unknown outcome can be repeated until `call` ends. The
- * returned function creates the results for the index at which the database stands afterwards. Throws KEY_REUSED.
+ * key, and later attempts find it. So an attempt with an unknown outcome can be repeated until `call` ends. Throws
+ * KEY_REUSED.
  */
 export async function keyedWrite(
   database: Transactional,
   key: string,
   texts: readonly StatementText[],
-  form: Form,
   call: Call,
   signal: AbortSignal | undefined,
-): Promise<(index: LogIndex) => ResultSet[]> {
+): Promise<Answered> {
   if (typeof key !== 'string' || key === '' || key.length > KEY_MAX) {
-    throw new QuorateError('INVALID_ARGUMENT', `key: a text of 1 to ${KEY_MAX} characters`);
+    throw invalidArgument(`key: a text of 1 to ${KEY_MAX} characters`);
   }
   // The fence is not a part of the compared write, since the next holder of a lock has another token and sends the same
   // write.
@@ -110,39 +97,32 @@ export async function keyedWrite(
   const statements = fence === undefined ? texts : texts.slice(1);
   const write = digestOf(JSON.stringify(statements.map(packStatement)));
   const earlier = digestOf(JSON.stringify(texts.map(packAsEarlier)));
-  const isSame = (known: unknown): boolean => known === write || known === earlier;
+  const inTransaction = async (tx: Transaction): Promise<Answered> => {
+    if (fence !== undefined) await tx.execute(statementOf(fence));
+    return (await known(tx, key, [write, earlier])) ?? (await thorough(tx, key, write, statements));
+  };
   // Most writes are sent only once, and then one round trip is enough. If the short form fails, perhaps because the key
   // exists, the long form finds the reason.
   let isBrief = texts.length === 1 && fence === undefined && COUNTED.test(texts[0].sql);
   let doubt: QuorateError | undefined;
   for (;;) {
     const options = { signal, timeoutMs: call.remainingMs };
-    const attempt = isBrief
-      ? () => brief(database, key, write, texts[0], options)
-      : () =>
-          database.transaction(async (tx) => {
-            if (fence !== undefined) await tx.execute(statementOf(fence));
-            const found = await known(tx, key, isSame);
-            return found ?? (await thorough(tx, key, write, statements));
-          }, options);
+    const attempt = (): Promise<Answered> =>
+      isBrief
+        ? brief(database, key, write, texts[0], options)
+        : database.transaction(inTransaction, options);
     try {
-      const { answer, executedBy } = await withTables(database, TABLES, attempt);
-      const kept = JSON.parse(answer) as KeptResult[];
-      if (fence !== undefined) kept.unshift(NOTHING);
-      return (index) => kept.map((result) => unpack(result, form, index, executedBy));
+      const { results, executedBy } = await withTables(database, TABLES, attempt);
+      return { results: fence === undefined ? results : [NOTHING, ...results], executedBy };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       if (!isBrief && !mayPass(error)) throw ofWholeWrite(error, doubt);
       if (error.outcome === 'unknown') doubt ??= error;
       if (call.ended !== undefined) throw doubt ?? ofWholeWrite(error, doubt);
     }
-    if (isBrief) {
-      isBrief = false;
-      continue;
-    }
-    await call.sleep(AGAIN_MS).catch((ended: unknown) => {
-      throw doubt ?? ended;
-    });
+    if (!isBrief)
+      await call.sleep(AGAIN_MS).catch((ended: unknown) => Promise.reject(doubt ?? ended));
+    isBrief = false;
   }
 }
 
@@ -164,18 +144,19 @@ async function brief(
 ): Promise<Answered> {
   const statements = [statementOf(text), { sql: KEEP_COUNTERS, args: [key, write] }];
   const [result] = await database.batch(statements, 'write', options);
-  return { answer: JSON.stringify([pack(result)]), executedBy: result.executedBy };
+  return { results: [pack(result)], executedBy: result.executedBy };
 }
 
 /** Returns the stored answer for a key; undefined = the key is free. */
 async function known(
   transaction: Transaction,
   key: string,
-  isSame: (write: unknown) => boolean,
+  digests: readonly unknown[],
 ): Promise<Answered | undefined> {
   const { rows, executedBy } = await transaction.execute(KNOWN, [key], { rows: 'indexed' });
   if (rows.length === 0) return undefined;
-  if (isSame(rows[0].write)) return { answer: String(rows[0].answer), executedBy };
+  const [{ write, answer }] = rows;
+  if (digests.includes(write)) return { results: JSON.parse(String(answer)), executedBy };
   const text = `the key ${key} belongs to a write that is in effect, with other statements or other values`;
   throw new QuorateError('KEY_REUSED', text, { outcome: 'rolled-back' });
 }
@@ -192,13 +173,13 @@ async function thorough(
 ): Promise<Answered> {
   const options = { rows: 'indexed', integers: 'bigint' } as const;
   const statements = texts.map(statementOf);
-  const results =
+  const done =
     statements.length === 1
       ? [await transaction.execute(statements[0].sql, statements[0].args, options)]
       : await transaction.batch(statements, 'write', options);
-  const answer = JSON.stringify(results.map(pack));
+  const answer = JSON.stringify(done.map(pack));
   const { executedBy } = await transaction.execute(KEEP, [key, write, answer]);
-  return { answer, executedBy };
+  return { results: JSON.parse(answer), executedBy };
 }
 
 function statementOf({ sql, parameters }: StatementText): { sql: string; args: Args } {
@@ -233,27 +214,22 @@ function packValue(value: Value): Packed {
 }
 
 function pack(result: ResultSet): KeptResult {
-  const { columns, columnTypes, rows, rowsAffected, lastInsertRowid = 0n } = result;
-  const values = rows.map((row) => [...row].map(packValue));
-  return {
-    columns,
-    columnTypes,
-    rows: values,
-    rowsAffected,
-    lastInsertRowid: `${lastInsertRowid}`,
-  };
+  const { columns, columnTypes, rowsAffected, lastInsertRowid = 0n } = result;
+  const rows = result.rows.map((row) => [...row].map(packValue));
+  return { columns, columnTypes, rows, rowsAffected, lastInsertRowid: `${lastInsertRowid}` };
 }
 
-function unpack(
+/** Returns a stored result in the form that the caller wants. */
+export function unpack(
   kept: KeptResult,
-  { rows: form, integers }: Form,
-  index: LogIndex,
-  executedBy: ResultSet['executedBy'],
+  form: RowForm,
+  integers: Integers,
+  end: Pick<ResultSet, 'index' | 'executedBy'>,
 ): ResultSet {
   const row = rowFactory(kept.columns, form);
   const rows = kept.rows.map((values) => row(values.map((value) => unpackValue(value, integers))));
   const result = { ...kept, lastInsertRowid: BigInt(kept.lastInsertRowid) };
-  return new StatementResultSet(result, rows, form, { index, executedBy });
+  return new StatementResultSet(result, rows, form, end);
 }
 
 function unpackValue(value: Packed, integers: Integers): Value {

@@ -116,7 +116,7 @@ export interface Site extends Database {
     readonly news: News;
     /** Name of this program, which is shown as the holder of its locks. */
     readonly who?: string | undefined;
-    readonly options: { readonly warn: (error: QuorateError) => void };
+    readonly warn?: ((error: QuorateError) => void) | undefined;
   };
   /** Runs work that may wait, with its time limit and its signal. */
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
@@ -147,7 +147,7 @@ export interface TakeOptions extends LockOptions {
  * that knows the token can renew and release the lock.
  */
 export class Leases {
-  protected readonly site: Site;
+  readonly site: Site;
   /** Writes under way that take a lock or leave the queue. */
   readonly #writing = new Set<Promise<unknown>>();
   #closing = false;
@@ -240,28 +240,23 @@ export class Leases {
   }
 
   /** Gives a sign of life. Returns false if the lock is not held with this token any more. */
-  async renew(token: number, timeoutMs = CALL_MS): Promise<boolean> {
-    return await this.#change(BEAT, token, timeoutMs);
+  renew(token: number): Promise<boolean> {
+    return this.#change(BEAT, token, CALL_MS);
   }
 
   /** Returns false if the lock was not held any more. */
-  async release(token: number, timeoutMs = LEAVE_MS): Promise<boolean> {
-    return await this.#change(RELEASE, token, timeoutMs);
+  release(token: number): Promise<boolean> {
+    return this.#change(RELEASE, token, LEAVE_MS);
   }
 
   async #change(sql: string, token: number, timeoutMs: number): Promise<boolean> {
-    try {
-      return (await this.site.execute(sql, [token], { timeoutMs })).rowsAffected === 1;
-    } catch (error) {
-      // The tables are created for the first lock. The application may have dropped them since.
-      if (isMissing(error)) return false;
-      throw error;
-    }
+    const result = await this.site.execute(sql, [token], { timeoutMs }).catch(unlessMissing);
+    return result?.rowsAffected === 1;
   }
 
   /** Returns how long others have noticed the holder's silence, in ms; undefined = the lock is not held. */
-  async silence(token: number, timeoutMs: number): Promise<number | undefined> {
-    const row = await this.site.first(HEARD, [token], { timeoutMs, ...AT_LEADER });
+  async silence(token: number): Promise<number | undefined> {
+    const row = await this.site.first(HEARD, [token], { timeoutMs: BEAT_MS, ...AT_LEADER });
     return row && Number(row.silent);
   }
 
@@ -277,16 +272,18 @@ export async function heldLocks(
   database: Pick<Database, 'query'>,
   options?: CallOptions,
 ): Promise<readonly LockReport[]> {
-  const rows = await database.query(HELD, [], options).catch((error: unknown) => {
-    if (isMissing(error)) return [];
-    throw error;
-  });
+  const rows = (await database.query(HELD, [], options).catch(unlessMissing)) ?? [];
   return rows.map(({ name, holder, held_ms: heldMs, waiting }) => ({
     name: String(name),
     holder: whoOf(holder),
     heldMs: Number(heldMs),
     waiting: Number(waiting),
   }));
+}
+
+/** The tables are created for the first lock. The application may have dropped them since. */
+function unlessMissing(error: unknown): undefined {
+  if (!isMissing(error)) throw error;
 }
 
 /** Returns the name behind the random part. Earlier builds of version 0.1.0 write no name. */

@@ -1,5 +1,5 @@
 import { type Clock, onAbort, QuorateError, type Timer } from '../../common/base/index.ts';
-import { Call } from '../call.ts';
+import { Call, pause } from '../call.ts';
 import { atStatement, closedError, invalidArgument } from '../errors.ts';
 import type {
   Args,
@@ -11,7 +11,7 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../types.ts';
-import { BEAT_MS, GIVE_UP_MS, Leases, LOST, type Site } from './lease.ts';
+import { BEAT_MS, GIVE_UP_MS, Leases, LOST } from './lease.ts';
 import { explained, FENCE } from './tables.ts';
 
 /** How long a database that is closed waits for functions that hold locks, in ms. */
@@ -30,13 +30,12 @@ export class Locks extends Leases {
     restMs?: number,
   ): Promise<T> {
     if (typeof run !== 'function') {
-      throw invalidArgument(
-        'lock(name, options, run): run is missing; without options, lock(name, {}, run)',
-      );
+      const text = 'lock(name, options, run): run is missing; without options, lock(name, {}, run)';
+      throw invalidArgument(text);
     }
     const isOurs = (): boolean => [...this.#held.keys()].some((held) => held.name === name);
     const token = await this.take(name, { timeoutMs, signal, restMs, isOurs });
-    const lock = new HeldLock(this.site, this, name, token);
+    const lock = new HeldLock(this, name, token);
     const unlisten = onAbort(signal, () => {
       const cause: unknown = signal?.reason;
       lock.lose(new QuorateError('ABORTED', 'the holder of the lock was told to end', { cause }));
@@ -63,23 +62,19 @@ export class Locks extends Leases {
 class HeldLock implements Lock {
   readonly name: string;
   readonly token: number;
-  readonly #database: Site;
   readonly #leases: Leases;
+  readonly #clock: Clock;
   readonly #controller = new AbortController();
   #beat: Timer | undefined;
   #end: Timer | undefined;
   #isBeating = false;
   #over = false;
 
-  constructor(database: Site, leases: Leases, name: string, token: number) {
-    this.#database = database;
+  constructor(leases: Leases, name: string, token: number) {
     this.#leases = leases;
+    this.#clock = leases.site.context.deadlines.clock;
     this.name = name;
     this.token = token;
-  }
-
-  get #clock(): Clock {
-    return this.#database.context.deadlines.clock;
   }
 
   get signal(): AbortSignal {
@@ -131,7 +126,7 @@ class HeldLock implements Lock {
         else this.lose(lost());
         break;
       } catch {
-        await new Promise<void>((resolve) => void this.#clock.after(AGAIN_MS, resolve));
+        await pause(this.#clock, AGAIN_MS);
       }
     }
     this.#isBeating = false;
@@ -143,7 +138,7 @@ class HeldLock implements Lock {
    */
   async #listen(): Promise<void> {
     const sentAt = this.#clock.now();
-    const silentMs = await this.#leases.silence(this.token, BEAT_MS);
+    const silentMs = await this.#leases.silence(this.token);
     if (silentMs === undefined) this.lose(lost());
     else this.#lives(sentAt - silentMs);
   }
@@ -173,7 +168,7 @@ class HeldLock implements Lock {
   async batch(statements: readonly BatchStatement[], options?: CallOptions): Promise<ResultSet[]> {
     const all = [this.fence, ...statements];
     try {
-      return (await this.#write(() => this.#database.batch(all, 'write', options))).slice(1);
+      return (await this.#write(() => this.#leases.site.batch(all, 'write', options))).slice(1);
     } catch (error) {
       if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
       throw atStatement(error, Math.max(0, error.statementIndex - 1));
@@ -185,7 +180,7 @@ class HeldLock implements Lock {
     options?: TransactionOptions,
   ): Promise<T> {
     return this.#write(() =>
-      this.#database.transaction(async (transaction) => {
+      this.#leases.site.transaction(async (transaction) => {
         await transaction.execute(this.fence);
         return await run(transaction);
       }, options),

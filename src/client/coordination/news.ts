@@ -1,5 +1,5 @@
 import { type Deadlines, logIndex } from '../../common/base/index.ts';
-import { Call } from '../call.ts';
+import { Call, pause } from '../call.ts';
 import { closedError } from '../errors.ts';
 import type { Dispatcher } from '../links/dispatcher.ts';
 import type { Run } from '../links/link.ts';
@@ -54,7 +54,7 @@ export class News {
     }
     call.finish();
     const restMs = this.#toldAt + PACE_MS - clock.now();
-    if (restMs > 0) await new Promise<void>((resolve) => void clock.after(restMs, resolve));
+    if (restMs > 0) await pause(clock, restMs);
     this.#toldAt = clock.now();
     this.#asking = undefined;
   }

@@ -9,7 +9,7 @@ import {
 import { invalidArgument } from '../errors.ts';
 import type { Database, PlainRow, RowChange, RowChangesOptions } from '../types.ts';
 import { type Changes, endable } from './changes.ts';
-import { explained } from './tables.ts';
+import { createTables } from './tables.ts';
 
 /** Entries that are read at once. */
 const ENTRIES = 200;
@@ -31,7 +31,7 @@ interface Entry extends PlainRow {
   readonly new: string | null;
 }
 
-/** Has the engine log changed rows of these tables, and returns the number of the newest entry. */
+/** Makes the engine log the changed rows of these tables, and returns the number of the newest entry. */
 export async function logRows(
   database: Pick<Database, 'first' | 'batch'>,
   tables: readonly string[],
@@ -46,11 +46,7 @@ export async function logRows(
     // The engine makes triggers for each table that has such a view.
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
-    try {
-      await database.batch([...ROW_LOG_TABLES, FIRST_ENTRY, ...begin], 'write');
-    } catch (error) {
-      throw explained(error);
-    }
+    await createTables(database, [...ROW_LOG_TABLES, FIRST_ENTRY, ...begin]);
     if (!(await isLogged())) {
       const text =
         'the leader does not log changed rows: it runs an earlier release, or is a C node';
@@ -61,12 +57,13 @@ export async function logRows(
   return newest?.number ?? 0;
 }
 
-/** Tells changed rows, which triggers log in the transactions that change them (`core/engine/row-triggers.ts`). */
+/** Yields changed rows, which triggers log in the transactions that change them (`core/engine/row-triggers.ts`). */
 export function followRows(
   database: Database,
   changes: Changes,
-  { rows, after, signal }: RowChangesOptions,
+  options: RowChangesOptions,
 ): AsyncIterableIterator<RowChange> {
+  const { rows, after } = options;
   if (!Array.isArray(rows) || rows.length === 0) {
     throw invalidArgument('rows: name the tables whose rows are to be told');
   }
@@ -74,51 +71,40 @@ export function followRows(
     throw invalidArgument(`after: ${after} is no index of a changed row`);
   }
   const tables = rows.map((name: string) => name.replace(/^main\./i, ''));
-  // From this moment on, whenever the first change is asked for.
-  const newest = changes.patiently(signal, () => logRows(database, tables));
+  // Changes count from this call, not from when the first one is requested.
+  const newest = changes.patiently(options.signal, () => logRows(database, tables));
   newest.catch(() => undefined);
-  return endable((ended) => follow(database, changes, { tables, newest, after }, ended), signal);
-}
 
-interface Place {
-  readonly tables: readonly string[];
-  /** Number of the newest entry when the listener began. */
-  readonly newest: Promise<number>;
-  readonly after: number | undefined;
-}
-
-async function* follow(
-  database: Database,
-  changes: Changes,
-  { tables, newest, after }: Place,
-  signal: AbortSignal,
-): AsyncGenerator<RowChange, void, undefined> {
-  let last = await newest;
-  const news = changes.follow({ tables, signal });
-  if (after === 0) yield* present(database, tables, last, signal);
-  else last = after ?? last;
-  const wanted = new Set(tables.map((name) => name.toLowerCase()));
-  // A copy that is behind may not have the last entry yet.
-  const { index } = await changes.patiently(signal, () =>
-    database.execute('select 1', [], { consistency: 'linearizable', signal }),
-  );
-  let session = changes.sessionAt(index);
-  for (;;) {
-    let entries: readonly Entry[];
-    do {
-      entries = await changes.patiently(signal, () =>
-        session.query<Entry>(READ, [last], { ...PLAIN, signal }),
-      );
-      if (entries[0]?.number !== last) throw lost(last);
-      for (const entry of entries.slice(1)) {
-        last = entry.number;
-        if (wanted.has(entry.name.toLowerCase())) yield changeOf(entry);
-      }
-    } while (entries.length === ENTRIES);
-    const change = await news.next();
-    if (change.done === true) return;
-    session = changes.sessionAt(change.value.index);
+  async function* follow(signal: AbortSignal): AsyncGenerator<RowChange, void, undefined> {
+    let last = await newest;
+    const news = changes.follow({ tables, signal });
+    if (after === 0) yield* present(database, tables, last, signal);
+    else last = after ?? last;
+    const wanted = new Set(tables.map((name) => name.toLowerCase()));
+    // A copy that is behind may not have the last entry yet.
+    const { index } = await changes.patiently(signal, () =>
+      database.execute('select 1', [], { consistency: 'linearizable', signal }),
+    );
+    let session = changes.sessionAt(index);
+    for (;;) {
+      let entries: readonly Entry[];
+      do {
+        entries = await changes.patiently(signal, () =>
+          session.query<Entry>(READ, [last], { ...PLAIN, signal }),
+        );
+        if (entries[0]?.number !== last) throw lost(last);
+        for (const entry of entries.slice(1)) {
+          last = entry.number;
+          if (wanted.has(entry.name.toLowerCase())) yield changeOf(entry);
+        }
+      } while (entries.length === ENTRIES);
+      const change = await news.next();
+      if (change.done === true) return;
+      session = changes.sessionAt(change.value.index);
+    }
   }
+
+  return endable(follow, options.signal);
 }
 
 /** Existing rows, as if just inserted. Only the last has an index, since an interrupted reader must repeat all. */
@@ -130,7 +116,7 @@ async function* present(
 ): AsyncGenerator<RowChange, void, undefined> {
   let before: RowChange | undefined;
   for (const wanted of tables) {
-    // As in the log, whatever the case in which the listener has written it.
+    // The table is named as in the log, even if the listener has written its name in another case.
     const { name: table = wanted } =
       (await database.first<{ name: string }>(FOUND, [wanted])) ?? {};
     const all = `select * from ${quoteIdentifier(table)}`;
@@ -154,7 +140,7 @@ function changeOf({ number, name, columns, old, new: fresh }: Entry): RowChange 
   return { index: number, table: name, old: rowOf(names, old), new: rowOf(names, fresh) };
 }
 
-/** Takes a row as `core/engine/row-triggers.ts` writes it. */
+/** Decodes a row that `core/engine/row-triggers.ts` has written. */
 function rowOf(names: readonly string[], text: string | null): PlainRow | null {
   if (text === null) return null;
   const values = text.split('\n').flatMap((part) => JSON.parse(part) as string[]);

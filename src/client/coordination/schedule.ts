@@ -35,50 +35,46 @@ export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   if (hours === undefined)
     throw invalidArgument(`at: '${at}'; a time of day as '03:00' or '18:30'`);
   if (everyMs !== DAY_MS) throw invalidArgument("at: a job at a time of day has every: '1d'");
-  return new Daily(Number(hours) * 3_600_000 + Number(minutes) * 60_000, timeZone ?? 'UTC');
+  return daily(Number(hours) * 3_600_000 + Number(minutes) * 60_000, timeZone ?? 'UTC');
 }
 
 /** Once on each calendar day of a time zone. */
-class Daily implements Schedule {
-  readonly everyMs = DAY_MS;
-  readonly #timeOfDayMs: number;
-  readonly #format: Intl.DateTimeFormat;
-
-  constructor(timeOfDayMs: number, timeZone: string) {
-    this.#timeOfDayMs = timeOfDayMs;
-    try {
-      this.#format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-    } catch {
-      throw invalidArgument(`timeZone: '${timeZone}' is not known here; a name as 'Europe/Vienna'`);
-    }
-  }
-
-  around(nowMs: number): { last: number; next: number } {
-    const today = Math.floor((nowMs + this.#aheadMs(nowMs)) / DAY_MS) * DAY_MS;
-    // Yesterday's time may still come: in Nuuk clocks skip the last hour of a day.
-    const times = [-2, -1, 0, 1].map((days) => this.#on(today + days * DAY_MS));
-    const next = times.findIndex((time) => time > nowMs);
-    return { last: times[next - 1], next: times[next] };
-  }
-
+function daily(timeOfDayMs: number, timeZone: string): Schedule {
+  const aheadMs = offsetOf(timeZone);
   /**
    * Returns the job's time on a day. `day` is the day's beginning on the zone's clocks, read as UTC. If clocks are set
    * back past the job's time, the first of the two counts. If they are set forward past it, the job runs later by the
    * same amount.
    */
-  #on(day: number): number {
-    const shown = day + this.#timeOfDayMs;
-    const before = shown - this.#aheadMs(shown - DAY_MS);
-    const after = shown - this.#aheadMs(shown + DAY_MS);
-    const isShown = (time: number): boolean => time + this.#aheadMs(time) === shown;
+  const timeOn = (day: number): number => {
+    const shown = day + timeOfDayMs;
+    const before = shown - aheadMs(shown - DAY_MS);
+    const after = shown - aheadMs(shown + DAY_MS);
+    const isShown = (time: number): boolean => time + aheadMs(time) === shown;
     return isShown(after) && !isShown(before) ? after : before;
-  }
+  };
+  const around: Schedule['around'] = (nowMs) => {
+    const today = Math.floor((nowMs + aheadMs(nowMs)) / DAY_MS) * DAY_MS;
+    // Yesterday's time may still come: in Nuuk clocks skip the last hour of a day.
+    const times = [-2, -1, 0, 1].map((days) => timeOn(today + days * DAY_MS));
+    const next = times.findIndex((time) => time > nowMs);
+    return { last: times[next - 1], next: times[next] };
+  };
+  return { everyMs: DAY_MS, around };
+}
 
-  /** Returns how far the zone's clocks are ahead of UTC. */
-  #aheadMs(time: number): number {
+/** Returns a function that tells how many ms the zone's clocks are ahead of UTC at a time. */
+function offsetOf(timeZone: string): (time: number) => number {
+  let format: Intl.DateTimeFormat;
+  try {
+    format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+  } catch {
+    throw invalidArgument(`timeZone: '${timeZone}' is not known here; a name as 'Europe/Vienna'`);
+  }
+  return (time) => {
     // The text ends with GMT, or GMT+05:30.
-    const [, sign, hours, minutes] = /([+-])(\d+):(\d+)/.exec(this.#format.format(time)) ?? [];
+    const [, sign, hours, minutes] = /([+-])(\d+):(\d+)/.exec(format.format(time)) ?? [];
     const ms = sign === undefined ? 0 : (Number(hours) * 60 + Number(minutes)) * 60_000;
     return sign === '-' ? -ms : ms;
-  }
+  };
 }

@@ -15,56 +15,51 @@ interface Definition {
   readonly text: string;
 }
 
+/** Returns the names to report when these tables have changed. */
+export type ToldBy = (changed: readonly string[]) => readonly string[];
+
 /**
  * Connects the tables that a listener names with those that contain their rows. These differ for views, full-text
- * tables and R*Trees.
+ * tables and R*Trees. `rows` is the answer to SCHEMA_ROWS. `unknown` are the names that belong to no table or view.
  */
-export class TableNames {
-  /** Names that belong to no table or view of the database. */
-  readonly unknown: readonly string[];
-  readonly #wanted: readonly string[];
-  /** For each table name in lower case: the names to report when it has changed. */
-  readonly #told = new Map<string, Set<string>>();
-
-  /** `rows` is the answer to SCHEMA_ROWS. */
-  constructor(wanted: readonly string[], rows: readonly Row[]) {
-    const definitions = new Map<string, Definition>();
-    for (const { name, rootpage, sql } of rows) {
-      const text = Number(rootpage) > 0 ? '' : String(sql).toLowerCase();
-      definitions.set(String(name).toLowerCase(), { name: String(name), text });
-    }
-    definitions.set(SCHEMA, { name: SCHEMA, text: '' });
-    const unknown: string[] = [];
-    this.#wanted = wanted.map((given) => {
-      const name = given.replace(/^main\./i, '');
-      const definition = definitions.get(name.toLowerCase());
-      if (definition === undefined) unknown.push(given);
-      else this.#follow(name.toLowerCase(), definition.name, definitions);
-      return definition?.name ?? name;
-    });
-    this.unknown = unknown;
+export function tableNames(
+  wanted: readonly string[],
+  rows: readonly Row[],
+): { readonly unknown: readonly string[]; readonly toldBy: ToldBy } {
+  const definitions = new Map<string, Definition>();
+  for (const { name, rootpage, sql } of rows) {
+    const text = Number(rootpage) > 0 ? '' : String(sql).toLowerCase();
+    definitions.set(String(name).toLowerCase(), { name: String(name), text });
   }
+  definitions.set(SCHEMA, { name: SCHEMA, text: '' });
+  const unknown: string[] = [];
+  const listened = wanted.map((given) => {
+    const name = given.replace(/^main\./i, '');
+    const definition = definitions.get(name.toLowerCase());
+    if (definition === undefined) unknown.push(given);
+    const sources = definition && sourcesOf(name.toLowerCase(), definitions);
+    return { name: definition?.name ?? name, sources };
+  });
+  const toldBy: ToldBy = (changed) => {
+    if (changed.includes(SCHEMA)) return listened.map(({ name }) => name);
+    const told = changed.flatMap((table) =>
+      listened.filter(({ sources }) => sources?.has(table.toLowerCase())),
+    );
+    return [...new Set(told.map(({ name }) => name))];
+  };
+  return { unknown, toldBy };
+}
 
-  /**
-   * Follows a name to all tables that its definition may mean. It may sometimes report a table too many, but never too
-   * few.
-   */
-  #follow(name: string, told: string, definitions: ReadonlyMap<string, Definition>): void {
-    const names = this.#told.get(name) ?? new Set();
-    if (names.has(told)) return;
-    this.#told.set(name, names.add(told));
+/** Returns a name and all tables that its definition may mean: sometimes a table too many, but never too few. */
+function sourcesOf(first: string, definitions: ReadonlyMap<string, Definition>): Set<string> {
+  const sources = new Set([first]);
+  for (const name of sources) {
     const text = definitions.get(name)?.text ?? '';
-    if (text === '') return;
+    if (text === '') continue;
     for (const other of definitions.keys()) {
       const isBehind = other.startsWith(`${name}_`) || text.includes(other);
-      if (isBehind && !isInternalName(other)) this.#follow(other, told, definitions);
+      if (isBehind && !isInternalName(other)) sources.add(other);
     }
   }
-
-  /** Returns the names to report when these tables have changed. */
-  toldBy(changed: readonly string[]): readonly string[] {
-    if (changed.includes(SCHEMA)) return this.#wanted;
-    const names = changed.flatMap((name) => [...(this.#told.get(name.toLowerCase()) ?? [])]);
-    return [...new Set(names)];
-  }
+  return sources;
 }

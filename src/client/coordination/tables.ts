@@ -19,12 +19,15 @@ export async function withTables<T>(
   } catch (error) {
     if (!isMissing(error)) throw explained(error);
   }
-  try {
-    await database.batch(tables, 'write');
-  } catch (error) {
-    throw explained(error);
-  }
+  await createTables(database, tables);
   return await run();
+}
+
+export async function createTables(
+  database: Pick<Database, 'batch'>,
+  tables: readonly BatchStatement[],
+): Promise<void> {
+  await database.batch(tables, 'write').catch((error: unknown) => Promise.reject(explained(error)));
 }
 
 /** Returns whether the error says that a table of this folder does not exist. */
