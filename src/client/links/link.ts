@@ -36,13 +36,12 @@ export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | '
   readonly repeatable?: (() => boolean) | undefined;
   /** False only if the request certainly changes nothing. If undefined, its SQL texts decide. */
   readonly write?: boolean | undefined;
-  /** The request belongs to the open transaction of its stream. */
-  readonly inTransaction?: boolean | undefined;
 }
 
 /** A request with the options of its call, as links send it. */
 export interface Run extends DatabaseRequest, ExtensionWork {
   readonly write: boolean;
+  /** The request belongs to the open transaction of its stream. */
   readonly inTransaction: boolean;
   readonly readFrom: ReadFrom | undefined;
   readonly integers: IntegerReader;

@@ -27,6 +27,8 @@ const WAITS_FOR_ROLLBACK = 'what was begun on this connection before is still be
  * have begun is rolled back, and nothing else runs until the server has confirmed that.
  */
 export class HeldConnection implements Place {
+  readonly address: string;
+  readonly protocol: Place['protocol'];
   readonly #stream: LinkStream;
   readonly #deadlines: Deadlines;
   readonly #idleMs: number;
@@ -44,18 +46,12 @@ export class HeldConnection implements Place {
   #lost: QuorateError | undefined;
 
   constructor(stream: LinkStream, deadlines: Deadlines, idleMs: number, rollback: Run) {
+    this.address = stream.place.address;
+    this.protocol = stream.place.protocol;
     this.#stream = stream;
     this.#deadlines = deadlines;
     this.#idleMs = idleMs;
     this.#rollback = rollback;
-  }
-
-  get address(): string {
-    return this.#stream.place.address;
-  }
-
-  get protocol(): Place['protocol'] {
-    return this.#stream.place.protocol;
   }
 
   get closed(): boolean {

@@ -55,18 +55,15 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   }
 
   begin(options: CallOptions, timeoutMs?: number): Call {
-    const { parent } = this.#server;
-    const { signal } = parent.options;
-    return parent.begin({ signal, ...definedOnly(options) }, timeoutMs);
+    const { owner, defaults, limit } = this.#server.settings;
+    // An option that is undefined must not replace the signal of the transaction.
+    const given = Object.entries(options).filter(([, value]) => value !== undefined);
+    return owner.begin({ signal: defaults.signal, ...Object.fromEntries(given) }, timeoutMs, limit);
   }
 
-  /** Options that the call does not set come from the transaction. */
-  runOf({ kind, mode, statements, rows, repeatable }: DatabaseRequest, options: CallOptions): Run {
-    const { parent } = this.#server;
-    const write = parent.mode !== 'read';
-    const request = { kind, mode, statements, rows, repeatable, write, inTransaction: true };
-    const { integers, consistency, rows: form } = parent.options;
-    return parent.runOf(request, { integers, consistency, rows: form, ...definedOnly(options) });
+  runOf(request: DatabaseRequest, options: CallOptions): Run {
+    const { settings } = this.#server;
+    return settings.owner.runOf(request, options, settings);
   }
 
   protected async keyed(): Promise<never> {
@@ -74,7 +71,7 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   }
 
   finish(call: Call): void {
-    this.#server.parent.finish(call);
+    this.#server.settings.owner.finish(call);
   }
 
   protected async perform(run: Run, call: Call): Promise<RunEnd> {
@@ -99,10 +96,10 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   }
 
   describe(sql: string, options: CallOptions): Promise<StatementInfo> {
-    const { stream, parent } = this.#server;
+    const { stream, settings } = this.#server;
     return this.within(options, (call) => {
       this.#server.checkOpen();
-      return stream.place.describe(parent.database, sql, call).catch((error: unknown) => {
+      return stream.place.describe(settings.owner.name, sql, call).catch((error: unknown) => {
         throw error instanceof NotAnswered ? (error.ended ?? connectionLost(error)) : error;
       });
     });
@@ -282,9 +279,4 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   [Symbol.asyncDispose](): Promise<void> {
     return this.rollback();
   }
-}
-
-/** Returns only options that were given, so that undefined ones do not replace defaults. */
-function definedOnly(options: CallOptions): CallOptions {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

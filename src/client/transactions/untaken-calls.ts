@@ -1,5 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
+import { hasCode } from '../errors.ts';
 import type { CallQueue } from './call-queue.ts';
 
 interface UntakenCall {
@@ -72,7 +73,7 @@ export class UntakenCalls {
     for (const { name, place, failure } of this.#calls) {
       if (failure === undefined || place.undoneBy !== '') continue;
       const { error } = failure;
-      if (error instanceof QuorateError && error.code === 'ABORTED') continue;
+      if (hasCode(error, 'ABORTED')) continue;
       const text = `${end} was refused, because ${name()} had failed and was not awaited: ${String(error)}. The transaction was rolled back: await every call`;
       throw new QuorateError('TX_UNFINISHED', text, { outcome: 'rolled-back' });
     }
