@@ -1,13 +1,6 @@
 import type { NodeOptions, S3Options } from '../app/index.ts';
 import { durationMs } from '../common/base/index.ts';
-import {
-  type CommandInput,
-  givenOption,
-  numberOption,
-  type Options,
-  textOption,
-  UsageError,
-} from './command.ts';
+import { type CommandInput, type Options, UsageError } from './command.ts';
 import { BACKUP_KEY_OPTION, keyFileOf } from './connection.ts';
 
 /** How to reach an S3 server. Credentials come only from the environment, because others can read a command line. */
@@ -33,12 +26,10 @@ const YEAR_MS = 366 * 86_400_000;
 
 /** Returns the settings in `BACKUP_OPTIONS`. Throws UsageError. */
 export function backupOf(input: CommandInput): NodeOptions['backup'] {
-  const every = textOption(input, 'backup-every');
-  const to = textOption(input, 'backup-to');
+  const every = input.text('backup-every');
+  const to = input.text('backup-to');
   if (every === undefined && to === undefined) {
-    const other = givenOption(input, BACKUP_OPTIONS);
-    if (other !== undefined)
-      throw new UsageError(`--${other} is for --backup-every and --backup-to`);
+    input.refuse(BACKUP_OPTIONS, '--backup-every and --backup-to');
     return undefined;
   }
   if (every === undefined) throw new UsageError('--backup-to needs --backup-every, such as 1h');
@@ -48,8 +39,8 @@ export function backupOf(input: CommandInput): NodeOptions['backup'] {
   return {
     everyMs: timeOf(every),
     to,
-    keep: numberOption(input, 'keep', 1, 1_000_000),
-    log: switchOf(textOption(input, 'backup-log')),
+    keep: input.number('keep', 1, 1_000_000),
+    log: switchOf(input.text('backup-log')),
     encryptionKey: keyFileOf(input, 'backup-key-file'),
     s3: s3Of(input),
   };
@@ -57,7 +48,7 @@ export function backupOf(input: CommandInput): NodeOptions['backup'] {
 
 /** Returns the settings in `S3_OPTIONS`. */
 export function s3Of(input: CommandInput): S3Options {
-  return { endpoint: textOption(input, 's3-endpoint'), region: textOption(input, 's3-region') };
+  return { endpoint: input.text('s3-endpoint'), region: input.text('s3-region') };
 }
 
 function switchOf(text = 'on'): boolean {

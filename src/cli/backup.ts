@@ -3,19 +3,12 @@ import { join } from 'node:path';
 import { backupFileName } from '../app/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
-import {
-  type Command,
-  type CommandInput,
-  checkAddress,
-  textOption,
-  UsageError,
-} from './command.ts';
+import { type Command, type CommandInput, checkAddress, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, tlsOf, withDatabase } from './connection.ts';
 import { isPattern, runEach } from './each.ts';
 import { copyPages, megabytes } from './page-progress.ts';
 import { waitingFor } from './patience.ts';
 
-/** `quorate backup`: saves a database as a SQLite file. */
 export const backupCommand: Command = {
   name: 'backup',
   summary: 'save a database as a SQLite file',
@@ -43,32 +36,24 @@ export const backupCommand: Command = {
 };
 
 async function runBackup(input: CommandInput): Promise<number> {
-  const from = textOption(input, 'from');
-  if (from !== undefined) checkAddress(from, '--from');
+  const from = input.parsed('from', checkAddress);
   const connection =
-    from !== undefined && textOption(input, 'servers') === undefined
+    from !== undefined && !input.has('servers')
       ? { servers: [from], tls: tlsOf(input) }
       : connectionOf(input);
-  const [name, place, ...rest] = input.positionals;
-  if (name === undefined || place === undefined || rest.length > 0) {
-    throw new UsageError('name the database and the file to write');
-  }
+  const [name, place] = input.words(2, 'name the database and the file to write');
   if (place === '-') throw new UsageError('a backup needs a file, not standard output');
   const isDirectory =
     /[/\\]$/.test(place) || statSync(place, { throwIfNoEntry: false })?.isDirectory() === true;
   const source = from === undefined ? {} : ({ readFrom: from, consistency: 'local' } as const);
   if (isPattern(name)) {
     if (!isDirectory) throw new UsageError(`several databases need a directory: ${place}/`);
-    return await runEach(
-      input,
-      { ...connection, databases: name },
-      'saved',
-      async (each, signal) => {
-        const file = newFile(place, each.name);
-        const { index, pages } = await each.backup(file, { signal, ...source });
-        return { file, index, pages };
-      },
-    );
+    const options = { ...connection, databases: name };
+    return await runEach(input, options, 'saved', async (each, signal) => {
+      const file = newFile(place, each.name);
+      const { index, pages } = await each.backup(file, { signal, ...source });
+      return { file, index, pages };
+    });
   }
   const file = isDirectory ? newFile(place, name) : place;
   const save = (database: ClusterDatabase): Promise<number> =>
@@ -83,7 +68,7 @@ async function runBackup(input: CommandInput): Promise<number> {
           ...source,
         }),
       );
-      if (input.values.json === true) return JSON.stringify({ database: name, file, index, pages });
+      if (input.has('json')) return JSON.stringify({ database: name, file, index, pages });
       return `${name}: ${megabytes(pages)} MB in ${file}`;
     });
   try {

@@ -1,25 +1,21 @@
 import type { Cluster, NodeStatusReport } from '../client/index.ts';
-import { type NodeId, printable, type Role, sameAddress } from '../common/base/index.ts';
+import { type NodeId, printable, sameAddress } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
 import { answerOf, askAll } from '../health/index.ts';
-import {
-  atMostWords,
-  type Command,
-  type CommandInput,
-  checkAddress,
-  parseId,
-  textOption,
-  UsageError,
-} from './command.ts';
+import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
-import { printResult } from './output.ts';
+import { printResult, reasonOf } from './output.ts';
 import { waitingFor } from './patience.ts';
 
 /** Deadline for reading. Changes may take longer, since a new voter must first get all data. */
 const LOOK = { timeoutMs: 10_000 };
 
 /** Runs an action. Returns a sentence to print; or the exit code, if the action has printed its result. */
-type Action = (cluster: Cluster, input: CommandInput) => Promise<string | number>;
+type Action = (
+  cluster: Cluster,
+  words: readonly string[],
+  input: CommandInput,
+) => Promise<string | number>;
 
 /** The actions, and the number of words that each takes. */
 const ACTIONS: Readonly<Record<string, readonly [Action, words: number]>> = {
@@ -31,7 +27,6 @@ const ACTIONS: Readonly<Record<string, readonly [Action, words: number]>> = {
   describe: [describe, 1],
 };
 
-/** `quorate cluster …`: members, roles and the state of the nodes. */
 export const clusterCommand: Command = {
   name: 'cluster',
   summary: 'show and change the members of a cluster',
@@ -44,10 +39,7 @@ export const clusterCommand: Command = {
     'transfer [ID|HOST:PORT]  move leadership, to the best voter by default',
     'describe [HOST:PORT]  role, term, indexes, lag, counters and sizes of one node or all; exit code 1 when one does not answer',
   ].join('\n'),
-  options: {
-    ...CONNECTION_OPTIONS,
-    '--json': 'print JSON',
-  },
+  options: { ...CONNECTION_OPTIONS, '--json': 'print JSON' },
   examples: [
     'quorate cluster list -s 127.0.0.1:9001',
     'quorate cluster transfer -s 127.0.0.1:9001 2',
@@ -57,21 +49,21 @@ export const clusterCommand: Command = {
 
 async function runCluster(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
-  const [action, ...positionals] = input.positionals;
+  const [action, ...words] = input.positionals;
   if (action === undefined || !Object.hasOwn(ACTIONS, action)) {
     throw new UsageError(`say what to do: ${Object.keys(ACTIONS).join(', ')}`);
   }
-  const [run, words] = ACTIONS[action];
-  atMostWords({ ...input, positionals }, words);
+  const [run, count] = ACTIONS[action];
+  input.atMostWords(1 + count);
   const result = await withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
-    waitingFor(connection.servers, () => run(cluster, { ...input, positionals })),
+    waitingFor(connection.servers, () => run(cluster, words, input)),
   );
   if (typeof result === 'number') return result;
   console.log(printable(result));
   return 0;
 }
 
-async function list(cluster: Cluster, input: CommandInput): Promise<number> {
+async function list(cluster: Cluster, _: readonly string[], input: CommandInput): Promise<number> {
   const leader = await cluster.leader();
   const members = await cluster.members(LOOK);
   const addresses = members.map(({ address }) => address);
@@ -96,29 +88,29 @@ async function list(cluster: Cluster, input: CommandInput): Promise<number> {
   return 0;
 }
 
-async function add(cluster: Cluster, input: CommandInput): Promise<string> {
-  const [id, address] = input.positionals;
+async function add(cluster: Cluster, [id, address]: readonly string[]): Promise<string> {
   if (id === undefined || address === undefined)
     throw new UsageError('cluster add needs ID HOST:PORT');
   await cluster.add(parseId(id, 'ID'), checkAddress(address, 'the address'));
   return `added ${id} at ${address} as spare`;
 }
 
-async function remove(cluster: Cluster, input: CommandInput): Promise<string> {
-  const id = await memberId(cluster, input.positionals[0]);
+async function remove(cluster: Cluster, [member]: readonly string[]): Promise<string> {
+  const id = await memberId(cluster, member);
   await cluster.remove(id);
   return `removed ${id}`;
 }
 
-async function assign(cluster: Cluster, input: CommandInput): Promise<string> {
-  const id = await memberId(cluster, input.positionals[0]);
-  const role = parseRole(input.positionals[1]);
+async function assign(cluster: Cluster, [member, role]: readonly string[]): Promise<string> {
+  const id = await memberId(cluster, member);
+  if (role !== 'voter' && role !== 'stand-by' && role !== 'spare') {
+    throw new UsageError('the role must be voter, stand-by or spare');
+  }
   await cluster.assign(id, role);
   return `${id} is now ${role}`;
 }
 
-async function transfer(cluster: Cluster, input: CommandInput): Promise<string> {
-  const target = input.positionals[0];
+async function transfer(cluster: Cluster, [target]: readonly string[]): Promise<string> {
   await cluster.transfer(target === undefined ? undefined : await memberId(cluster, target));
   const leader = await cluster.leader();
   return leader === undefined
@@ -126,8 +118,11 @@ async function transfer(cluster: Cluster, input: CommandInput): Promise<string> 
     : `the leader is ${leader.id} at ${leader.address}`;
 }
 
-async function describe(cluster: Cluster, input: CommandInput): Promise<number> {
-  const only = input.positionals[0] ?? textOption(input, 'address');
+async function describe(
+  cluster: Cluster,
+  [only]: readonly string[],
+  input: CommandInput,
+): Promise<number> {
   const addresses =
     only === undefined ? (await cluster.members(LOOK)).map((m) => m.address) : [only];
   const states = await Promise.all(addresses.map((address) => describeOne(cluster, address)));
@@ -149,7 +144,7 @@ async function describeOne(
   try {
     return { address, state: await cluster.status(address, LOOK) };
   } catch (error) {
-    return { address, error: error instanceof Error ? error.message : String(error) };
+    return { address, error: reasonOf(error) };
   }
 }
 
@@ -173,14 +168,8 @@ function flatten(value: unknown, prefix = ''): [string, string][] {
 async function memberId(cluster: Cluster, text: string | undefined): Promise<NodeId> {
   if (text === undefined) throw new UsageError('name the member by id or address');
   if (!text.includes(':')) return parseId(text, 'the id');
-  const member = (await cluster.members(LOOK)).find((candidate) =>
-    sameAddress(candidate.address, text),
-  );
+  const members = await cluster.members(LOOK);
+  const member = members.find(({ address }) => sameAddress(address, text));
   if (member === undefined) throw new UsageError(`no member has the address ${text}`);
   return member.id;
-}
-
-function parseRole(text: string | undefined): Role {
-  if (text === 'voter' || text === 'stand-by' || text === 'spare') return text;
-  throw new UsageError('the role must be voter, stand-by or spare');
 }

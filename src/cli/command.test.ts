@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { addressList, sizeOption } from './command.ts';
+import { addressList, CommandInput } from './command.ts';
 
 test('a list of addresses may contain an extra comma, but no other mistake', () => {
   expect(addressList('n1:1,n2:2,', '--join')).toEqual(['n1:1', 'n2:2']);
@@ -19,7 +19,7 @@ test.each<[string, number | undefined]>([
   ['-64MiB', undefined],
   ['', undefined],
 ])('a size: %s', (text, bytes) => {
-  const size = () => sizeOption({ positionals: [], values: { memory: text } }, 'memory', 2 ** 25);
+  const size = () => new CommandInput({ memory: text }).size('memory', 2 ** 25);
   if (bytes === undefined) expect(size).toThrow('--memory must be a size of 32MiB or more');
   else expect(size()).toBe(bytes);
 });

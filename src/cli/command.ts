@@ -27,11 +27,6 @@ export interface Command {
   run(input: CommandInput): Promise<number>;
 }
 
-export interface CommandInput {
-  readonly positionals: readonly string[];
-  readonly values: Readonly<Record<string, string | boolean | string[] | undefined>>;
-}
-
 /** Wrong use of the command line. Shown without a stack; exit code 2. */
 export class UsageError extends QuorateError {
   constructor(message: string) {
@@ -51,17 +46,12 @@ export function parseConfig(options: Options): NonNullable<ParseArgsConfig['opti
   return config;
 }
 
-/** Returns the name of an option that was given; undefined if none was. */
-export function givenOption({ values }: CommandInput, options: Options): string | undefined {
-  return Object.keys(parseConfig(options)).find((name) => values[name] !== undefined);
-}
-
 /** Splits arguments by the command's options. Throws UsageError for unknown or incomplete ones. */
 export function parseCommand(command: Command, args: readonly string[]): CommandInput {
   const options = parseConfig(command.options);
   try {
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    return { values: values as CommandInput['values'], positionals };
+    return new CommandInput(values, positionals);
   } catch (error) {
     throw new UsageError(parseFailure(error, Object.keys(options)));
   }
@@ -75,78 +65,107 @@ function parseFailure(error: unknown, names: readonly string[]): string {
   if (!(error instanceof Error)) return String(error);
   const [told, name] = /^Unknown option '(-[^']*)'/.exec(error.message) ?? [];
   if (told === undefined || name === undefined) return error.message;
-  const near = nearest(
-    name,
-    names.map((known) => `--${known}`),
-  );
+  const flags = names.map((known) => `--${known}`);
+  const near = nearest(name, flags);
   return near === undefined ? `${told}; --help lists them` : `${told}; did you mean ${near}?`;
 }
 
-/** Throws UsageError if there are more words than a command takes. */
-export function atMostWords({ positionals }: CommandInput, count: number): void {
-  const extra = positionals[count];
-  if (extra === undefined) return;
-  const hint = /:\d+$/.test(extra) ? '; servers follow -s' : '';
-  throw new UsageError(`"${extra}" is one word too many${hint}`);
-}
-
-/** Returns the value of a text option; undefined if it was not given. */
-export function textOption(input: CommandInput, name: string): string | undefined {
-  const value = input.values[name];
-  return typeof value === 'string' ? value : undefined;
-}
-
-/** Does the same as `textOption` for a required option. */
-export function requiredOption(input: CommandInput, name: string): string {
-  const value = textOption(input, name);
-  if (value === undefined || value === '') throw new UsageError(`--${name} is required`);
-  return value;
-}
-
-/** Returns one of several words; undefined if the option was not given. */
-export function choiceOption<T extends string>(
-  input: CommandInput,
-  name: string,
-  allowed: readonly T[],
-): T | undefined {
-  const text = textOption(input, name);
-  if (text === undefined) return undefined;
-  const found = allowed.find((candidate) => candidate === text);
-  if (found === undefined) throw new UsageError(`--${name} must be one of ${allowed.join(', ')}`);
-  return found;
-}
-
-/** Returns a whole number within bounds; undefined if the option was not given. */
-export function numberOption(
-  input: CommandInput,
-  name: string,
-  lowest: number,
-  highest: number,
-): number | undefined {
-  const text = textOption(input, name);
-  if (text === undefined) return undefined;
-  const value = /^[0-9]+$/.test(text) ? Number(text) : Number.NaN;
-  if (!Number.isInteger(value) || value < lowest || value > highest) {
-    throw new UsageError(
-      `--${name} must be a whole number from ${lowest} to ${highest}, not "${text}"`,
-    );
-  }
-  return value;
-}
+type Values = Readonly<Record<string, unknown>>;
 
 const UNITS = ['', 'K', 'M', 'G', 'T'];
 
-/** Returns a size in bytes, such as 512MiB. Units are powers of 1024. undefined if the option was not given. */
-export function sizeOption(input: CommandInput, name: string, lowest: number): number | undefined {
-  const text = textOption(input, name);
-  if (text === undefined) return undefined;
-  const [, count = '', unit = ''] = /^([0-9]+(?:\.[0-9]+)?) ?([KMGT]?)(?:i?B)?$/i.exec(text) ?? [];
-  const bytes = Math.floor(Number(count) * 1024 ** UNITS.indexOf(unit.toUpperCase()));
-  if (count === '' || bytes < lowest) {
-    const least = `${lowest / 2 ** 20}MiB`;
-    throw new UsageError(`--${name} must be a size of ${least} or more, as 512MiB, not "${text}"`);
+/**
+ * The options and words of a command line. Methods return undefined for an option that was not given, and throw
+ * UsageError for a wrong value.
+ */
+export class CommandInput {
+  readonly #values: Values;
+  readonly positionals: readonly string[];
+
+  constructor(values: Values, positionals: readonly string[] = []) {
+    this.#values = values;
+    this.positionals = positionals;
   }
-  return bytes;
+
+  /** Returns the same input with other values for some options. */
+  with(values: Values): CommandInput {
+    return new CommandInput({ ...this.#values, ...values }, this.positionals);
+  }
+
+  has(name: string): boolean {
+    return this.#values[name] !== undefined;
+  }
+
+  /** Refuses all of these options. `purpose`: what they are for. */
+  refuse(options: Options, purpose: string): void {
+    const name = Object.keys(parseConfig(options)).find((each) => this.has(each));
+    if (name !== undefined) throw new UsageError(`--${name} is for ${purpose}`);
+  }
+
+  text(name: string): string | undefined {
+    const value = this.#values[name];
+    return typeof value === 'string' ? value : undefined;
+  }
+
+  /** Returns all values of an option that may be repeated. */
+  list(name: string): readonly string[] | undefined {
+    const value = this.#values[name];
+    return Array.isArray(value) ? value : undefined;
+  }
+
+  required(name: string): string {
+    const value = this.text(name);
+    if (value === undefined || value === '') throw new UsageError(`--${name} is required`);
+    return value;
+  }
+
+  /** Returns what `parse` makes of the value. `parse` also gets the option, for its messages. */
+  parsed<T>(name: string, parse: (text: string, option: string) => T): T | undefined {
+    const text = this.text(name);
+    return text === undefined ? undefined : parse(text, `--${name}`);
+  }
+
+  choice<T extends string>(name: string, allowed: readonly T[]): T | undefined {
+    return this.parsed(name, (text) => {
+      const found = allowed.find((candidate) => candidate === text);
+      if (found !== undefined) return found;
+      throw new UsageError(`--${name} must be one of ${allowed.join(', ')}`);
+    });
+  }
+
+  /** Returns a whole number within bounds. */
+  number(name: string, lowest: number, highest: number): number | undefined {
+    return this.parsed(name, (text) => {
+      const value = Number(text);
+      if (/^[0-9]+$/.test(text) && value >= lowest && value <= highest) return value;
+      const wanted = `a whole number from ${lowest} to ${highest}`;
+      throw new UsageError(`--${name} must be ${wanted}, not "${text}"`);
+    });
+  }
+
+  /** Returns a size in bytes, such as 512MiB. Units are powers of 1024. */
+  size(name: string, lowest: number): number | undefined {
+    return this.parsed(name, (text) => {
+      const [, count, unit = ''] = /^([0-9]+(?:\.[0-9]+)?) ?([KMGT]?)(?:i?B)?$/i.exec(text) ?? [];
+      const bytes = Math.floor(Number(count) * 1024 ** UNITS.indexOf(unit.toUpperCase()));
+      if (count !== undefined && bytes >= lowest) return bytes;
+      const wanted = `a size of ${lowest / 2 ** 20}MiB or more, as 512MiB`;
+      throw new UsageError(`--${name} must be ${wanted}, not "${text}"`);
+    });
+  }
+
+  /** Returns the words, of which there must be exactly `count`. `advice`: the message if not. */
+  words(count: number, advice: string): readonly string[] {
+    if (this.positionals.length !== count) throw new UsageError(advice);
+    return this.positionals;
+  }
+
+  atMostWords(count: number): void {
+    const extra = this.positionals[count];
+    if (extra === undefined) return;
+    const hint = /:\d+$/.test(extra) ? '; servers follow -s' : '';
+    throw new UsageError(`"${extra}" is one word too many${hint}`);
+  }
 }
 
 /** Returns addresses HOST:PORT that are separated by commas. An extra comma, as scripts leave it, is ignored. */
@@ -160,10 +179,8 @@ export function addressList(text: string, name: string): string[] {
 
 /** Throws UsageError unless the text is HOST:PORT. */
 export function checkAddress(address: string, name: string): string {
-  if (portOf(address) < 1) {
-    throw new UsageError(`${name} must be HOST:PORT with a port from 1 to 65535, not "${address}"`);
-  }
-  return address;
+  if (portOf(address) >= 1) return address;
+  throw new UsageError(`${name} must be HOST:PORT with a port from 1 to 65535, not "${address}"`);
 }
 
 /** Returns 0 for an invalid address, and for one that leaves the port to the system. */

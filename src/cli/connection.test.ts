@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import { CommandInput } from './command.ts';
 import { connectionOf, connectionOrLocal } from './connection.ts';
 
-const nothing = { positionals: [], values: {} };
+const nothing = new CommandInput({});
 
 test('reading commands without --servers use the node that `quorate start` runs; commands that change a cluster must name it', () => {
   expect(connectionOrLocal(nothing).servers).toEqual(['127.0.0.1:9001']);
@@ -9,7 +10,7 @@ test('reading commands without --servers use the node that `quorate start` runs;
 });
 
 test('an empty --servers, from a script with an unset variable, does not mean the node on this machine', () => {
-  expect(() => connectionOrLocal({ positionals: [], values: { servers: '' } })).toThrow(
+  expect(() => connectionOrLocal(new CommandInput({ servers: '' }))).toThrow(
     '--servers is required',
   );
 });

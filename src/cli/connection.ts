@@ -3,13 +3,8 @@ import process from 'node:process';
 import { type ConnectOptions, connect } from '../app/index.ts';
 import { printable } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
-import {
-  addressList,
-  type CommandInput,
-  requiredOption,
-  textOption,
-  UsageError,
-} from './command.ts';
+import { addressList, type CommandInput, UsageError } from './command.ts';
+import { reasonOf } from './output.ts';
 
 /** Certificates: options of every command that listens or connects. */
 export const TLS_OPTIONS = {
@@ -26,20 +21,19 @@ export const CONNECTION_OPTIONS = {
   ...TLS_OPTIONS,
 };
 
+export type Connection = Pick<ConnectOptions, 'servers' | 'tls'>;
+
 /** Returns the settings in `CONNECTION_OPTIONS`. Throws UsageError. */
-export function connectionOf(input: CommandInput): Pick<ConnectOptions, 'servers' | 'tls'> {
-  return {
-    servers: addressList(requiredOption(input, 'servers'), '--servers'),
-    tls: tlsOf(input),
-  };
+export function connectionOf(input: CommandInput): Connection {
+  return { servers: addressList(input.required('servers'), '--servers'), tls: tlsOf(input) };
 }
 
 /**
  * Does the same as `connectionOf`. Without --servers it returns the node that `quorate start` runs on this machine, so
  * it is only for commands that change nothing unasked.
  */
-export function connectionOrLocal(input: CommandInput): ReturnType<typeof connectionOf> {
-  if (input.values.servers !== undefined) return connectionOf(input);
+export function connectionOrLocal(input: CommandInput): Connection {
+  if (input.has('servers')) return connectionOf(input);
   return { servers: [DEFAULT_ADDRESS], tls: tlsOf(input) };
 }
 
@@ -65,11 +59,7 @@ export interface TlsFiles {
 
 /** Returns the settings in `TLS_OPTIONS`. Throws UsageError, also if a file cannot be read. */
 export function tlsOf(input: CommandInput): TlsFiles | undefined {
-  const [cert, key, ca] = [
-    textOption(input, 'cert'),
-    textOption(input, 'key'),
-    textOption(input, 'ca'),
-  ];
+  const [cert, key, ca] = [input.text('cert'), input.text('key'), input.text('ca')];
   if (cert === undefined && key === undefined && ca === undefined) return undefined;
   if (cert === undefined || key === undefined) {
     throw new UsageError('TLS needs both --cert and --key: members and clients show a certificate');
@@ -79,7 +69,7 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
   return {
     cert: contentOf(cert, '--cert'),
     key: contentOf(key, '--key'),
-    ca: ca === undefined ? undefined : contentOf(ca, '--ca'),
+    ca: input.parsed('ca', contentOf),
   };
 }
 
@@ -97,17 +87,16 @@ type KeyOption = 'key-file' | 'backup-key-file';
 
 /** Returns the content of a key file. Throws UsageError. */
 export function keyFileOf(input: CommandInput, option: KeyOption = 'key-file'): string | undefined {
-  const file = textOption(input, option);
-  if (file === undefined) return undefined;
   warnOfOpenKey(input, option);
-  return contentOf(file, `--${option}`);
+  return input.parsed(option, contentOf);
 }
 
 /** Warns if other users can read the key, since whoever has it can do everything. */
 export function warnOfOpenKey(input: CommandInput, option: 'key' | KeyOption = 'key'): void {
-  const key = textOption(input, option);
-  const { mode } = (key !== undefined && statSync(key, { throwIfNoEntry: false })) || { mode: 0 };
-  if (key === undefined || process.platform === 'win32' || (mode & 0o004) === 0) return;
+  const key = input.text(option);
+  if (key === undefined || process.platform === 'win32') return;
+  const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;
+  if ((mode & 0o004) === 0) return;
   const file = printable(key);
   const power = option === 'key' ? 'read and change the whole cluster' : 'all encrypted data';
   console.error(
@@ -120,8 +109,6 @@ export function contentOf(file: string, option: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    throw new UsageError(
-      `${option}: cannot read ${file}: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    throw new UsageError(`${option}: cannot read ${file}: ${reasonOf(error)}`);
   }
 }

@@ -5,14 +5,13 @@ import process from 'node:process';
 import { text as textOf } from 'node:stream/consumers';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { printable, QuorateError } from '../common/base/index.ts';
-import { type Command, type CommandInput, textOption, UsageError } from './command.ts';
+import { type Command, type CommandInput, UsageError } from './command.ts';
 import { contentOf, TLS_OPTIONS, type TlsFiles, tlsOf } from './connection.ts';
 import { tokensOf } from './http-options.ts';
 
 const DEFAULT_PORT = '127.0.0.1:8080';
 const ANSWER_MS = 10_000;
 
-/** `quorate dashboard`: opens the dashboard of a node. */
 export const dashboardCommand: Command = {
   name: 'dashboard',
   summary: 'open the dashboard of a node in the browser',
@@ -39,15 +38,14 @@ async function runDashboard(input: CommandInput): Promise<number> {
   if (rest.length > 0) throw new UsageError(`"${rest[0]}" is one word too many`);
   const certificates = certificatesOf(input);
   const page = pageOf(place, certificates === undefined ? 'http' : 'https');
-  const tokenFile = textOption(input, 'http-token-file');
-  const token = tokenFile === undefined ? undefined : tokensOf(tokenFile)[0];
+  const token = input.parsed('http-token-file', tokensOf)?.[0];
   const ticket = await ticketFor(page, token, certificates);
   // Without a token the browser can use the plain address.
   const address =
     token === undefined ? page.href : `${page.href}#ticket=${encodeURIComponent(ticket)}`;
   console.log(printable(address));
   if (page.protocol === 'https:' && token === undefined) console.error(WITHOUT_TOKEN);
-  if (input.values.print !== true) openBrowser(address);
+  if (!input.has('print')) openBrowser(address);
   return 0;
 }
 
@@ -59,8 +57,8 @@ type Certificates = Partial<TlsFiles> & { readonly ca: string };
 
 /** undefined = no TLS. Throws UsageError. */
 function certificatesOf(input: CommandInput): Certificates | undefined {
-  const trusted = textOption(input, 'ca');
-  const isAlone = textOption(input, 'cert') === undefined && textOption(input, 'key') === undefined;
+  const trusted = input.text('ca');
+  const isAlone = !input.has('cert') && !input.has('key');
   if (trusted !== undefined && isAlone) return { ca: contentOf(trusted, '--ca') };
   const files = tlsOf(input);
   return files && { ...files, ca: files.ca ?? files.cert };
@@ -80,7 +78,9 @@ async function ticketFor(
   token: string | undefined,
   certificates: Certificates | undefined,
 ): Promise<string> {
-  const { status, text } = await post(new URL('api/ticket', page), token, certificates);
+  const response = await post(new URL('api/ticket', page), token, certificates);
+  const status = response.statusCode ?? 0;
+  const text = await textOf(response);
   if (status === 404) {
     throw new QuorateError(
       'NO_DASHBOARD',
@@ -95,8 +95,7 @@ async function ticketFor(
 
 function parsed(text: string): object {
   try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? value : {};
+    return JSON.parse(text) ?? {};
   } catch {
     return {};
   }
@@ -112,11 +111,11 @@ function identityCheck(trusted: string): typeof checkServerIdentity {
     all.includes(shown.raw.toString('base64')) ? undefined : checkServerIdentity(host, shown);
 }
 
-async function post(
+function post(
   url: URL,
   token: string | undefined,
   certificates: Certificates | undefined,
-): Promise<{ readonly status: number; readonly text: string }> {
+): Promise<IncomingMessage> {
   const headers = {
     'content-type': 'application/json',
     ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
@@ -130,16 +129,14 @@ async function post(
     url.protocol === 'https:'
       ? requestHttps(url, { ...options, ...secure })
       : requestHttp(url, options);
-  const answer = new Promise<IncomingMessage>((resolve, reject) => {
+  return new Promise((resolve, reject) => {
     request.on('response', resolve);
     request.on('error', (cause) => {
       const message = `no dashboard at ${url.origin} (${cause.message}): name the HTTP port of a node, or start one with quorate start --http ${DEFAULT_PORT}. One with a certificate is asked with the same --cert and --key`;
       reject(new QuorateError('NO_DASHBOARD', message, { cause }));
     });
+    request.end('{}');
   });
-  request.end('{}');
-  const response = await answer;
-  return { status: response.statusCode ?? 0, text: await textOf(response) };
 }
 
 const OPENERS: Partial<Readonly<Record<NodeJS.Platform, readonly string[]>>> = {
@@ -149,7 +146,7 @@ const OPENERS: Partial<Readonly<Record<NodeJS.Platform, readonly string[]>>> = {
 
 /** Without a browser, the user has the printed address. */
 function openBrowser(address: string): void {
-  const [program = 'xdg-open', ...args] = OPENERS[process.platform] ?? ['xdg-open'];
+  const [program, ...args] = OPENERS[process.platform] ?? ['xdg-open'];
   const child = spawn(program, [...args, address], { stdio: 'ignore', detached: true });
   child.on('error', () => {
     console.error('quorate: there is no browser here: open the address in yours');

@@ -4,7 +4,6 @@ import { type Command, type CommandInput, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
 import { waitingFor } from './patience.ts';
 
-/** `quorate delete`: deletes a database with all its data. */
 export const deleteCommand: Command = {
   name: 'delete',
   summary: 'delete a database with all its data',
@@ -12,19 +11,15 @@ export const deleteCommand: Command = {
   description:
     'Deletes the database on all members, after a question. Backups that were made before keep it.\n' +
     'A program that goes on using the name finds an empty database.',
-  options: {
-    ...CONNECTION_OPTIONS,
-    '--yes': 'do not ask',
-  },
+  options: { ...CONNECTION_OPTIONS, '--yes': 'do not ask' },
   examples: ['quorate delete -s 127.0.0.1:9001 customer-17'],
   run: runDelete,
 };
 
 async function runDelete(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
-  const [name, ...rest] = input.positionals;
-  if (name === undefined || rest.length > 0) throw new UsageError('name the database to delete');
-  if (input.values.yes !== true && !(await isConfirmed(name))) {
+  const [name] = input.words(1, 'name the database to delete');
+  if (!input.has('yes') && !(await isConfirmed(name))) {
     console.error('nothing was deleted');
     return 1;
   }

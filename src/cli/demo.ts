@@ -1,7 +1,6 @@
 import type { Command } from './command.ts';
 import { runDemo } from './demo/demo.ts';
 
-/** `quorate demo`: shows newcomers what a cluster can do. */
 export const demoCommand: Command = {
   name: 'demo',
   summary: 'show how a cluster of three survives the loss of its leader',
@@ -9,9 +8,7 @@ export const demoCommand: Command = {
   description:
     'Starts three nodes on free ports of this machine, kills the leader while clients write, replaces a disk, and proves\n' +
     'that nothing was lost. All data is in a temporary directory, which goes at the end.',
-  options: {
-    '--keep': 'leave the cluster running at the end, until Ctrl-C',
-  },
+  options: { '--keep': 'leave the cluster running at the end, until Ctrl-C' },
   examples: ['quorate demo', 'quorate demo --keep'],
-  run: ({ values }) => runDemo(values.keep === true),
+  run: (input) => runDemo(input.has('keep')),
 };

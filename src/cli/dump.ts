@@ -4,7 +4,6 @@ import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { copyPages, megabytes } from './page-progress.ts';
 
-/** `quorate dump`: saves a database from a data directory. */
 export const dumpCommand: Command = {
   name: 'dump',
   summary: 'save a database from a data directory as a SQLite file, without a node',
@@ -26,10 +25,8 @@ export const dumpCommand: Command = {
 };
 
 async function runDump(input: CommandInput): Promise<number> {
-  const [dir, database, file, ...rest] = input.positionals;
-  if (dir === undefined || database === undefined || file === undefined || rest.length > 0) {
-    throw new UsageError('name the data directory, the database and the file to write');
-  }
+  const advice = 'name the data directory, the database and the file to write';
+  const [dir, database, file] = input.words(3, advice);
   if (file === '-') throw new UsageError('a dump needs a file, not standard output');
   let isSound = true;
   const code = await copyPages(async (signal, progress) => {
@@ -38,18 +35,15 @@ async function runDump(input: CommandInput): Promise<number> {
       encryptionKey: keyFileOf(input),
       database,
       file,
-      committedOnly: input.values['committed-only'] === true,
-      untilDamage: input.values['until-damage'] === true,
+      committedOnly: input.has('committed-only'),
+      untilDamage: input.has('until-damage'),
       signal,
       progress,
     });
     isSound = result.problem === undefined;
-    if (input.values.json === true) return JSON.stringify({ database, file, ...result });
-    const lines = [
-      `${database}: ${megabytes(result.pages)} MB in ${file}`,
-      ...remarks(result, file),
-    ];
-    return printableLines(lines.join('\n'));
+    if (input.has('json')) return JSON.stringify({ database, file, ...result });
+    const saved = `${database}: ${megabytes(result.pages)} MB in ${file}`;
+    return printableLines([saved, ...remarks(result, file)].join('\n'));
   });
   return code === 0 && !isSound ? 1 : code;
 }

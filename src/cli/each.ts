@@ -1,13 +1,9 @@
-import {
-  type EachDatabaseOptions,
-  type EachDatabaseResult,
-  forEachDatabase,
-} from '../app/index.ts';
+import { type EachDatabaseOptions, forEachDatabase } from '../app/index.ts';
 import { namesText, printable, QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import type { CommandInput } from './command.ts';
-import { untilStopped } from './interrupt.ts';
-import { writeData } from './output.ts';
+import { stoppable } from './interrupt.ts';
+import { printResult } from './output.ts';
 import { ProgressLine } from './progress-line.ts';
 
 const REASONS_SHOWN = 20;
@@ -26,58 +22,36 @@ export async function runEach(
   did: string,
   run: (database: ClusterDatabase, signal: AbortSignal) => Promise<unknown>,
 ): Promise<number> {
-  return await untilStopped(async (signal) => {
-    const line = new ProgressLine();
-    let text = 'no database was';
-    try {
-      const result = await forEachDatabase(
-        {
-          ...options,
-          signal,
-          progress: ({ finished, failed, total }) => {
-            text = `${finished - failed} of ${total} databases were`;
-            const failures = failed === 0 ? '' : `, ${failed} failed`;
-            line.show(() => `${finished} of ${total} databases${failures}`);
-          },
-        },
-        (database) => run(database, signal),
-      );
-      line.clear();
-      if (result.done.size + result.failed.size === 0) {
-        throw new QuorateError('DATABASE_NOT_FOUND', `no database matches ${options.databases}`);
-      }
-      if (input.values.json === true) writeData(`${jsonOf(result)}\n`);
-      else console.log(`${did} ${result.done.size} databases`);
-      for (const each of failuresOf(result.failed)) console.error(printable(`quorate: ${each}`));
-      return result.failed.size === 0 ? 0 : 1;
-    } catch (error) {
-      line.clear();
-      if (!signal.aborted) throw error;
-      console.error(`quorate: stopped; ${text} ${did}`);
-      return 130;
+  const line = new ProgressLine();
+  let soFar = 'no database was';
+  const progress: EachDatabaseOptions['progress'] = ({ finished, failed, total }) => {
+    soFar = `${finished - failed} of ${total} databases were`;
+    const failures = failed === 0 ? '' : `, ${failed} failed`;
+    line.show(() => `${finished} of ${total} databases${failures}`);
+  };
+  const runAll = async (signal: AbortSignal): Promise<number> => {
+    const all = forEachDatabase({ ...options, signal, progress }, (each) => run(each, signal));
+    const { done, failed } = await all.finally(() => line.clear());
+    if (done.size + failed.size === 0) {
+      throw new QuorateError('DATABASE_NOT_FOUND', `no database matches ${options.databases}`);
     }
-  });
-}
-
-function jsonOf({ done, failed }: EachDatabaseResult<unknown>): string {
-  const failures = [...failed].map(([name, error]) => [name, reasonOf(error)]);
-  return JSON.stringify(
-    { done: Object.fromEntries(done), failed: Object.fromEntries(failures) },
-    undefined,
-    2,
-  );
+    const reasons = [...failed].map(([name, error]) => [name, reasonOf(error)] as const);
+    const json = { done: Object.fromEntries(done), failed: Object.fromEntries(reasons) };
+    printResult(input, json, () => `${did} ${done.size} databases`);
+    for (const each of failuresOf(reasons)) console.error(printable(`quorate: ${each}`));
+    return failed.size === 0 ? 0 : 1;
+  };
+  return await stoppable(runAll, () => `${soFar} ${did}`);
 }
 
 /** One line for each reason, with the databases that have it. */
-function failuresOf(failed: EachDatabaseResult<unknown>['failed']): string[] {
+function failuresOf(reasons: readonly (readonly [name: string, reason: string])[]): string[] {
   const byReason = new Map<string, string[]>();
-  for (const [name, error] of failed) {
-    const reason = reasonOf(error).replace(/[\w.-]+/g, (word) => (word === name ? 'it' : word));
+  for (const [name, text] of reasons) {
+    const reason = text.replace(/[\w.-]+/g, (word) => (word === name ? 'it' : word));
     byReason.set(reason, [...(byReason.get(reason) ?? []), name]);
   }
-  const lines = [...byReason].map(([reason, names]) => {
-    return `${namesText(names)}: ${reason}`;
-  });
+  const lines = [...byReason].map(([reason, names]) => `${namesText(names)}: ${reason}`);
   const hidden = lines.splice(REASONS_SHOWN).length;
   return hidden === 0 ? lines : [...lines, `and ${hidden} more reasons: --json has all`];
 }

@@ -1,13 +1,5 @@
 import type { NodeOptions } from '../app/index.ts';
-import {
-  type CommandInput,
-  checkAddress,
-  choiceOption,
-  givenOption,
-  type Options,
-  textOption,
-  UsageError,
-} from './command.ts';
+import { type CommandInput, checkAddress, type Options, UsageError } from './command.ts';
 import { contentOf } from './connection.ts';
 
 /** The options of `quorate start` for its HTTP port. */
@@ -23,18 +15,18 @@ export const HTTP_OPTIONS: Options = {
 
 /** Returns the settings in `HTTP_OPTIONS`. Throws UsageError, also if the file cannot be read. */
 export function httpOf(input: CommandInput): NodeOptions['http'] {
-  const address = textOption(input, 'http');
-  const tokenFile = textOption(input, 'http-token-file');
-  const database = textOption(input, 'http-database');
-  const url = textOption(input, 'http-url');
+  const address = input.text('http');
   if (address === undefined) {
-    const other = givenOption(input, HTTP_OPTIONS);
-    if (other !== undefined) throw new UsageError(`--${other} is for the port of --http`);
+    input.refuse(HTTP_OPTIONS, 'the port of --http');
     return undefined;
   }
-  const tokens = tokenFile === undefined ? undefined : tokensOf(tokenFile);
-  const dashboard = choiceOption(input, 'http-dashboard', ['read', 'write', 'off']);
-  return { address: checkAddress(address, '--http'), tokens, dashboard, database, url };
+  return {
+    tokens: input.parsed('http-token-file', tokensOf),
+    dashboard: input.choice('http-dashboard', ['read', 'write', 'off']),
+    address: checkAddress(address, '--http'),
+    database: input.text('http-database'),
+    url: input.text('http-url'),
+  };
 }
 
 /** Returns the tokens in a file, one a line. Throws UsageError. */

@@ -1,15 +1,14 @@
 import { type InspectedDirectory, inspectDirectory } from '../app/index.ts';
 import { PAGE_SIZE_BYTES, printable } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
-import { type Command, type CommandInput, UsageError } from './command.ts';
+import type { Command, CommandInput } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { printResult } from './output.ts';
-import { ProgressLine } from './progress-line.ts';
+import { withProgress } from './progress-line.ts';
 
 const KIBIBYTE = 2 ** 10;
 const MEBIBYTE = 2 ** 20;
 
-/** `quorate inspect`: shows the content of a data directory. */
 export const inspectCommand: Command = {
   name: 'inspect',
   summary: 'show what a data directory contains, and what is wrong with it',
@@ -24,13 +23,10 @@ export const inspectCommand: Command = {
 };
 
 async function runInspect(input: CommandInput): Promise<number> {
-  const [dir, ...rest] = input.positionals;
-  if (dir === undefined || rest.length > 0) throw new UsageError('name one data directory');
-  const line = new ProgressLine();
-  const progress = (done: number, total: number): void =>
-    line.show(() => `read ${sized(done)} of ${sized(total)}`);
-  const report = await inspectDirectory(dir, progress, keyFileOf(input)).finally(() =>
-    line.clear(),
+  const [dir] = input.words(1, 'name one data directory');
+  const report = await withProgress(
+    (done, total) => `read ${sized(done)} of ${sized(total)}`,
+    (progress) => inspectDirectory(dir, progress, keyFileOf(input)),
   );
   printResult(input, plain(report), () => textOf(report));
   return report.ok ? 0 : 1;
@@ -78,11 +74,10 @@ function logLine({ firstIndex, lastIndex, lastTerm, committed }: InspectedDirect
 
 function tablesOf({ members, databases, segments, snapshots }: InspectedDirectory): string[] {
   const files = [
-    ...snapshots.map((file) => ({ ...file, holds: `all up to ${file.last}` })),
-    ...segments.map((file) => ({
-      ...file,
-      holds: file.last === 0 ? '' : `${file.first} to ${file.last}`,
-    })),
+    ...snapshots.map((file) => fileRow(file, `all up to ${file.last}`)),
+    ...segments.map((file) =>
+      fileRow(file, file.last === 0 ? '' : `${file.first} to ${file.last}`),
+    ),
   ];
   return [
     ...table(
@@ -93,21 +88,17 @@ function tablesOf({ members, databases, segments, snapshots }: InspectedDirector
       ['database', 'size'],
       databases.map(({ name, pages }) => [printable(name), sized(pages * PAGE_SIZE_BYTES)]),
     ),
-    ...table(
-      ['file', 'entries', 'size', 'checksums'],
-      files.map(({ name, holds, sizeBytes, problem }) => [
-        name,
-        holds,
-        sized(sizeBytes),
-        problem === undefined ? 'ok' : 'DAMAGED',
-      ]),
-    ),
+    ...table(['file', 'entries', 'size', 'checksums'], files),
   ];
+}
+
+function fileRow(file: InspectedDirectory['snapshots'][number], entries: string): string[] {
+  return [file.name, entries, sized(file.sizeBytes), file.problem === undefined ? 'ok' : 'DAMAGED'];
 }
 
 function table(columns: readonly string[], rows: readonly string[][]): string[] {
   if (rows.length === 0) return [];
-  return ['', formatTable(columns, rows, { mode: 'column', headers: true }).trimEnd()];
+  return ['', formatTable(columns, rows, { mode: 'column' }).trimEnd()];
 }
 
 function sized(bytes: number): string {

@@ -30,3 +30,17 @@ export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>):
     return await run(signal);
   });
 }
+
+/** Does the same for work that throws when it is stopped. Resolves to the exit code. `left`: what has been done then. */
+export function stoppable(
+  run: (signal: AbortSignal) => Promise<number>,
+  left: () => string,
+): Promise<number> {
+  return untilStopped((signal) =>
+    run(signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+      console.error(`quorate: stopped; ${left()}`);
+      return 130;
+    }),
+  );
+}

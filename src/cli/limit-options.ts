@@ -1,5 +1,5 @@
 import { LIMITS, type Limits, limitFlag } from '../common/base/index.ts';
-import { type CommandInput, numberOption, type Options } from './command.ts';
+import type { CommandInput, Options } from './command.ts';
 
 /** What each adjustable limit bounds, as in docs/limits.md. */
 const HELP = {
@@ -40,7 +40,7 @@ export const LIMIT_OPTIONS: Options = Object.fromEntries(
 export function limitsOf(input: CommandInput): Partial<Limits> {
   const limits: { -readonly [K in keyof Limits]?: number } = {};
   for (const name of NAMES) {
-    const value = numberOption(input, limitFlag(name).slice(2), 1, Number.MAX_SAFE_INTEGER);
+    const value = input.number(limitFlag(name).slice(2), 1, Number.MAX_SAFE_INTEGER);
     if (value !== undefined) limits[name] = value;
   }
   return limits;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { printable, printableLines, QuorateError } from '../common/base/index.ts';
-import { atMostWords, type Command, parseCommand, UsageError } from './command.ts';
+import { type Command, parseCommand, UsageError } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
 import { chosen } from './subcommand.ts';
 
@@ -34,65 +34,51 @@ export async function main(args: readonly string[]): Promise<number> {
   }
   if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
     const words = rest.filter((word) => !word.startsWith('-'));
-    return words.length > 0 ? await main([...words, '--help']) : await showHelp(name);
+    if (words.length > 0) return await main([...words, '--help']);
+    const help = programHelp(await Promise.all([...COMMANDS.values()].map((load) => load())));
+    if (name === undefined) console.error(help);
+    else console.log(help);
+    return name === undefined ? 2 : 0;
   }
   let command: Command | undefined;
   try {
-    command = await commandNamed(name);
-    const found = chosen(command, rest);
-    command = found.command;
-    const input = parseCommand(command, found.args);
-    if (input.values.help === true) {
+    command = await COMMANDS.get(name)?.();
+    if (command === undefined) {
+      throw new UsageError(`there is no command "${name}"; see quorate --help`);
+    }
+    const [found, own] = chosen(command, rest);
+    command = found;
+    const input = parseCommand(command, own);
+    if (input.has('help')) {
       console.log(commandHelp(command));
       return 0;
     }
-    if (command.words !== undefined) atMostWords(input, command.words);
+    if (command.words !== undefined) input.atMostWords(command.words);
     return await command.run(input);
   } catch (error) {
     return reportFailure(error, command);
   }
 }
 
-async function showHelp(asked: string | undefined): Promise<number> {
-  const commands = await Promise.all([...COMMANDS.values()].map((load) => load()));
-  if (asked === undefined) console.error(programHelp(commands));
-  else console.log(programHelp(commands));
-  return asked === undefined ? 2 : 0;
-}
-
-async function commandNamed(name: string): Promise<Command> {
-  const load = COMMANDS.get(name);
-  if (load === undefined) throw new UsageError(`there is no command "${name}"; see quorate --help`);
-  return await load();
-}
+/** Codes of wrong use. Some options can only be checked by the node. */
+const WRONG_USE: ReadonlySet<string> = new Set(['USAGE', 'OPTIONS', 'BAD_ADDRESS']);
 
 function reportFailure(error: unknown, command: Command | undefined): number {
-  if (error instanceof UsageError || isUsage(error)) {
+  if (!(error instanceof QuorateError)) {
+    console.error(printableLines(`quorate: ${inspect(error)}`));
+    return 1;
+  }
+  if (WRONG_USE.has(error.code)) {
     console.error(printableLines(`quorate: ${error.message}`));
     if (command !== undefined) console.error(`usage: ${command.usage}`);
     return 2;
   }
-  if (error instanceof QuorateError) {
-    const hint =
-      error.leader === undefined || error.leader === '' ? '' : ` (leader: ${error.leader})`;
-    console.error(printable(`quorate: ${error.code}: ${error.message}${hint}`));
-    return 1;
-  }
-  console.error(printableLines(`quorate: ${inspect(error)}`));
+  const hint = error.leader ? ` (leader: ${error.leader})` : '';
+  console.error(printable(`quorate: ${error.code}: ${error.message}${hint}`));
   return 1;
-}
-
-/** Errors of options that only the node can check are wrong use, too. */
-function isUsage(error: unknown): error is QuorateError {
-  return (
-    error instanceof QuorateError && (error.code === 'OPTIONS' || error.code === 'BAD_ADDRESS')
-  );
 }
 
 function version(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
-  const parsed: unknown = JSON.parse(text);
-  return typeof parsed === 'object' && parsed !== null && 'version' in parsed
-    ? String(parsed.version)
-    : 'unknown';
+  return String(JSON.parse(text).version ?? 'unknown');
 }

@@ -17,8 +17,8 @@ export function writeData(text: string): void {
 }
 
 /** Prints a result: the data with --json, else the text, whose control characters are escaped. */
-export function printResult({ values }: CommandInput, data: unknown, text: () => string): void {
-  if (values.json === true) writeData(`${JSON.stringify(data, plainNumber, 2)}\n`);
+export function printResult(input: CommandInput, data: unknown, text: () => string): void {
+  if (input.has('json')) writeData(`${JSON.stringify(data, plainNumber, 2)}\n`);
   else console.log(printableLines(text()));
 }
 
@@ -33,9 +33,14 @@ export function writeAll(file: number, name: string, text: string): void {
   try {
     writeFileSync(file, text);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new QuorateError('FILE_FAILED', `${name} is cut off, and of no use: ${why}`, {
-      cause: error,
-    });
+    throw fileFailure(`${name} is cut off, and of no use`, error);
   }
+}
+
+export function fileFailure(what: string, cause: unknown): QuorateError {
+  return new QuorateError('FILE_FAILED', `${what}: ${reasonOf(cause)}`, { cause });
+}
+
+export function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -1,33 +1,21 @@
-import { untilStopped } from './interrupt.ts';
-import { ProgressLine } from './progress-line.ts';
+import { stoppable } from './interrupt.ts';
+import { type Progress, withProgress } from './progress-line.ts';
 
 const MEGABYTE_PAGES = 256;
-
-export type PageProgress = (donePages: number, totalPages: number) => void;
 
 /**
  * Runs something that copies pages. A terminal shows its progress, and Ctrl-C ends it with nothing left behind.
  * Resolves to the exit code.
  */
-export async function copyPages(
-  run: (signal: AbortSignal, progress: PageProgress) => Promise<string>,
+export function copyPages(
+  run: (signal: AbortSignal, progress: Progress) => Promise<string>,
 ): Promise<number> {
-  return await untilStopped(async (signal) => {
-    const line = new ProgressLine();
-    const progress: PageProgress = (donePages, totalPages) =>
-      line.show(() => `${megabytes(donePages)} of ${megabytes(totalPages)} MB`);
-    try {
-      const text = await run(signal, progress);
-      line.clear();
-      console.log(text);
-      return 0;
-    } catch (error) {
-      line.clear();
-      if (!signal.aborted) throw error;
-      console.error('quorate: stopped; nothing was left behind');
-      return 130;
-    }
-  });
+  const share = (done: number, all: number): string => `${megabytes(done)} of ${megabytes(all)} MB`;
+  const copy = async (signal: AbortSignal): Promise<number> => {
+    console.log(await withProgress(share, (progress) => run(signal, progress)));
+    return 0;
+  };
+  return stoppable(copy, () => 'nothing was left behind');
 }
 
 export function megabytes(pages: number): string {

@@ -20,3 +20,14 @@ export class ProgressLine {
     this.#isShown = false;
   }
 }
+
+export type Progress = (done: number, total: number) => void;
+
+/** Runs something whose progress is shown until it ends. */
+export function withProgress<T>(
+  text: (done: number, total: number) => string,
+  run: (progress: Progress) => Promise<T>,
+): Promise<T> {
+  const line = new ProgressLine();
+  return run((done, total) => line.show(() => text(done, total))).finally(() => line.clear());
+}

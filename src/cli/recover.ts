@@ -4,9 +4,8 @@ import { formatTable } from '../common/sql/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { copyPages } from './page-progress.ts';
-import { ProgressLine } from './progress-line.ts';
+import { withProgress } from './progress-line.ts';
 
-/** `quorate recover`: continues after a majority of the voters is lost. */
 export const recoverCommand: Command = {
   name: 'recover',
   summary: 'continue with the rest after a majority of the voters is lost for good',
@@ -31,17 +30,14 @@ export const recoverCommand: Command = {
 };
 
 async function runRecover(input: CommandInput): Promise<number> {
-  const { positionals, values } = input;
+  const { positionals } = input;
   if (positionals.length === 0) throw new UsageError('name the surviving data directories');
-  const line = new ProgressLine();
-  const progress = (done: number, total: number): void =>
-    line.show(() => `read ${Math.floor((100 * done) / Math.max(1, total))} %`);
-  const isOffline = values.offline === true;
-  const plan = await planRecovery(positionals, isOffline, progress, keyFileOf(input)).finally(() =>
-    line.clear(),
+  const plan = await withProgress(
+    (done, total) => `read ${Math.floor((100 * done) / Math.max(1, total))} %`,
+    (progress) => planRecovery(positionals, input.has('offline'), progress, keyFileOf(input)),
   );
   console.log(printableLines(describe(plan)));
-  if (values['dry-run'] === true) {
+  if (input.has('dry-run')) {
     console.log('\nNothing was changed (--dry-run).');
     return 0;
   }
@@ -58,10 +54,7 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
     `${lastTerm}:${lastIndex}`,
     id === member.id ? 'newest' : ok ? '' : 'not sound',
   ]);
-  const table = formatTable(['survivor', 'node', 'log ends at', ''], rows, {
-    mode: 'column',
-    headers: true,
-  });
+  const table = formatTable(['survivor', 'node', 'log ends at', ''], rows, { mode: 'column' });
   const names = namesText(chosen.databases.map(({ name }) => name)) || 'none';
   const lines = [
     table.trimEnd(),

@@ -1,26 +1,16 @@
 import { statSync } from 'node:fs';
 import { listBackups, openSource, restoreBackup, restoreCluster } from '../app/index.ts';
-import { namesText, printable } from '../common/base/index.ts';
+import { namesText, PAGE_SIZE_BYTES, printable } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
-import {
-  type Command,
-  type CommandInput,
-  checkAddress,
-  parseId,
-  requiredOption,
-  textOption,
-  UsageError,
-} from './command.ts';
+import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
 import { BACKUP_KEY_OPTION, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { writeData } from './output.ts';
 import { copyPages, megabytes } from './page-progress.ts';
 
-const PAGE_BYTES = 4096;
 /** With more databases, only their number and size are told. */
 const LISTED_MAX = 50;
 
-/** `quorate restore`: begins a new cluster with SQLite files. */
 export const restoreCommand: Command = {
   name: 'restore',
   summary: 'begin a new cluster from a backup, or from SQLite files',
@@ -62,39 +52,32 @@ async function runRestore(input: CommandInput): Promise<number> {
   if (from !== undefined && others.length > 0) {
     throw new UsageError(`name one place with backups, or databases: DATABASE=FILE`);
   }
-  if (input.values.list === true) return await showBackups(input, from);
-  const at = timeOf(textOption(input, 'at'));
+  if (input.has('list')) return await showBackups(input, from);
+  const at = input.parsed('at', timeOf);
   if (at !== undefined && from === undefined) {
     throw new UsageError('--at chooses among the backups of a directory or s3://BUCKET/PREFIX');
   }
-  const only = Array.isArray(input.values.only) ? input.values.only : undefined;
+  const only = input.list('only');
   if (only !== undefined && from === undefined) {
     throw new UsageError('--only chooses among the databases of a backup');
   }
-  const dir = requiredOption(input, 'dir');
-  const address = checkAddress(requiredOption(input, 'address'), '--address');
-  const idText = textOption(input, 'id');
-  const id = idText === undefined ? undefined : parseId(idText, '--id');
+  const dir = input.required('dir');
+  const address = checkAddress(input.required('address'), '--address');
+  const id = input.parsed('id', parseId);
   const databases = from === undefined ? namedFiles(input.positionals) : {};
-  const allowUnusable = input.values['allow-unusable'] === true;
+  const allowUnusable = input.has('allow-unusable');
   return await copyPages(async (signal, progress) => {
     const encryptionKey = keyFileOf(input);
     const backupKey = keyFileOf(input, 'backup-key-file');
     const options = { dir, address, id, encryptionKey, allowUnusable, signal, progress };
     if (from === undefined) {
       const restored = await restoreCluster({ ...options, databases });
-      return input.values.json === true ? JSON.stringify(restored) : told(options, restored);
+      return input.has('json') ? JSON.stringify(restored) : told(options, restored);
     }
-    const restored = await restoreBackup({
-      ...options,
-      backupKey,
-      from,
-      at,
-      only,
-      s3: s3Of(input),
-    });
+    const s3 = s3Of(input);
+    const restored = await restoreBackup({ ...options, backupKey, from, at, only, s3 });
     for (const each of restored.notes) console.error(printable(`quorate: ${each}`));
-    if (input.values.json === true) return JSON.stringify(restored);
+    if (input.has('json')) return JSON.stringify(restored);
     const moment = isoOf(restored.loggedTo);
     const log = moment === undefined ? '' : `, and its log up to ${moment}`;
     return `backup ${restored.backup}${log}\n${told(options, restored)}`;
@@ -129,7 +112,7 @@ function isPlace(positional: string): boolean {
 async function showBackups(input: CommandInput, from: string | undefined): Promise<number> {
   if (from === undefined) throw new UsageError('--list needs a directory or s3://BUCKET/PREFIX');
   const backups = await listBackups(await openSource(from, s3Of(input)));
-  if (input.values.json === true) {
+  if (input.has('json')) {
     const plain = backups.map(({ name, problem, manifest, loggedTo }) => ({
       name,
       time: isoOf(manifest?.time),
@@ -143,17 +126,15 @@ async function showBackups(input: CommandInput, from: string | undefined): Promi
   }
   const rows = backups.map(({ name, problem, manifest, loggedTo }) => {
     const bytes = manifest?.databases.reduce((sum, database) => sum + database.bytes, 0);
-    const size = bytes === undefined ? '' : megabytes(bytes / PAGE_BYTES);
+    const size = bytes === undefined ? '' : megabytes(bytes / PAGE_SIZE_BYTES);
     const names = manifest && namesText(manifest.databases.map((database) => database.name));
     const [time, until] = [manifest?.time, loggedTo].map((each) =>
       (isoOf(each) ?? '').replace(/\.\d+Z$/, 'Z'),
     );
     return [time, until, size, problem ?? names ?? '', name];
   });
-  const table = formatTable(['time', 'log until', 'MB', 'databases', 'backup'], rows, {
-    mode: 'column',
-    headers: true,
-  });
+  const headers = ['time', 'log until', 'MB', 'databases', 'backup'];
+  const table = formatTable(headers, rows, { mode: 'column' });
   writeData(rows.length === 0 ? `no backups in ${printable(from)}\n` : `${table}\n`);
   return 0;
 }
@@ -163,16 +144,12 @@ function isoOf(time: number | undefined): string | undefined {
 }
 
 /** Without a zone the time would mean another moment on each machine. */
-function timeOf(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  const hasZone = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/i.test(
-    text.trim(),
-  );
-  const time =
-    hasZone && isDay(text.trim().slice(0, 10))
-      ? Date.parse(text.trim().replace(' ', 'T'))
-      : Number.NaN;
-  if (!Number.isNaN(time)) return time;
+const MOMENT = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
+
+function timeOf(text: string): number {
+  const [moment = '', day] = MOMENT.exec(text.trim()) ?? [];
+  const time = Date.parse(moment.replace(' ', 'T'));
+  if (!Number.isNaN(time) && isDay(day)) return time;
   throw new UsageError(
     `--at must be a moment with its zone, such as 2026-12-20T14:00Z or 2026-12-20T15:00+01:00, not "${text}"`,
   );

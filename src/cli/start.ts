@@ -17,12 +17,7 @@ import {
   type Command,
   type CommandInput,
   checkAddress,
-  choiceOption,
-  numberOption,
   parseId,
-  requiredOption,
-  sizeOption,
-  textOption,
   UsageError,
 } from './command.ts';
 import {
@@ -46,7 +41,6 @@ const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 type Place = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
 
-/** `quorate start`: runs a node in the foreground. */
 export const startCommand: Command = {
   name: 'start',
   summary: 'run a node in the foreground',
@@ -114,7 +108,7 @@ async function runStart(input: CommandInput): Promise<number> {
     const serves = await Promise.race([isServing(node, options), end.then(() => false)]);
     if (serves) {
       console.log(`quorate: node ${node.id} serves on ${node.address}`);
-      if (input.values.dir === undefined) sayWhere(node, options);
+      if (!input.has('dir')) sayWhere(node, options);
     }
   } catch (error) {
     await node.close({ handover: false });
@@ -167,15 +161,15 @@ async function startUntilStopped(options: NodeOptions): Promise<QuorateNode | un
 }
 
 async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<number> {
-  const again = once(process, 'SIGINT').then(() => 'again' as const);
-  const result = await Promise.race([node.close().then(() => 'closed' as const), again]);
+  const interrupted = once(process, 'SIGINT').then(() => 130);
+  const code = await Promise.race([node.close().then(() => 0), interrupted]);
   if (signal === 'SIGHUP') {
     // Node 20 aborts at the end of a program whose terminal is gone. Without this listener, the signal ends it like
     // other programs.
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   }
-  return result === 'closed' ? 0 : 130;
+  return code;
 }
 
 /**
@@ -204,14 +198,13 @@ function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
  * and its data must be found whatever the working directory is.
  */
 async function placeOf(input: CommandInput): Promise<Place> {
-  const isAlone =
-    textOption(input, 'join') === undefined && textOption(input, 'start') === undefined;
+  const isAlone = !input.has('join') && !input.has('start');
   const given = (name: string, fallback: string): string =>
-    isAlone && input.values[name] === undefined ? fallback : requiredOption(input, name);
+    isAlone && !input.has(name) ? fallback : input.required(name);
   const dir = given('dir', DIRECTORY);
-  const isFree = isAlone && input.values.address === undefined;
+  const isFree = isAlone && !input.has('address');
   const encryptionKey = keyFileOf(input);
-  checkKeyApart(textOption(input, 'key-file'), dir);
+  checkKeyApart(input.text('key-file'), dir);
   const own = isFree ? await directoryAddress(dir, encryptionKey) : undefined;
   const address = checkAddress(given('address', own ?? DEFAULT_ADDRESS), '--address');
   return { dir, address, encryptionKey };
@@ -227,46 +220,38 @@ function checkKeyApart(file: string | undefined, dir: string): void {
 
 function nodeOptions(input: CommandInput, place: Place): NodeOptions {
   if (input.positionals.length > 0) throw new UsageError(`unexpected "${input.positionals[0]}"`);
-  const roles = choiceOption(input, 'roles', ['auto', 'manual']) ?? 'auto';
-  const idText = textOption(input, 'id');
-  const id = idText === undefined ? undefined : parseId(idText, '--id');
-  const bind = textOption(input, 'bind');
-  const join = textOption(input, 'join');
+  const roles = input.choice('roles', ['auto', 'manual']) ?? 'auto';
+  const id = input.parsed('id', parseId);
   return {
     ...place,
-    moved: input.values.moved === true,
-    bind: bind === undefined ? undefined : checkAddress(bind, '--bind'),
+    moved: input.has('moved'),
+    bind: input.parsed('bind', checkAddress),
     id,
     start: startMode(input, roles, id),
-    join: join === undefined ? undefined : addressList(join, '--join'),
+    join: input.parsed('join', addressList),
     roles: wantedRoles(input, roles),
-    failureDomain: numberOption(input, 'failure-domain', 0, Number.MAX_SAFE_INTEGER),
-    electionTimeoutMs: numberOption(
-      input,
-      'election-timeout',
-      LIMITS.electionTimeoutMinMs,
-      3_600_000,
-    ),
-    heartbeatMs: numberOption(input, 'heartbeat', 5, 3_600_000),
+    failureDomain: input.number('failure-domain', 0, Number.MAX_SAFE_INTEGER),
+    electionTimeoutMs: input.number('election-timeout', LIMITS.electionTimeoutMinMs, 3_600_000),
+    heartbeatMs: input.number('heartbeat', 5, 3_600_000),
     snapshot: {
-      threshold: numberOption(input, 'snapshot-threshold', 1, 2 ** 31),
-      trailing: numberOption(input, 'snapshot-trailing', 0, 2 ** 31),
+      threshold: input.number('snapshot-threshold', 1, 2 ** 31),
+      trailing: input.number('snapshot-trailing', 0, 2 ** 31),
     },
-    threads: (choiceOption(input, 'threads', ['on', 'off']) ?? 'on') === 'on',
-    readers: numberOption(input, 'readers', 1, 16),
-    memoryBytes: sizeOption(input, 'memory', PAGE_MEMORY_MIN),
-    dqliteReads: choiceOption(input, 'dqlite-reads', ['linearizable', 'lease']),
+    threads: input.choice('threads', ['on', 'off']) !== 'off',
+    readers: input.number('readers', 1, 16),
+    memoryBytes: input.size('memory', PAGE_MEMORY_MIN),
+    dqliteReads: input.choice('dqlite-reads', ['linearizable', 'lease']),
     limits: limitsOf(input),
     http: httpOf(input),
     backup: backupOf(input),
     tls: tlsOf(input),
-    insecure: input.values.insecure === true,
+    insecure: input.has('insecure'),
   };
 }
 
 function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
-  const voters = numberOption(input, 'voters', 1, LIMITS.members);
-  const standbys = numberOption(input, 'standbys', 0, LIMITS.members);
+  const voters = input.number('voters', 1, LIMITS.members);
+  const standbys = input.number('standbys', 0, LIMITS.members);
   if (roles !== 'manual') return { voters, standbys };
   if (voters !== undefined || standbys !== undefined) {
     throw new UsageError('--voters and --standbys are for roles that are given automatically');
@@ -275,12 +260,8 @@ function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
 }
 
 /** Tools for C nodes let id 1 bootstrap, and any other id wait (roles-and-app.md §13). */
-function startMode(
-  input: CommandInput,
-  roles: string,
-  id: bigint | undefined,
-): 'auto' | 'bootstrap' | 'wait' {
-  const mode = choiceOption(input, 'start', ['auto', 'bootstrap', 'wait']);
+function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions['start'] {
+  const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
   if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');
   if (mode !== undefined) return mode;
   if (roles === 'manual' && id !== undefined) return id === 1n ? 'bootstrap' : 'wait';
@@ -288,8 +269,8 @@ function startMode(
 }
 
 function logSink(input: CommandInput): (record: LogRecord) => void {
-  const json = (choiceOption(input, 'log-format', ['text', 'json']) ?? 'text') === 'json';
-  const lowest = LEVELS.indexOf(choiceOption(input, 'log-level', LEVELS) ?? 'info');
+  const json = input.choice('log-format', ['text', 'json']) === 'json';
+  const lowest = LEVELS.indexOf(input.choice('log-level', LEVELS) ?? 'info');
   return (record) => {
     if (LEVELS.indexOf(record.level) < lowest) return;
     const time = new Date(record.time).toISOString();

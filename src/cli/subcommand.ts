@@ -1,17 +1,12 @@
 import { parseArgs } from 'node:util';
 import { type Command, parseConfig, UsageError } from './command.ts';
 
-export interface Chosen {
-  readonly command: Command;
-  readonly args: readonly string[];
-}
-
 /**
- * Finds the command of a group: the first argument that is no option, wherever it is. Returns the group itself if there
- * is none. Throws UsageError for an unknown command.
+ * Returns the command of a group, and its arguments. The first argument that is no option names the command, wherever
+ * it is. Returns the group itself if there is none. Throws UsageError for an unknown command.
  */
-export function chosen(command: Command, args: readonly string[]): Chosen {
-  if (command.subcommands === undefined) return { command, args };
+export function chosen(command: Command, args: readonly string[]): [Command, readonly string[]] {
+  if (command.subcommands === undefined) return [command, args];
   const subcommands = [...command.subcommands, ...(command.unseen ?? [])];
   // This only separates values of options from the name of a command. The command itself reports mistakes.
   const options = Object.fromEntries(
@@ -21,7 +16,7 @@ export function chosen(command: Command, args: readonly string[]): Chosen {
   const word = tokens.find((token) => token.kind === 'positional');
   if (word === undefined) {
     const help = tokens.some((token) => token.kind === 'option' && token.name === 'help');
-    return { command, args: help ? ['--help'] : [] };
+    return [command, help ? ['--help'] : []];
   }
   const found = subcommands.find(({ name }) => name === word.value);
   if (found === undefined) {
@@ -29,20 +24,16 @@ export function chosen(command: Command, args: readonly string[]): Chosen {
       `there is no "${command.name} ${word.value}": say what to do, quorate ${command.name} --help lists it`,
     );
   }
-  return { command: found, args: args.toSpliced(word.index, 1) };
+  return [found, args.toSpliced(word.index, 1)];
 }
 
 /** Returns a command that only contains others. */
-export function commandGroup(
-  group: Pick<Command, 'name' | 'summary' | 'description' | 'examples' | 'unseen'>,
-  subcommands: readonly Command[],
-): Command {
+export function commandGroup(group: Omit<Command, 'usage' | 'options' | 'run'>): Command {
   const { name } = group;
   return {
     ...group,
     usage: `quorate ${name} ACTION [options]`,
     options: {},
-    subcommands,
     run: () => Promise.reject(new UsageError(`say what to do: quorate ${name} --help lists it`)),
   };
 }

@@ -7,8 +7,6 @@ import { printResult, writeData } from './output.ts';
 import { waitingFor } from './patience.ts';
 import { commandGroup } from './subcommand.ts';
 
-const JSON_OPTION = { '--json': 'print JSON' } as const;
-
 const addCommand: Command = {
   name: 'add',
   summary: 'make a token and print it, once',
@@ -16,17 +14,14 @@ const addCommand: Command = {
   description:
     'Prints a token for the HTTP ports of all members that ask for one (quorate start --http-token-file). The cluster keeps only its\n' +
     "checksum: it cannot be shown again. In a pattern * stands for any characters. '*' opens all databases, metrics and the dashboard.",
-  options: {
-    ...CONNECTION_OPTIONS,
-    '--read-only': 'whoever shows it can change nothing',
-  },
+  options: { ...CONNECTION_OPTIONS, '--read-only': 'whoever shows it can change nothing' },
   examples: [
     'quorate token add -s 127.0.0.1:9001 shop shop',
     "quorate token add -s 127.0.0.1:9001 reports 'customer-*' --read-only",
   ],
   run: (input) =>
     withTokens(input, ['NAME', 'DATABASE'], async (tokens, [name, databases]) => {
-      const readOnly = input.values['read-only'] === true;
+      const readOnly = input.has('read-only');
       writeData(`${await tokens.add(name, { databases, readOnly })}\n`);
     }),
 };
@@ -35,7 +30,7 @@ const listCommand: Command = {
   name: 'list',
   summary: 'show what each token opens',
   usage: 'quorate token list -s HOST:PORT,… [--json]',
-  options: { ...CONNECTION_OPTIONS, ...JSON_OPTION },
+  options: { ...CONNECTION_OPTIONS, '--json': 'print JSON' },
   run: (input) =>
     withTokens(input, [], async (tokens) => {
       const all = await tokens.list();
@@ -64,15 +59,12 @@ const removeCommand: Command = {
     }),
 };
 
-/** `quorate token …`: who may use which databases over HTTP. */
-export const tokenCommand = commandGroup(
-  {
-    name: 'token',
-    summary: 'make, list and take back tokens for single databases over HTTP',
-    examples: addCommand.examples ?? [],
-  },
-  [addCommand, listCommand, removeCommand],
-);
+export const tokenCommand = commandGroup({
+  name: 'token',
+  summary: 'make, list and take back tokens for single databases over HTTP',
+  examples: addCommand.examples ?? [],
+  subcommands: [addCommand, listCommand, removeCommand],
+});
 
 async function withTokens(
   input: CommandInput,

@@ -1,17 +1,10 @@
 import { printable } from '../../common/base/index.ts';
 import { type Adoption, adoptHistory, HISTORY_TOOLS } from '../../migrations/index.ts';
-import {
-  type Command,
-  type CommandInput,
-  choiceOption,
-  textOption,
-  UsageError,
-} from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { printResult } from '../output.ts';
 import { COMMON_OPTIONS, decisionOf, REASON_OPTION, withOwnDatabase } from './common.ts';
 import { oneDeclared, SOURCE_OPTIONS } from './source.ts';
 
-/** `quorate migrate baseline`. */
 export const baselineCommand: Command = {
   name: 'baseline',
   summary: 'record the migrations that another tool has applied; nothing is executed',
@@ -39,18 +32,18 @@ export const baselineCommand: Command = {
 };
 
 async function runBaseline(input: CommandInput): Promise<number> {
-  const given = choiceOption(input, 'from', [...HISTORY_TOOLS, 'auto']);
-  const [from, at] = [given === 'auto' ? undefined : given, textOption(input, 'at')];
+  const given = input.choice('from', [...HISTORY_TOOLS, 'auto']);
+  const [from, at] = [given === 'auto' ? undefined : given, input.text('at')];
   if (from !== undefined && at !== undefined) {
     throw new UsageError('--from reads a history, --at reads none: give one of them');
   }
-  const table = textOption(input, 'table');
+  const table = input.text('table');
   if (table !== undefined && from === undefined) {
     throw new UsageError('--table alone does not say whose it is: give --from too');
   }
   const migrations = await oneDeclared(input);
   return await withOwnDatabase(input, async (database) => {
-    const dryRun = input.values['dry-run'] === true;
+    const dryRun = input.has('dry-run');
     const options = { from, table, at, dryRun, ...decisionOf(input) };
     const adoption = await adoptHistory(database, migrations, options);
     printResult(input, adoption, () => adoptionLines(adoption).map(printable).join('\n'));

@@ -9,7 +9,7 @@ import {
   type Where,
   withWhere,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, requiredOption, textOption } from '../command.ts';
+import type { Command, CommandInput } from '../command.ts';
 import { printResult } from '../output.ts';
 import { waitingFor } from '../patience.ts';
 import { COMMON_OPTIONS, TIMEOUT_OPTION, timeoutOf, whereOf, withOwnDatabase } from './common.ts';
@@ -25,7 +25,6 @@ const ANSWER_MS = 10_000;
 /** A node may be asked if it is at most this many entries behind. */
 const BEHIND_MAX = 1000;
 
-/** `quorate migrate check`. */
 export const checkCommand: Command = {
   name: 'check',
   summary:
@@ -51,7 +50,7 @@ export const checkCommand: Command = {
     'quorate migrate check -m migrations -s 127.0.0.1:9001 -d app --dry-run',
   ],
   words: 0,
-  run: (input) => (textOption(input, 'servers') === undefined ? checkTexts(input) : check(input)),
+  run: (input) => (input.has('servers') ? check(input) : checkTexts(input)),
 };
 
 /** The parts of `check` under their names in the first releases. */
@@ -67,10 +66,10 @@ export const formerCheckCommands: readonly Command[] = [
 ];
 
 async function checkTexts(input: CommandInput): Promise<number> {
-  const since = textOption(input, 'since');
+  const since = input.text('since');
   const findings: LintFinding[] = [];
   for (const each of await declaredMigrations(input)) {
-    const path = requiredOption(input, 'migrations');
+    const path = input.required('migrations');
     const only = since === undefined ? undefined : await changedSince(each, path, since);
     findings.push(...lintMigrations(each, { only }));
   }
@@ -80,19 +79,16 @@ async function checkTexts(input: CommandInput): Promise<number> {
 
 async function check(input: CommandInput): Promise<number> {
   const migrations = await declaredMigrations(input);
-  const dryRun = input.values['dry-run'] === true;
+  const dryRun = input.has('dry-run');
   const timeoutMs = timeoutOf(input);
   const where = whereOf(input);
   return await withOwnDatabase(input, async (database, servers) => {
     const plans = await waitingFor(servers, async (answered) => {
       const members = await database.cluster.members({ timeoutMs: ANSWER_MS });
       answered();
-      const on = textOption(input, 'on');
-      return await planMigrations(database, migrations, {
-        dryRun,
-        timeoutMs,
-        ...(dryRun ? { readFrom: on ?? (await follower(database, members)) } : {}),
-      });
+      const on = input.text('on');
+      const source = dryRun ? { readFrom: on ?? (await follower(database, members)) } : {};
+      return await planMigrations(database, migrations, { dryRun, timeoutMs, ...source });
     });
     const json = plans.map((plan) => {
       return { ...plan, waits: plan.waits.map((wait) => waitJson(wait, where)) };

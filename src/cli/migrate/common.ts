@@ -1,14 +1,12 @@
 import { userInfo } from 'node:os';
 import process from 'node:process';
 import { asOperator, type ClusterDatabase, type Where } from '../../migrations/index.ts';
-import { type CommandInput, numberOption, requiredOption, textOption } from '../command.ts';
+import type { CommandInput } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts';
+import { runEach } from '../each.ts';
 
 /** How to find the database. Options of every command of `quorate migrate` that needs one. */
-export const DATABASE_OPTIONS = {
-  ...CONNECTION_OPTIONS,
-  '-d, --database NAME': 'the database',
-};
+export const DATABASE_OPTIONS = { ...CONNECTION_OPTIONS, '-d, --database NAME': 'the database' };
 
 export const NAMESPACE_OPTION = { '-n, --namespace NAME': '' };
 export const REASON_OPTION = { '--reason TEXT': 'the reason, which is stored with your name' };
@@ -17,28 +15,23 @@ export const TIMEOUT_OPTION = {
 };
 
 /** Options of every command that examines migrations in a database. */
-export const COMMON_OPTIONS = {
-  ...DATABASE_OPTIONS,
-  ...NAMESPACE_OPTION,
-  '--json': 'print JSON',
-};
+export const COMMON_OPTIONS = { ...DATABASE_OPTIONS, ...NAMESPACE_OPTION, '--json': 'print JSON' };
 
 const SECONDS_MAX = 7 * 24 * 3600;
 
 /** Milliseconds of --timeout; undefined = no limit. */
 export function timeoutOf(input: CommandInput): number | undefined {
-  const seconds = numberOption(input, 'timeout', 1, SECONDS_MAX);
+  const seconds = input.number('timeout', 1, SECONDS_MAX);
   return seconds === undefined ? undefined : seconds * 1000;
 }
 
 /** Returns the options with which suggested commands find the same database. */
 export function whereOf(input: CommandInput): Where {
-  const tls = ['cert', 'key', 'ca'].flatMap((name) => {
-    const file = textOption(input, name);
-    return file === undefined ? [] : [`--${name}`, file];
-  });
-  const option = (name: string): string => textOption(input, name) ?? '';
-  const source = textOption(input, 'migrations');
+  const tls = ['cert', 'key', 'ca'].flatMap(
+    (name) => input.parsed(name, (file, option) => [option, file]) ?? [],
+  );
+  const option = (name: string): string => input.text(name) ?? '';
+  const source = input.text('migrations');
   return { servers: option('servers'), database: option('database'), tls, source };
 }
 
@@ -47,20 +40,33 @@ export async function withOwnDatabase<T>(
   run: (database: ClusterDatabase, servers: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const connection = connectionOf(input);
-  const name = requiredOption(input, 'database');
+  const name = input.required('database');
   return await withDatabase({ ...connection, database: name, timeoutMs: 10_000 }, (database) => {
     asOperator(database);
     return run(database, connection.servers);
   });
 }
 
+/** Does the same with all databases that --database matches. Resolves to the exit code. */
+export function withEachDatabase(
+  input: CommandInput,
+  did: string,
+  run: (database: ClusterDatabase, signal: AbortSignal) => Promise<void>,
+): Promise<number> {
+  const options = { ...connectionOf(input), databases: input.required('database') };
+  return runEach(input, options, did, (database, signal) => {
+    asOperator(database);
+    return run(database, signal);
+  });
+}
+
 export function namespaceOf(input: CommandInput): string {
-  return textOption(input, 'namespace') ?? 'app';
+  return input.text('namespace') ?? 'app';
 }
 
 /** Returns who decides and why, for the audit table. */
 export function decisionOf(input: CommandInput): { readonly by: string; readonly reason: string } {
-  return { by: operatorName(), reason: textOption(input, 'reason') ?? '' };
+  return { by: operatorName(), reason: input.text('reason') ?? '' };
 }
 
 /** A container may run under a user id without a name. */

@@ -19,84 +19,70 @@ import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 type Choice = readonly [action: ControlAction, value: string];
 type Choose = (words: readonly string[], input: CommandInput) => Choice | Promise<Choice>;
 
-const own =
-  (action: ControlAction): Choose =>
-  ([value = '']) => [action, value];
-
 const BREAKING = 'breaking';
 const POLICIES = ['undeclared', 'ddl', 'finalize'] as const;
 
-/** Commands by name: their arguments, their help text, and their decision. */
-const DECISIONS: readonly (readonly [string, string, string, Choose])[] = [
-  [
-    'hold',
-    `[${BREAKING}]`,
+export const decisionCommands: readonly Command[] = [
+  decisionCommand(
+    `hold [${BREAKING}]`,
     `delay all migrations, or those that break older code (${BREAKING}), until they are released`,
     ([what = '']) => (what === BREAKING ? ['finalize-policy', 'manual'] : ['hold', what]),
-  ],
-  [
-    'release',
-    `[${BREAKING}|MIGRATION]`,
+  ),
+  decisionCommand(
+    `release [${BREAKING}|MIGRATION]`,
     'end the hold; or allow one migration to break older code',
     ([what = '']) => {
       if (what === BREAKING) return ['finalize-policy', 'auto'];
       return what === '' ? ['release', ''] : ['finalize', what];
     },
-  ],
-  ['exclude', 'COPY', 'stop waiting for this copy; it is fenced if it returns', own('exclude')],
-  ['repair', 'MIGRATION', 'try a failed migration again now', own('repair')],
-  [
-    'rerecord',
-    'MIGRATION -m PATH',
+  ),
+  plainCommand('exclude', 'COPY', 'stop waiting for this copy; it is fenced if it returns'),
+  plainCommand('repair', 'MIGRATION', 'try a failed migration again now'),
+  decisionCommand(
+    'rerecord MIGRATION -m PATH',
     'record the current text of an applied migration; nothing is executed',
     async ([name = ''], input) => ['rerecord', await withChecksum(name, input)],
-  ],
-  ['accept-drift', '', 'accept changes that were made without a migration', own('accept-drift')],
-  [
-    'policy',
-    'undeclared allow|read-only|refuse, or ddl allow|migrations-only',
+  ),
+  plainCommand('accept-drift', '', 'accept changes that were made without a migration'),
+  decisionCommand(
+    'policy undeclared allow|read-only|refuse, or ddl allow|migrations-only',
     'what sessions without migrations may do, such as shells; whether only migrations may change the schema',
     ([name = '', value = '']) => {
       const policy = POLICIES.find((each) => each === name);
       if (policy !== undefined) return [`${policy}-policy`, value];
       throw new UsageError('the policy must be undeclared or ddl');
     },
-  ],
+  ),
 ];
 
 /** Names from the first releases, and rare commands. Messages name them where they are needed. */
-const UNSEEN: readonly (readonly [ControlAction, string, string])[] = [
-  ['include', 'COPY', 'wait for an excluded copy again'],
-  [
+export const unseenDecisionCommands: readonly Command[] = [
+  plainCommand('include', 'COPY', 'wait for an excluded copy again'),
+  plainCommand(
     'override',
     'MIGRATION',
     'apply a migration beside a C node, which does not keep older code away',
-  ],
-  ['finalize', 'MIGRATION', 'the same as release MIGRATION'],
-  ['finalize-policy', 'manual|auto', 'the same as hold breaking, release breaking'],
-  ['undeclared-policy', 'allow|read-only|refuse', 'the same as policy undeclared'],
-  ['ddl-policy', 'allow|migrations-only', 'the same as policy ddl'],
+  ),
+  plainCommand('finalize', 'MIGRATION', 'the same as release MIGRATION'),
+  plainCommand('finalize-policy', 'manual|auto', 'the same as hold breaking, release breaking'),
+  plainCommand('undeclared-policy', 'allow|read-only|refuse', 'the same as policy undeclared'),
+  plainCommand('ddl-policy', 'allow|migrations-only', 'the same as policy ddl'),
 ];
 
-export const decisionCommands: readonly Command[] = DECISIONS.map(
-  ([name, words, summary, choose]) => decisionCommand(name, words, summary, choose),
-);
+/** Returns a command that has the name of its action. */
+function plainCommand(action: ControlAction, words: string, summary: string): Command {
+  return decisionCommand(`${action} ${words}`.trim(), summary, ([value = '']) => [action, value]);
+}
 
-export const unseenDecisionCommands: readonly Command[] = UNSEEN.map(([action, words, summary]) =>
-  decisionCommand(action, words, summary, own(action)),
-);
-
-function decisionCommand(name: string, words: string, summary: string, choose: Choose): Command {
+/** `usage`: the name of the command, and its arguments. */
+function decisionCommand(usage: string, summary: string, choose: Choose): Command {
+  const [name] = usage.split(' ');
   const source = name === 'rerecord' ? SOURCE_OPTIONS : {};
   return {
     name,
     summary,
-    usage: `quorate migrate ${[name, words].join(' ').trim()} -s HOST:PORT,… -d DATABASE [options]`,
-    options: {
-      ...source,
-      ...COMMON_OPTIONS,
-      ...REASON_OPTION,
-    },
+    usage: `quorate migrate ${usage} -s HOST:PORT,… -d DATABASE [options]`,
+    options: { ...source, ...COMMON_OPTIONS, ...REASON_OPTION },
     words: name === 'policy' ? 2 : 1,
     run: async (input) => await decide(await choose(input.positionals, input), input),
   };
@@ -121,9 +107,7 @@ async function decide([action, word]: Choice, input: CommandInput): Promise<numb
     await operate(database, decision);
     if (wasIdle) console.error(printable(`${value} had not failed: there was nothing to repair`));
     if (OF_NAMESPACE.has(action)) await warnOfNamespace(database, namespace);
-    console.log(
-      input.values.json === true ? JSON.stringify(decision) : `${action} ${value}`.trim(),
-    );
+    console.log(input.has('json') ? JSON.stringify(decision) : `${action} ${value}`.trim());
     return 0;
   });
 }
@@ -167,9 +151,6 @@ async function warnOfNamespace(database: ClusterDatabase, namespace: string): Pr
   });
   if (known === undefined || known.some((status) => status.namespace === namespace)) return;
   const names = known.map((status) => status.namespace).join(', ') || 'none';
-  console.error(
-    printable(
-      `nobody has registered migrations of the namespace ${namespace} here (known: ${names})`,
-    ),
-  );
+  const text = `nobody has registered migrations of the namespace ${namespace} here`;
+  console.error(printable(`${text} (known: ${names})`));
 }

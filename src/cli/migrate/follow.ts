@@ -55,13 +55,12 @@ export async function follow(following: Following): Promise<End> {
   let last: Step = { statuses: [], waits: [] };
   while (!stop.aborted) {
     const step = await lookOnce(following, stop);
-    if (step !== undefined) last = step;
+    last = step ?? last;
     if (step?.end !== undefined) return finish(view, step.end, step.text);
     await delay(intervalMs, undefined, { signal: stop }).catch(() => undefined);
     intervalMs = Math.min(2 * intervalMs, INTERVAL_MS.most);
   }
-  const end = signal.aborted ? 'interrupted' : endAtTimeout(last);
-  return finish(view, end, undefined);
+  return finish(view, signal.aborted ? 'interrupted' : endAtTimeout(last), undefined);
 }
 
 /** Returns what a timeout means: the migration waits for others, or there was too little time. */

@@ -1,4 +1,3 @@
-import type { Command } from '../command.ts';
 import { commandGroup } from '../subcommand.ts';
 import { baselineCommand } from './baseline.ts';
 import { checkCommand, formerCheckCommands } from './check.ts';
@@ -10,30 +9,24 @@ import { upCommand } from './up.ts';
 import { verifyCommand } from './verify.ts';
 import { waitCommand } from './wait.ts';
 
-/** In the order in which the help shows them. */
-const SHOWN: readonly Command[] = [
-  newCommand,
-  checkCommand,
-  statusCommand,
-  upCommand,
-  redoCommand,
-  undoCommand,
-  baselineCommand,
-  verifyCommand,
-  ...decisionCommands,
-];
-
-/** `quorate migrate …`: schema migrations, and decisions of operators about them. */
-export const migrateCommand = commandGroup(
-  {
-    name: 'migrate',
-    summary: 'write, check and watch schema migrations',
-    examples: [
-      "quorate migrate new add_email -m migrations --sql 'alter table user add email text'",
-      'quorate migrate check -m migrations',
-      'quorate migrate status -s 127.0.0.1:9001 -d app',
-    ],
-    unseen: [...formerCheckCommands, waitCommand, ...unseenDecisionCommands],
-  },
-  SHOWN,
-);
+export const migrateCommand = commandGroup({
+  name: 'migrate',
+  summary: 'write, check and watch schema migrations',
+  examples: [
+    "quorate migrate new add_email -m migrations --sql 'alter table user add email text'",
+    'quorate migrate check -m migrations',
+    'quorate migrate status -s 127.0.0.1:9001 -d app',
+  ],
+  subcommands: [
+    newCommand,
+    checkCommand,
+    statusCommand,
+    upCommand,
+    redoCommand,
+    undoCommand,
+    baselineCommand,
+    verifyCommand,
+    ...decisionCommands,
+  ],
+  unseen: [...formerCheckCommands, waitCommand, ...unseenDecisionCommands],
+});

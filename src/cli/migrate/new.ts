@@ -9,20 +9,13 @@ import {
   lintMigrations,
   readFolder,
 } from '../../migrations/index.ts';
-import {
-  type Command,
-  type CommandInput,
-  requiredOption,
-  textOption,
-  UsageError,
-} from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { findingLines } from './display/plan.ts';
 import { isNewFormat, NEW_FORMATS, type NewFile, newFile } from './new-file.ts';
 import { declaredMigrations, FOLDER_OPTIONS, formatOf } from './source.ts';
 
 const KINDS = ['expand', 'contract', 'breaking'];
 
-/** `quorate migrate new`. */
 export const newCommand: Command = {
   name: 'new',
   summary: 'create the file of the next migration',
@@ -51,8 +44,8 @@ async function runNew(input: CommandInput): Promise<number> {
   const [name = ''] = input.positionals;
   if (!/[\p{L}\p{N}]/u.test(name))
     throw new UsageError('name the migration, for example add_email');
-  const kind = textOption(input, 'kind');
-  const sql = textOption(input, 'sql');
+  const kind = input.text('kind');
+  const sql = input.text('sql');
   if (sql !== undefined && splitStatements(sql).length === 0) {
     throw new UsageError('--sql has no statement');
   }
@@ -61,7 +54,7 @@ async function runNew(input: CommandInput): Promise<number> {
       `--kind must be one of ${KINDS.join(', ')}; backfills are declared in code`,
     );
   }
-  const change = textOption(input, 'change');
+  const change = input.text('change');
   if (change !== undefined) {
     if (sql !== undefined || kind !== undefined) {
       throw new UsageError(
@@ -70,20 +63,18 @@ async function runNew(input: CommandInput): Promise<number> {
     }
     changeColumns(name, change);
   }
-  const directory = requiredOption(input, 'migrations');
+  const directory = input.required('migrations');
   const names = await namesIn(directory);
-  const wanted = formatOf(input) ?? (await formatIn(directory, names, input.values.gaps === true));
+  const wanted = formatOf(input) ?? (await formatIn(directory, names, input.has('gaps')));
   if (!isNewFormat(wanted)) {
     const owner = `${printable(directory)} is a directory of ${wanted}, whose journal only its own tool can keep (drizzle-kit generate)`;
     const reason = wanted === 'modules' ? 'modules are made by their own tool' : owner;
     const why = `${reason}; this command writes ${NEW_FORMATS.join(', ')}`;
     throw new QuorateError('MIGRATION_FOLDER', why);
   }
-  const path = await writeNewFile(
-    directory,
-    newFile(wanted, names, { name, kind, sql, change, nowMs: Date.now() }),
-  );
-  console.log(input.values.json === true ? JSON.stringify({ path }) : printable(path));
+  const file = newFile(wanted, names, { name, kind, sql, change, nowMs: Date.now() });
+  const path = await writeNewFile(directory, file);
+  console.log(input.has('json') ? JSON.stringify({ path }) : printable(path));
   if (sql !== undefined || change !== undefined) await tellFindings(input, path);
   return 0;
 }
@@ -111,11 +102,7 @@ async function namesIn(directory: string): Promise<string[]> {
 }
 
 /** Returns the layout of the existing files. A file in another one could not be read with them. */
-async function formatIn(
-  directory: string,
-  names: readonly string[],
-  gaps: boolean,
-): Promise<FolderFormat> {
+async function formatIn(directory: string, names: string[], gaps: boolean): Promise<FolderFormat> {
   if (names.every((name) => name.startsWith('.'))) return 'plain';
   if (names.includes('migration_lock.toml')) return 'prisma';
   return (await readFolder(migrationFiles, directory, { gaps })).format;
@@ -130,11 +117,8 @@ export async function writeNewFile(directory: string, { path, text }: NewFile): 
     return file;
   } catch (cause) {
     const exists = cause instanceof Error && 'code' in cause && cause.code === 'EEXIST';
-    throw unusable(
-      file,
-      exists ? 'is there already; it is left as it is' : 'cannot be written',
-      cause,
-    );
+    const what = exists ? 'is there already; it is left as it is' : 'cannot be written';
+    throw unusable(file, what, cause);
   }
 }
 

@@ -1,7 +1,7 @@
 import { directoryAddress, startNode } from '../../app/index.ts';
 import { printable } from '../../common/base/index.ts';
 import { isOnlyBehind, undoNewest } from '../../migrations/index.ts';
-import { type Command, type CommandInput, textOption, UsageError } from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { KEY_FILE_OPTION, keyFileOf, tlsOf } from '../connection.ts';
 import { DATABASE_OPTIONS, NAMESPACE_OPTION, TIMEOUT_OPTION, withOwnDatabase } from './common.ts';
 import { oneDeclared, SOURCE_OPTIONS } from './source.ts';
@@ -22,7 +22,6 @@ const RULES = [
   'since, when the schema would not be the one before it, when the cluster has other members, or when a program takes part. An application with its database inside is stopped, and named by --dir.',
 ];
 
-/** `quorate migrate undo`. */
 export const undoCommand: Command = {
   name: 'undo',
   summary: 'for development: undo the newest migration',
@@ -34,7 +33,6 @@ export const undoCommand: Command = {
   run: (input) => withServer(input, undo),
 };
 
-/** `quorate migrate redo`. */
 export const redoCommand: Command = {
   name: 'redo',
   summary: 'for development: undo the newest migration, and apply its current text',
@@ -49,22 +47,21 @@ export const redoCommand: Command = {
     "quorate migrate redo -m migrations --dir data/1 -d app --sql 'alter table item drop column nmae'",
   ],
   words: 0,
-  run: (input) =>
-    withServer(input, async (found) => {
-      const migrations = await oneDeclared(found);
-      const isBehind = await withOwnDatabase(found, (database) =>
-        isOnlyBehind(database, migrations),
-      );
-      if (!isBehind) await undo(found);
-      return await upCommand.run(found);
-    }),
+  run: (input) => withServer(input, redo),
 };
+
+async function redo(input: CommandInput): Promise<number> {
+  const migrations = await oneDeclared(input);
+  const isBehind = await withOwnDatabase(input, (database) => isOnlyBehind(database, migrations));
+  if (!isBehind) await undo(input);
+  return await upCommand.run(input);
+}
 
 async function undo(input: CommandInput): Promise<number> {
   const migrations = await oneDeclared(input);
   return await withOwnDatabase(input, async (database) => {
-    const sql = textOption(input, 'sql');
-    const loseRows = input.values['lose-rows'] === true;
+    const sql = input.text('sql');
+    const loseRows = input.has('lose-rows');
     const name = await undoNewest(database, migrations, { sql, loseRows });
     console.log(printable(`${name} is taken back`));
     return 0;
@@ -76,24 +73,21 @@ async function withServer(
   input: CommandInput,
   run: (input: CommandInput) => Promise<number>,
 ): Promise<number> {
-  const dir = textOption(input, 'dir');
-  const servers = textOption(input, 'servers');
-  if (dir === undefined && servers === undefined) {
+  const dir = input.text('dir');
+  if (dir === undefined) {
+    if (input.has('servers')) return await run(input);
     throw new UsageError(
       'say where the database is: --dir names the data directory of an application that is stopped, --servers a node that runs',
     );
   }
-  if (dir === undefined) return await run(input);
-  if (servers !== undefined) {
-    throw new UsageError('--dir and --servers exclude each other');
-  }
+  if (input.has('servers')) throw new UsageError('--dir and --servers exclude each other');
   const encryptionKey = keyFileOf(input);
   const address = await directoryAddress(dir, encryptionKey);
   if (address === undefined) throw new UsageError(`${printable(dir)} has no data of a node`);
   const node = await startNode({ dir, address, encryptionKey, tls: tlsOf(input) });
   try {
     await node.ready({ timeoutMs: READY_MS });
-    return await run({ ...input, values: { ...input.values, servers: address } });
+    return await run(input.with({ servers: address }));
   } finally {
     await node.close({ handover: false });
   }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
+import { CommandInput } from '../command.ts';
 import { declaredMigrations } from './source.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-source-'));
@@ -17,7 +18,7 @@ function file(name: string, text: string): string {
 }
 
 async function namespaces(migrations: string, namespace?: string): Promise<string[]> {
-  const found = await declaredMigrations({ positionals: [], values: { migrations, namespace } });
+  const found = await declaredMigrations(new CommandInput({ migrations, namespace }));
   return found.map((each) => each.namespace);
 }
 

@@ -2,13 +2,7 @@ import { stat } from 'node:fs/promises';
 import { importModule, migrationsFromFolder } from '../../app/index.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
 import { FOLDER_FORMATS, type FolderFormat, Migrations } from '../../migrations/index.ts';
-import {
-  type CommandInput,
-  choiceOption,
-  requiredOption,
-  textOption,
-  UsageError,
-} from '../command.ts';
+import { type CommandInput, UsageError } from '../command.ts';
 
 const FORMATS = [...FOLDER_FORMATS, 'modules'] as const;
 
@@ -26,11 +20,11 @@ export const SOURCE_OPTIONS = {
  * one namespace. Throws UsageError, MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP, BAD_MIGRATIONS.
  */
 export async function declaredMigrations(input: CommandInput): Promise<readonly Migrations[]> {
-  const path = requiredOption(input, 'migrations');
-  const namespace = textOption(input, 'namespace');
+  const path = input.required('migrations');
+  const namespace = input.text('namespace');
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() !== true) {
-    const options = { namespace, format: formatOf(input), gaps: input.values.gaps === true };
+    const options = { namespace, format: formatOf(input), gaps: input.has('gaps') };
     return [await migrationsFromFolder(path, options)];
   }
   const all = await migrationsOfModule(path);
@@ -48,50 +42,35 @@ export async function oneDeclared(input: CommandInput): Promise<Migrations> {
 }
 
 export function formatOf(input: CommandInput): FolderFormat | 'modules' | undefined {
-  return choiceOption(input, 'format', FORMATS);
+  return input.choice('format', FORMATS);
 }
 
 const MODULE = /\.[cm]?[jt]s$/;
 
 /** Runs the module and returns what it exports as `migrations`, or by default. Throws BAD_MIGRATIONS. */
 async function migrationsOfModule(path: string): Promise<readonly Migrations[]> {
-  if (!MODULE.test(path)) {
-    throw bad(path, 'is neither a directory nor a module (.js, .mjs, .ts)');
-  }
-  const exported = await importModule(path, 'the .js file', (reason, cause) => {
-    return bad(path, reason, cause);
-  });
+  const bad = (what: string, cause?: unknown): QuorateError =>
+    new QuorateError('BAD_MIGRATIONS', printable(`${path} ${what}`), { cause });
+  if (!MODULE.test(path)) throw bad('is neither a directory nor a module (.js, .mjs, .ts)');
+  const exported = await importModule(path, 'the .js file', bad);
   const value = exported.migrations ?? exported.default;
   const list: readonly unknown[] = Array.isArray(value) ? value : [value];
-  const migrations = list.filter((each) => each instanceof Migrations);
-  if (migrations.length === list.length && list.length > 0) return distinct(path, migrations);
   if (list.some(isForeign)) {
     throw bad(
-      path,
       'was made with another copy of Quorate than this program: run the one of the project, for example with npx quorate',
     );
   }
-  throw bad(path, 'exports no `migrations` (or default) that defineMigrations has made');
-}
-
-function distinct(path: string, all: readonly Migrations[]): readonly Migrations[] {
-  const names = all.map(({ namespace }) => namespace);
+  if (list.length === 0 || !list.every((each) => each instanceof Migrations)) {
+    throw bad('exports no `migrations` (or default) that defineMigrations has made');
+  }
+  const names = list.map(({ namespace }) => namespace);
   const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice === undefined) return all;
-  throw bad(path, `exports the namespace ${twice} twice`);
+  if (twice !== undefined) throw bad(`exports the namespace ${twice} twice`);
+  return list;
 }
 
 /** The class of another copy of the package has the same name, but is another class. */
 function isForeign(value: unknown): boolean {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    'program' in value &&
-    'namespace' in value &&
-    !(value instanceof Migrations)
-  );
-}
-
-function bad(path: string, what: string, cause?: unknown): QuorateError {
-  return new QuorateError('BAD_MIGRATIONS', printable(`${path} ${what}`), { cause });
+  if (typeof value !== 'object' || value === null || value instanceof Migrations) return false;
+  return 'program' in value && 'namespace' in value;
 }

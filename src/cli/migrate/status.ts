@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../client/index.ts';
 import { printable } from '../../common/base/index.ts';
 import { type Look, lookAt, type Where } from '../../migrations/index.ts';
-import { type Command, type CommandInput, textOption } from '../command.ts';
+import type { Command, CommandInput } from '../command.ts';
 import { missingDatabase } from '../databases.ts';
 import { untilStopped } from '../interrupt.ts';
 import { printResult } from '../output.ts';
@@ -12,7 +12,6 @@ import { standardScreen, View } from './display/view.ts';
 import { waitJson } from './display/wait.ts';
 import { follow } from './follow.ts';
 
-/** `quorate migrate status`. */
 export const statusCommand: Command = {
   name: 'status',
   summary: 'show what is applied, what comes next, and what it waits for',
@@ -34,17 +33,16 @@ export const statusCommand: Command = {
 
 async function runStatus(input: CommandInput): Promise<number> {
   const where = whereOf(input);
+  const namespace = input.text('namespace');
   return await withOwnDatabase(input, async (database, servers) => {
-    const [server = ''] = servers;
-    const local: CallOptions =
-      input.values.local === true ? { consistency: 'local', readFrom: server } : {};
+    const local: CallOptions = input.has('local')
+      ? { consistency: 'local', readFrom: servers[0] }
+      : {};
     const look = (options: CallOptions): Promise<Look> =>
-      lookAt(database, textOption(input, 'namespace'), { ...local, ...options });
-    if (input.values.watch === true) return await watch(look, where, input.values.json === true);
+      lookAt(database, namespace, { ...local, ...options });
+    if (input.has('watch')) return await watch(look, where, input.has('json'));
     const found = await waitingFor(servers, () => look({}));
-    printResult(input, statusJson(found, where), () => {
-      return text(found, where, textOption(input, 'namespace'));
-    });
+    printResult(input, statusJson(found, where), () => text(found, where, namespace));
     const hint = found.statuses.length === 0 ? await missingDatabase(database) : '';
     if (hint !== '') console.error(`quorate: ${hint}`);
     return 0;

@@ -3,7 +3,6 @@ import type { CallOptions, NamespaceReport, SchemaEvent } from '../../client/ind
 import { printable } from '../../common/base/index.ts';
 import {
   allowedNames,
-  asOperator,
   type ClusterDatabase,
   type Goal,
   goalState,
@@ -13,26 +12,26 @@ import {
   type Where,
   withWhere,
 } from '../../migrations/index.ts';
-import {
-  type Command,
-  type CommandInput,
-  requiredOption,
-  textOption,
-  UsageError,
-} from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { connectionOf } from '../connection.ts';
-import { isPattern, runEach } from '../each.ts';
+import { isPattern } from '../each.ts';
 import { untilStopped } from '../interrupt.ts';
-import { COMMON_OPTIONS, TIMEOUT_OPTION, timeoutOf, whereOf, withOwnDatabase } from './common.ts';
+import {
+  COMMON_OPTIONS,
+  TIMEOUT_OPTION,
+  timeoutOf,
+  whereOf,
+  withEachDatabase,
+  withOwnDatabase,
+} from './common.ts';
 import { eventJson, eventText } from './display/event.ts';
-import { type Screen, standardScreen, View } from './display/view.ts';
+import { standardScreen, View } from './display/view.ts';
 import { EXIT, EXIT_TEXT, follow, type Step } from './follow.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 /** Number of last lines shown for each of many databases: they say why it failed. */
 const LINES_TOLD = 3;
 
-/** `quorate migrate up`. */
 export const upCommand: Command = {
   name: 'up',
   summary: 'apply migrations, and wait for whatever delays them',
@@ -65,31 +64,18 @@ async function runUp(input: CommandInput): Promise<number> {
   const timeoutMs = timeoutOf(input);
   const declared = await declaredMigrations(input);
   for (const each of declared) refuseWithoutHandle(each);
-  const wanted = goal.to === undefined ? declared : declared.filter((each) => knows(each, goal));
-  if (wanted.length === 0)
-    throw new UsageError(`no migration is named "${goal.to}" in --migrations`);
-  if (wanted.some((each) => goal.to !== undefined && !allowedNames(each, goal).has(goal.to))) {
-    throw new UsageError(`"${goal.to}" breaks older code, so it is not in the phase expand`);
-  }
-  const run = { declared: wanted, goal, timeoutMs };
-  const databases = requiredOption(input, 'database');
-  if (isPattern(databases)) {
-    const options = { ...connectionOf(input), databases };
-    return await runEach(input, options, 'migrated', async (database, signal) => {
-      asOperator(database);
-      const own = { ...input, values: { ...input.values, json: false, database: database.name } };
+  const run = { declared: leadingTo(goal, declared), goal, timeoutMs };
+  if (isPattern(input.required('database'))) {
+    return await withEachDatabase(input, 'migrated', async (database, signal) => {
       let text = '';
-      const screen: Screen = {
-        ...standardScreen,
-        columns: undefined,
-        write: (more) => (text += more),
-      };
-      const view = new View(screen, false);
+      const write = (more: string): string => (text += more);
+      const view = new View({ ...standardScreen, columns: undefined, write }, false);
+      const own = input.with({ database: database.name });
       const code = await new Up({ ...run, input: own, database, view, signal }).run();
       if (code !== 0) throw new Error(text.trim().split('\n').slice(-LINES_TOLD).join('; '));
     });
   }
-  const view = new View(standardScreen, input.values.json === true);
+  const view = new View(standardScreen, input.has('json'));
   return await withOwnDatabase(input, (database) =>
     untilStopped((signal) => new Up({ ...run, input, database, view, signal }).run()),
   );
@@ -109,14 +95,20 @@ function refuseWithoutHandle(migrations: Migrations): void {
   }
 }
 
-function knows(migrations: Migrations, { to }: Goal): boolean {
-  return to !== undefined && migrations.step(to) !== undefined;
+/** Returns the namespaces that have the migration of the goal; all if it names none. Throws UsageError. */
+function leadingTo(goal: Goal, declared: readonly Migrations[]): readonly Migrations[] {
+  const { to } = goal;
+  if (to === undefined) return declared;
+  const wanted = declared.filter((each) => each.step(to) !== undefined);
+  if (wanted.length === 0) throw new UsageError(`no migration is named "${to}" in --migrations`);
+  if (wanted.every((each) => allowedNames(each, goal).has(to))) return wanted;
+  throw new UsageError(`"${to}" breaks older code, so it is not in the phase expand`);
 }
 
 function goalOf(input: CommandInput): Goal {
-  const phase = textOption(input, 'phase') ?? 'all';
+  const phase = input.text('phase') ?? 'all';
   if (phase !== 'all' && phase !== 'expand') throw new UsageError('--phase must be expand or all');
-  return { phase, to: textOption(input, 'to') };
+  return { phase, to: input.text('to') };
 }
 
 interface Run {
@@ -152,10 +144,10 @@ class Up {
     const { input, goal, view, timeoutMs, signal } = this.#run;
     const participant = connect({
       ...connectionOf(input),
-      database: requiredOption(input, 'database'),
+      database: input.required('database'),
       schema: {
         migrations: this.#wanted.map((each) => each.applyingOnly(allowedNames(each, goal))),
-        release: textOption(input, 'release'),
+        release: input.text('release'),
         onEvent: (event) => this.#onEvent(event),
       },
     });
@@ -184,11 +176,11 @@ class Up {
     });
     const found = await lookAt(database, undefined, options);
     const own = new Set(this.#wanted.map(({ namespace }) => namespace));
+    const isWanted = (name: string): boolean =>
+      this.#wanted.some((each) => allowedNames(each, goal).has(name));
     const look = {
       statuses: found.statuses.filter(({ namespace }) => own.has(namespace)),
-      waits: found.waits.filter(
-        (wait) => own.has(wait.namespace) && this.#isWanted(wait.migration),
-      ),
+      waits: found.waits.filter((wait) => own.has(wait.namespace) && isWanted(wait.migration)),
       refusals: this.#refusals,
     };
     // The reason was printed when it happened.
@@ -199,10 +191,6 @@ class Up {
       return { ...look, end: 'blocked', text };
     }
     return states.every((each) => each?.reached) ? { ...look, end: 'reached' } : look;
-  }
-
-  #isWanted(name: string): boolean {
-    return this.#wanted.some((each) => allowedNames(each, this.#run.goal).has(name));
   }
 
   #onEvent(event: SchemaEvent): void {

@@ -1,24 +1,28 @@
 import { printable } from '../../common/base/index.ts';
 import { formatTable } from '../../common/sql/index.ts';
 import {
-  asOperator,
   type ClusterDatabase,
   type Finding,
   migrateLine,
   verifySchema,
   type Where,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, requiredOption, textOption } from '../command.ts';
-import { connectionOf } from '../connection.ts';
-import { isPattern, runEach } from '../each.ts';
+import type { Command, CommandInput } from '../command.ts';
+import { isPattern } from '../each.ts';
 import { printResult } from '../output.ts';
-import { COMMON_OPTIONS, TIMEOUT_OPTION, timeoutOf, whereOf, withOwnDatabase } from './common.ts';
+import {
+  COMMON_OPTIONS,
+  TIMEOUT_OPTION,
+  timeoutOf,
+  whereOf,
+  withEachDatabase,
+  withOwnDatabase,
+} from './common.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 const TIMEOUT_MS = 600_000;
 const EXIT_BAD = 4;
 
-/** `quorate migrate verify`. */
 export const verifyCommand: Command = {
   name: 'verify',
   summary: 'check that the database is as its migrations made it',
@@ -28,11 +32,7 @@ export const verifyCommand: Command = {
     'all of them, on the leader), tasks, and how far each node is. Changes nothing.',
     'Exit codes: 0 all is well, 4 something is wrong.',
   ].join('\n'),
-  options: {
-    ...COMMON_OPTIONS,
-    ...SOURCE_OPTIONS,
-    ...TIMEOUT_OPTION,
-  },
+  options: { ...COMMON_OPTIONS, ...SOURCE_OPTIONS, ...TIMEOUT_OPTION },
   examples: ['quorate migrate verify -m migrations -s 127.0.0.1:9001 -d app'],
   words: 0,
   run: runVerify,
@@ -40,18 +40,14 @@ export const verifyCommand: Command = {
 
 async function runVerify(input: CommandInput): Promise<number> {
   const timeoutMs = timeoutOf(input) ?? TIMEOUT_MS;
-  const given = textOption(input, 'migrations') !== undefined;
-  const migrations = given ? await declaredMigrations(input) : [];
+  const migrations = input.has('migrations') ? await declaredMigrations(input) : [];
   const where = whereOf(input);
   const verify = (database: ClusterDatabase): Promise<readonly Finding[]> => {
-    const namespace = textOption(input, 'namespace');
+    const namespace = input.text('namespace');
     return verifySchema(database, { migrations, namespace, cluster: database.cluster, timeoutMs });
   };
-  const databases = requiredOption(input, 'database');
-  if (isPattern(databases)) {
-    const options = { ...connectionOf(input), databases };
-    return await runEach(input, options, 'checked', async (database) => {
-      asOperator(database);
+  if (isPattern(input.required('database'))) {
+    return await withEachDatabase(input, 'checked', async (database) => {
       const bad = (await verify(database)).filter(isBad);
       if (bad.length > 0)
         throw new Error(bad.map(({ check, text }) => `${check}: ${text}`).join('; '));
@@ -72,11 +68,11 @@ function isBad({ ok, check, subject }: Finding): boolean {
 }
 
 export function verifyText(findings: readonly Finding[], where: Where): string {
-  const rows = findings.map(({ check, subject, ok, text }) => [
-    ok ? 'ok' : 'BAD',
-    check,
-    subject,
-    text,
+  const rows = findings.map((each) => [
+    each.ok ? 'ok' : 'BAD',
+    each.check,
+    each.subject,
+    each.text,
   ]);
   const table = formatTable(['', 'check', 'of', 'found'], rows, { mode: 'table' });
   const commands = findings.flatMap((finding) => lines(finding, where));

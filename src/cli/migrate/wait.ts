@@ -1,10 +1,11 @@
+import type { CallOptions } from '../../client/index.ts';
 import {
   type ClusterDatabase,
   lookAt,
   type PreflightReport,
   preflight,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, textOption, UsageError } from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { untilStopped } from '../interrupt.ts';
 import {
   COMMON_OPTIONS,
@@ -18,7 +19,6 @@ import { standardScreen, View } from './display/view.ts';
 import { EXIT, EXIT_TEXT, follow, type Step } from './follow.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
-/** `quorate migrate wait`. */
 export const waitCommand: Command = {
   name: 'wait',
   summary: 'wait until other programs have applied migrations',
@@ -38,34 +38,30 @@ export const waitCommand: Command = {
 
 async function runWait(input: CommandInput): Promise<number> {
   const timeoutMs = timeoutOf(input);
-  const { ready, finalized } = input.values;
-  const to = textOption(input, 'to');
-  if ([to !== undefined, ready === true, finalized === true].filter(Boolean).length > 1) {
+  if (['to', 'ready', 'finalized'].filter((name) => input.has(name)).length > 1) {
     throw new UsageError('--to, --ready and --finalized exclude each other');
   }
-  const isKnown = ready === true || textOption(input, 'migrations') !== undefined;
+  const to = input.text('to');
+  const isKnown = input.has('ready') || input.has('migrations');
   const declared = to === undefined && isKnown ? await declaredMigrations(input) : undefined;
-  const view = new View(standardScreen, input.values.json === true);
+  const view = new View(standardScreen, input.has('json'));
   return await withOwnDatabase(input, async (database) => {
-    const look: Parameters<typeof follow>[0]['look'] = async (options) => {
-      const found = await lookAt(database, textOption(input, 'namespace'), options);
-      const { statuses } = found;
-      let step: Partial<Step> = {};
+    const judge = async (found: Step, options: CallOptions): Promise<Step> => {
       if (declared !== undefined) {
-        const isOver = ({ canServe, pending }: PreflightReport): boolean =>
-          ready === true ? canServe : pending.length === 0;
-        step = forecastOf(await preflight(database, declared, options), isOver);
-      } else if (
-        statuses.length > 0 &&
-        (to === undefined
-          ? statuses.every(({ pending }) => pending.length === 0)
-          : await isApplied(database, namespaceOf(input), to))
-      ) {
-        step = { end: 'reached' };
+        return forecastOf(found, await preflight(database, declared, options), input.has('ready'));
       }
-      const stuck = (step.waits ?? found.waits).find(({ obstacle }) => obstacle === 'repair');
-      if (step.end !== undefined || stuck === undefined) return { ...found, ...step };
-      return { ...found, ...step, end: 'failed', text: `${stuck.migration}: ${stuck.why}` };
+      if (found.statuses.length === 0) return found;
+      const isReached =
+        to === undefined
+          ? found.statuses.every(({ pending }) => pending.length === 0)
+          : await isApplied(database, namespaceOf(input), to);
+      return isReached ? { ...found, end: 'reached' } : found;
+    };
+    const look = async (options: CallOptions): Promise<Step> => {
+      const step = await judge(await lookAt(database, input.text('namespace'), options), options);
+      const stuck = step.waits.find(({ obstacle }) => obstacle === 'repair');
+      if (step.end !== undefined || stuck === undefined) return step;
+      return { ...step, end: 'failed', text: `${stuck.migration}: ${stuck.why}` };
     };
     const where = whereOf(input);
     return EXIT[await untilStopped((signal) => follow({ view, where, timeoutMs, signal, look }))];
@@ -79,14 +75,11 @@ async function isApplied(database: ClusterDatabase, ns: string, to: string): Pro
   return (await database.first(sql, [ns, to])) !== undefined;
 }
 
-/** Returns what these migrations wait for, even if no program that knows them is running. */
-function forecastOf(
-  reports: readonly PreflightReport[],
-  isOver: (report: PreflightReport) => boolean,
-): Partial<Step> {
+/** Adds what the declared migrations wait for, even if no program that knows them is running. */
+function forecastOf(found: Step, reports: readonly PreflightReport[], untilReady: boolean): Step {
   const refused = reports.find(({ verdict }) => verdict === 'refused');
-  if (refused !== undefined) return { end: 'failed', text: `${refused.code}: ${refused.reason}` };
-  return reports.every(isOver)
-    ? { end: 'reached' }
-    : { waits: reports.flatMap(({ waits }) => waits) };
+  if (refused) return { ...found, end: 'failed', text: `${refused.code}: ${refused.reason}` };
+  const isOver = reports.every((each) => (untilReady ? each.canServe : each.pending.length === 0));
+  if (isOver) return { ...found, end: 'reached' };
+  return { ...found, waits: reports.flatMap(({ waits }) => waits) };
 }

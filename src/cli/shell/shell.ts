@@ -2,13 +2,7 @@ import process from 'node:process';
 import { connect } from '../../app/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { TABLE_MODES } from '../../common/sql/index.ts';
-import {
-  type Command,
-  type CommandInput,
-  numberOption,
-  textOption,
-  UsageError,
-} from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOrLocal } from '../connection.ts';
 import { silence, tellDatabase } from '../databases.ts';
 import { interruptible } from '../interrupt.ts';
@@ -30,7 +24,6 @@ const INTERRUPTED_CODE = 130;
 const STATEMENT =
   /^\s*(select|with|values|insert|replace|update|delete|create|alter|drop|pragma|explain|begin)\s/i;
 
-/** `quorate shell`: runs SQL on a cluster, typed, from a file or from an argument. */
 export const shellCommand: Command = {
   name: 'shell',
   summary: 'run SQL on a cluster, interactively or once',
@@ -62,12 +55,12 @@ async function runShell(input: CommandInput): Promise<number> {
   if (rest.length === 0 && STATEMENT.test(name)) {
     throw new UsageError(`the database comes before the SQL: quorate shell app "${name}"`);
   }
-  const timeout = numberOption(input, 'timeout', 1, 2 ** 31 - 1) ?? 30_000;
-  const mode = shellMode(textOption(input, 'mode') ?? 'table');
-  const named = textOption(input, 'encoding');
+  const timeout = input.number('timeout', 1, 2 ** 31 - 1) ?? 30_000;
+  const mode = shellMode(input.text('mode') ?? 'table');
+  const named = input.text('encoding');
   const encoding = named === undefined ? undefined : encodingOf(named);
   const database = connect({ ...connection, database: name, timeoutMs: timeout });
-  const isForSpreadsheet = input.values.spreadsheet === true;
+  const isForSpreadsheet = input.has('spreadsheet');
   const output = new Output({ mode, isForSpreadsheet }, writeData);
   if (isForSpreadsheet) writeData(BYTE_ORDER_MARK);
   const session = new Session(database, output, encoding);
@@ -77,7 +70,7 @@ async function runShell(input: CommandInput): Promise<number> {
       return session.exitCode ?? 0;
     }
     // Scripts may read both outputs as one. If they name their cluster, they get no additional text.
-    if (process.stderr.isTTY || textOption(input, 'servers') === undefined) {
+    if (process.stderr.isTTY || !input.has('servers')) {
       void tellSilence(database);
     }
     return await interruptible(async (signal) => {
@@ -102,7 +95,7 @@ async function runShell(input: CommandInput): Promise<number> {
 
 /** With --servers, the database must be named too, so that a dump does not get into another one. */
 function defaultDatabase(input: CommandInput): string {
-  if (input.values.servers !== undefined) throw new UsageError('name the database');
+  if (input.has('servers')) throw new UsageError('name the database');
   return 'app';
 }
 

@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ConnectOptions, connect, startingWork } from '../../app/index.ts';
+import { startingWork } from '../../app/index.ts';
 import { heldLocks, type LockReport } from '../../client/index.ts';
 import { roughDuration } from '../../common/base/index.ts';
 import { workText } from '../../common/metrics/index.ts';
@@ -15,6 +15,7 @@ import {
 import type { Command, CommandInput } from '../command.ts';
 import {
   CONNECTION_OPTIONS,
+  type Connection,
   connectionOrLocal,
   DEFAULT_ADDRESS,
   withDatabase,
@@ -22,17 +23,18 @@ import {
 import { printResult } from '../output.ts';
 
 const WATCH_MS = 2_000;
-const HEADERS = [
-  'address',
-  'role',
-  'answers',
-  'behind',
-  'log',
-  'free disk',
-  'databases',
-  'data',
-  'in memory',
-];
+/** The columns of the table of members, by their headers. */
+const COLUMNS: Readonly<Record<string, (member: MemberHealth) => string>> = {
+  address: ({ address }) => address,
+  role: ({ leader, role }) => (leader ? 'leader' : (role ?? '')),
+  answers: ({ answers }) => (answers ? 'yes' : 'NO'),
+  behind: ({ lag }) => lag?.toString() ?? '',
+  log: ({ logBytes }) => sizeText(logBytes),
+  'free disk': ({ freeBytes }) => sizeText(freeBytes),
+  databases: ({ databases }) => databases?.toString() ?? '',
+  data: ({ dataBytes }) => sizeText(dataBytes),
+  'in memory': shareText,
+};
 /** Most databases whose locks are shown. */
 const DATABASES_MAX = 100;
 /** Time limit for reading the locks of a database, in ms. */
@@ -41,7 +43,6 @@ const LOCKS_MS = 2_000;
 const NOBODY = `quorate: no node answers at ${DEFAULT_ADDRESS}. If others of its cluster run, name one of them: quorate status -s 127.0.0.1:9002. Else start one: npx quorate start`;
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
-/** `quorate status`: whether all is well, and what to do if not. */
 export const statusCommand: Command = {
   name: 'status',
   summary: 'show whether the cluster is healthy, and what to do if not',
@@ -61,27 +62,24 @@ export const statusCommand: Command = {
 
 async function runStatus(input: CommandInput): Promise<number> {
   const connection = connectionOrLocal(input);
-  const database = connect({ ...connection, database: 'main' });
   const starting = (address: string) => startingWork(address, connection.tls);
-  try {
+  return await withDatabase({ ...connection, database: 'main' }, async ({ cluster }) => {
     for (;;) {
-      const asked = await askMembers(database.cluster, connection.servers, starting);
+      const asked = await askMembers(cluster, connection.servers, starting);
       const names = new Set(statesOf(asked.answers.values()).flatMap((state) => state.databases));
       const found = await Promise.all(
         [...names].slice(0, DATABASES_MAX).map((name) => locksIn(connection, name)),
       );
       const status = { ...judge(asked), locks: found.flat() };
-      if (input.values.watch === true && process.stdout.isTTY) process.stdout.write(CLEAR_SCREEN);
+      if (input.has('watch') && process.stdout.isTTY) process.stdout.write(CLEAR_SCREEN);
       printResult(input, plain(status), () => textOf(status));
-      if (input.values.servers === undefined && !status.members.some(({ answers }) => answers)) {
+      if (!input.has('servers') && !status.members.some(({ answers }) => answers)) {
         console.error(NOBODY);
       }
-      if (input.values.watch !== true) return status.ok ? 0 : 1;
+      if (!input.has('watch')) return status.ok ? 0 : 1;
       await delay(WATCH_MS);
     }
-  } finally {
-    await database.close();
-  }
+  });
 }
 
 interface Status extends ClusterHealth {
@@ -93,10 +91,7 @@ interface HeldLock extends LockReport {
 }
 
 /** Returns the locks from any copy, so that it works without a leader, too. */
-async function locksIn(
-  connection: Pick<ConnectOptions, 'servers' | 'tls'>,
-  name: string,
-): Promise<readonly HeldLock[]> {
+async function locksIn(connection: Connection, name: string): Promise<readonly HeldLock[]> {
   const options = { consistency: 'local', readFrom: 'any', timeoutMs: LOCKS_MS } as const;
   const locks = await withDatabase({ ...connection, database: name }, (database) =>
     // The state of the cluster tells what is wrong.
@@ -110,18 +105,8 @@ function plain({ members, ...health }: Status): object {
 }
 
 function textOf({ ok, summary, members, backup, locks }: Status): string {
-  const rows = members.map((member) => [
-    member.address,
-    member.leader ? 'leader' : (member.role ?? ''),
-    member.answers ? 'yes' : 'NO',
-    member.lag?.toString() ?? '',
-    sizeText(member.logBytes),
-    sizeText(member.freeBytes),
-    member.databases?.toString() ?? '',
-    sizeText(member.dataBytes),
-    shareText(member),
-  ]);
-  const table = formatTable(HEADERS, rows, { mode: 'column', headers: true });
+  const rows = members.map((member) => Object.values(COLUMNS).map((cell) => cell(member)));
+  const table = formatTable(Object.keys(COLUMNS), rows, { mode: 'column' });
   const work = members.flatMap((each) =>
     each.work.map((one) => `${each.address} is ${workText(one)}`),
   );

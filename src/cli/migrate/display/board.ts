@@ -20,29 +20,22 @@ export function boardOf(
   refusals: ReadonlyMap<string, string> = new Map(),
 ): Board {
   const explained = new Set(waits.map(({ migration }) => migration));
-  return {
-    lines: [
-      ...statuses.map(headline),
-      ...waits.flatMap((wait) => waitLines(wait, where)),
-      ...statuses.flatMap(({ pending }) =>
-        pending
-          .filter(({ name, error }) => error !== '' && !explained.has(name))
-          .map(({ name, error }) => printable(`${name} failed and is tried again: ${error}`)),
-      ),
-      ...[...refusals]
-        .filter(([name]) => !explained.has(name))
-        // The leader's text may begin with the name, too.
-        .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} waits: ${why}`)),
-    ],
-    progress: statuses.flatMap(({ pending }) =>
-      pending
-        .filter(({ done }) => done > 0)
-        .map(({ name, done, leftBehind = false }) => {
-          const end = leftBehind ? '; it goes on when a copy runs that knows it' : '';
-          return printable(`${name}: ${done} rows done${end}`);
-        }),
-    ),
-  };
+  const pending = statuses.flatMap((status) => status.pending);
+  const failures = pending
+    .filter(({ name, error }) => error !== '' && !explained.has(name))
+    .map(({ name, error }) => printable(`${name} failed and is tried again: ${error}`));
+  const refused = [...refusals]
+    .filter(([name]) => !explained.has(name))
+    // The leader's text may begin with the name, too.
+    .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} waits: ${why}`));
+  const progress = pending
+    .filter(({ done }) => done > 0)
+    .map(({ name, done, leftBehind = false }) => {
+      const end = leftBehind ? '; it goes on when a copy runs that knows it' : '';
+      return printable(`${name}: ${done} rows done${end}`);
+    });
+  const waiting = waits.flatMap((wait) => waitLines(wait, where));
+  return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };
 }
 
 function headline({ namespace, version, participants, pending }: NamespaceStatus): string {

@@ -1,5 +1,5 @@
 import type { SchemaEvent } from '../../../client/index.ts';
-import { printable } from '../../../common/base/index.ts';
+import { printable, type QuorateError } from '../../../common/base/index.ts';
 import { type Where, withWhere } from '../../../migrations/index.ts';
 
 /** Returns an event as a line for people; undefined if the board shows it better. */
@@ -26,22 +26,18 @@ function textOf(event: SchemaEvent, where: Where): string | undefined {
     case 'excluded':
       return `${event.participant} is excluded by the policy on who lags behind or is absent`;
     case 'task':
+      return event.error
+        ? failedText(`task ${event.name}`, event.error)
+        : `task ${event.name} is done`;
     case 'hook':
-      return sideText(event);
+      return event.error && failedText(`hook ${event.hook} ${event.name}`.trim(), event.error);
     default:
       return undefined;
   }
 }
 
-/** Returns the text for hooks and tasks, when they are done and when they fail. */
-function sideText(
-  event: Extract<SchemaEvent, { readonly kind: 'task' | 'hook' }>,
-): string | undefined {
-  const what =
-    event.kind === 'task' ? `task ${event.name}` : `hook ${event.hook} ${event.name}`.trim();
-  const { error } = event;
-  if (error !== undefined) return `${what} failed: ${error.code}: ${error.message}`;
-  return event.kind === 'task' ? `${what} is done` : undefined;
+function failedText(what: string, { code, message }: QuorateError): string {
+  return `${what} failed: ${code}: ${message}`;
 }
 
 export function eventJson(event: SchemaEvent): object {

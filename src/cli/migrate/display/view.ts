@@ -47,12 +47,7 @@ export class View {
   /** Prints an event. `text` undefined = only for programs. */
   event(text: string | undefined, json: object): void {
     if (this.#json) this.#lines([JSON.stringify(json)]);
-    else if (text !== undefined) {
-      const board = this.#shown;
-      this.#clear();
-      this.#lines([text]);
-      this.#draw(board);
-    }
+    else if (text !== undefined) this.#redraw([text], this.#shown);
   }
 
   /** Prints the result below everything else. */
@@ -64,22 +59,20 @@ export class View {
   /** Shows the current state if it differs from the last one. */
   board({ lines, progress }: Board, json: object): void {
     if (this.#json) {
-      this.#once(JSON.stringify(json), (text) => this.#lines([text]));
+      this.#once([JSON.stringify(json)]);
     } else if (this.#screen.columns !== undefined) {
       const all = [...lines, ...progress];
-      if (all.join('\n') === this.#shown.join('\n')) return;
-      this.#clear();
-      this.#draw(all);
+      if (all.join('\n') !== this.#shown.join('\n')) this.#redraw([], all);
     } else {
-      this.#once(lines.join('\n'), () => this.#lines(lines));
+      this.#once(lines);
       this.#progress(progress);
     }
   }
 
-  #once(text: string, show: (text: string) => void): void {
-    if (text === this.#last) return;
+  #once(lines: readonly string[]): void {
+    const text = lines.join('\n');
+    if (text !== this.#last) this.#lines(lines);
     this.#last = text;
-    show(text);
   }
 
   #progress(progress: readonly string[]): void {
@@ -91,19 +84,16 @@ export class View {
     this.#lines(progress);
   }
 
-  #clear(): void {
+  /** Replaces the board on the terminal by lines that stay, and a new board below them. */
+  #redraw(above: readonly string[], board: readonly string[]): void {
     const columns = this.#screen.columns ?? COLUMNS;
     // A line that is wider than the terminal takes several rows. It is not cut, because people copy commands from here.
     const rows = this.#shown.map((line) => Math.max(1, Math.ceil(textWidth(line) / columns)));
     const up = rows.reduce((sum, count) => sum + count, 0);
     // Moves up by this many rows and clears everything below.
     if (up > 0) this.#screen.write(`\x1b[${up}A\x1b[0J`);
-    this.#shown = [];
-  }
-
-  #draw(lines: readonly string[]): void {
-    this.#lines(lines);
-    this.#shown = lines;
+    this.#lines([...above, ...board]);
+    this.#shown = board;
   }
 
   #lines(lines: readonly string[]): void {
