@@ -25,7 +25,6 @@ export class Access {
   /** Digests of the tokens that the node was started with. */
   readonly #digests: readonly Buffer[] | undefined;
   readonly #find: (token: string) => Promise<StoredToken | undefined>;
-
   readonly #names: readonly string[];
 
   /**
@@ -42,10 +41,6 @@ export class Access {
     this.#names = names.map(hostOf);
   }
 
-  get needsToken(): boolean {
-    return this.#digests !== undefined;
-  }
-
   /** Throws HttpError when the token is not accepted, and QuorateError when the cluster cannot be asked about it. */
   async rightsOf(token: string | undefined): Promise<Rights> {
     const given = digest(token ?? '');
@@ -57,12 +52,21 @@ export class Access {
     if (token !== undefined && isClusterToken(token)) {
       const found = await this.#find(token);
       if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {
-        return rightsOf(found);
+        const { databases, readOnly } = found;
+        const opens = (name: string): boolean => matchesDatabase(databases, name);
+        return { isWhole: databases === '*', readOnly, opens };
       }
     } else if (this.#digests === undefined) return ALL_RIGHTS;
     const message =
       token === undefined ? 'this port asks for a token' : 'the token is not accepted';
     throw new HttpError(401, 'UNAUTHORIZED', message);
+  }
+
+  /** Does the same, and throws HttpError unless the token opens a database, or for undefined the node itself. */
+  async opening(token: string | undefined, database: string | undefined): Promise<Rights> {
+    const rights = await this.rightsOf(token);
+    requireRight(rights, database);
+    return rights;
   }
 
   /**
@@ -93,17 +97,9 @@ export class Access {
   /** Whether no other site can have a page under this name that a browser takes for a page of this port. */
   #isOwnName(host: string, socket: IncomingMessage['socket']): boolean {
     // With TLS, the name must be in the certificate.
-    if (this.needsToken || 'encrypted' in socket || isNumber(host)) return true;
+    if (this.#digests !== undefined || 'encrypted' in socket || isNumber(host)) return true;
     return this.#names.includes(host);
   }
-}
-
-function rightsOf({ databases, readOnly }: StoredToken): Rights {
-  return {
-    isWhole: databases === '*',
-    readOnly,
-    opens: (name) => matchesDatabase(databases, name),
-  };
 }
 
 /** Throws HttpError unless a database may be used, or for undefined the node itself. */

@@ -9,7 +9,6 @@ import {
 import { QuorateError } from '../common/base/index.ts';
 import type { HttpContext } from './context.ts';
 import type { Exchange } from './exchange.ts';
-import { databaseName } from './hrana/service.ts';
 import { HttpError } from './http-error.ts';
 import { enterStream } from './places.ts';
 import type { Service } from './service.ts';
@@ -23,24 +22,29 @@ const ROWS_WRITE =
 
 /** `GET /quorate/changes`: the changes of a database as server-sent events. */
 export function changesService(context: HttpContext): Service {
-  const databases = new SharedDatabases(context);
+  // All listeners of a database share one object, since they send common questions to the node.
+  const open = new Map<string, { readonly database: Database; users: number }>();
+  const listen = async (exchange: Exchange): Promise<void> => {
+    const name = exchange.database;
+    const shared = open.get(name) ?? { database: context.database(name), users: 0 };
+    open.set(name, shared);
+    shared.users++;
+    try {
+      await exchange.whileWaiting((signal) => tell(exchange, shared.database, context, signal));
+    } finally {
+      if (--shared.users === 0) {
+        open.delete(name);
+        await shared.database.close();
+      }
+    }
+  };
+  const answer = async (exchange: Exchange): Promise<void> => {
+    const leave = enterStream(context.streams, exchange.client);
+    await listen(exchange).finally(leave);
+  };
   return (method, path) => {
-    const [isHere, name = ''] = PATH.exec(path) ?? [];
-    if (method !== 'GET' || isHere === undefined) return undefined;
-    const decoded = databaseName(name);
-    return {
-      needs: { database: decoded || context.defaultDatabase },
-      answer: async (exchange) => {
-        enterStream(context.streams, exchange.client);
-        try {
-          await databases.use(decoded, (database) =>
-            exchange.whileWaiting((signal) => tell(exchange, database, context, signal)),
-          );
-        } finally {
-          context.streams.leave(exchange.client);
-        }
-      },
-    };
+    const [isHere, database = ''] = PATH.exec(path) ?? [];
+    return method === 'GET' && isHere !== undefined ? { needs: { database }, answer } : undefined;
   };
 }
 
@@ -113,33 +117,5 @@ async function withSignsOfLife<T>(
     void exchange.write(':\n\n').catch(() => undefined);
     timer = clock.after(ALIVE_MS, tick);
   });
-  try {
-    return await waiting;
-  } finally {
-    timer.cancel();
-  }
-}
-
-/** Shares one object among all listeners of a database, since they send common questions to the node. */
-class SharedDatabases {
-  readonly #context: HttpContext;
-  readonly #open = new Map<string, { readonly database: Database; users: number }>();
-
-  constructor(context: HttpContext) {
-    this.#context = context;
-  }
-
-  async use(name: string, run: (database: Database) => Promise<void>): Promise<void> {
-    const shared = this.#open.get(name) ?? { database: this.#context.database(name), users: 0 };
-    this.#open.set(name, shared);
-    shared.users++;
-    try {
-      await run(shared.database);
-    } finally {
-      if (--shared.users === 0) {
-        this.#open.delete(name);
-        await shared.database.close();
-      }
-    }
-  }
+  return await waiting.finally(() => timer.cancel());
 }

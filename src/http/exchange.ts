@@ -11,6 +11,8 @@ export class Exchange {
   readonly request: IncomingMessage;
   /** Rights of the client. */
   rights: Rights = NO_RIGHTS;
+  /** The database that the URL names; '' = the default. */
+  database = '';
   /** The exchange's share of the memory, returned when the answer has been sent. */
   readonly share: Share;
   readonly #response: ServerResponse;
@@ -70,6 +72,10 @@ export class Exchange {
     this.send(status, { 'content-type': type }, text);
   }
 
+  json(value: object, status = 200): void {
+    this.answer(status, 'application/json', JSON.stringify(value));
+  }
+
   /** Like `answer`, with additional headers. */
   send(status: number, own: Readonly<Record<string, string>>, content: string | Uint8Array): void {
     if (this.aborted) return;
@@ -94,7 +100,7 @@ export class Exchange {
 
   refuse({ status, code, message }: HttpError): void {
     // Clients for Go, and those from before Hrana, look for the text in `error`.
-    this.answer(status, 'application/json', JSON.stringify({ message, code, error: message }));
+    this.json({ message, code, error: message }, status);
   }
 
   /** Starts an answer of unknown length. */
@@ -115,12 +121,10 @@ export class Exchange {
     const stopWatching = this.#watch();
     await new Promise<void>((resolve) => {
       const go = (): void => {
-        this.#response.off('drain', go);
-        this.#response.off('close', go);
+        this.#response.off('drain', go).off('close', go);
         resolve();
       };
-      this.#response.on('drain', go);
-      this.#response.on('close', go);
+      this.#response.on('drain', go).on('close', go);
     });
     stopWatching();
   }
@@ -141,12 +145,9 @@ export class Exchange {
     let written = socket.bytesWritten - socket.writableLength;
     const look = (): void => {
       const now = socket.bytesWritten - socket.writableLength;
-      if (now === written) {
-        socket.destroy();
-        return;
-      }
+      if (now === written) socket.destroy();
+      else timer = clock.after(limits.messageMs, look);
       written = now;
-      timer = clock.after(limits.messageMs, look);
     };
     let timer = clock.after(limits.messageMs, look);
     const stop = (): void => {

@@ -5,7 +5,7 @@ import type { SecureContextOptions } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { type Database, findToken, TOKENS_DATABASE } from '../client/index.ts';
 import { formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
-import { Access, requireRight, tokenOf } from './access.ts';
+import { Access, tokenOf } from './access.ts';
 import { Memory } from './budget.ts';
 import { changesService } from './changes.ts';
 import type { HttpContext, NodeAccess } from './context.ts';
@@ -13,9 +13,8 @@ import type { DashboardOptions } from './dashboard/call.ts';
 import { Past } from './dashboard/past.ts';
 import { dashboardService } from './dashboard/service.ts';
 import { Exchange } from './exchange.ts';
-import { ProtocolError } from './hrana/fields.ts';
 import { HttpStreams } from './hrana/http-streams.ts';
-import { databaseName, hranaService } from './hrana/service.ts';
+import { hranaService } from './hrana/service.ts';
 import { SocketSession } from './hrana/socket-session.ts';
 import { HttpError } from './http-error.ts';
 import { locksService } from './locks.ts';
@@ -64,7 +63,7 @@ export class HttpServer {
   readonly #context: HttpContext;
   readonly #streams: HttpStreams;
   readonly #past: Past | undefined;
-  readonly #services: readonly Service[];
+  readonly #services: Service[];
   #sockets: Promise<WebSocketServer> | undefined;
   readonly #places: Places;
   readonly #connections = new Set<Socket>();
@@ -95,10 +94,8 @@ export class HttpServer {
       changesService(this.#context),
       locksService(this.#context),
       hranaService(this.#streams),
-      ...(page === undefined || this.#past === undefined
-        ? []
-        : [dashboardService(page, this.#past, this.#context)]),
     ];
+    if (page && this.#past) this.#services.push(dashboardService(page, this.#past, this.#context));
     const settings = {
       noDelay: true,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -122,10 +119,8 @@ export class HttpServer {
     this.#server.on('request', (request, response) => void this.#answer(request, response));
     this.#server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
     this.#server.on('clientError', (error, socket) => {
-      refuseBytes(
-        socket,
-        STATUS_OF['code' in error ? String(error.code) : ''] ?? '400 Bad Request',
-      );
+      const code = 'code' in error ? String(error.code) : '';
+      refuseBytes(socket, STATUS_OF[code] ?? '400 Bad Request');
     });
   }
 
@@ -177,7 +172,7 @@ export class HttpServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const exchange = new Exchange(request, response, this.#context);
     try {
-      const { access } = this.#context;
+      const { access, defaultDatabase } = this.#context;
       access.checkOrigin(request);
       const path = pathOf(request);
       // Some load balancers send HEAD, which is GET without content. Node leaves the content out.
@@ -187,8 +182,9 @@ export class HttpServer {
       if (endpoint === undefined) throw new HttpError(404, 'NOT_FOUND', 'nothing is served here');
       const { needs } = endpoint;
       if (needs !== 'public') {
-        exchange.rights = await access.rightsOf(tokenOf(request));
-        requireRight(exchange.rights, needs === 'node' ? undefined : needs.database);
+        if (needs !== 'node') exchange.database = databaseName(needs.database);
+        const opened = needs === 'node' ? undefined : exchange.database || defaultDatabase;
+        exchange.rights = await access.opening(exchange.token, opened);
         if (method === 'GET') access.checkHost(request);
       }
       await endpoint.answer(exchange);
@@ -201,7 +197,6 @@ export class HttpServer {
   /** Returns the error for the client. For an internal error it contains no details. */
   #refusal(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
-    if (error instanceof ProtocolError) return new HttpError(400, 'PROTOCOL', error.message);
     if (error instanceof QuorateError) {
       const status = MISTAKES.has(error.code) ? 400 : 503;
       return new HttpError(status, error.code, error.message);
@@ -250,9 +245,7 @@ export class HttpServer {
 
   /** Ends all connections; open transactions are rolled back. */
   async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-    });
+    const closed = new Promise((resolve) => this.#server.close(resolve));
     for (const socket of this.#connections) socket.destroy();
     this.#streams.closeAll();
     this.#past?.stop();
@@ -263,6 +256,15 @@ export class HttpServer {
 /** Returns the path without the query. Some clients write an extra slash. */
 function pathOf({ url = '' }: IncomingMessage): string {
   return url.replace(/[?#].*$/s, '').replace(/\/{2,}/g, '/');
+}
+
+/** Decodes a name from a URL. Throws HttpError. */
+function databaseName(encoded: string): string {
+  try {
+    return decodeURIComponent(encoded);
+  } catch {
+    throw new HttpError(400, 'DATABASE_NAME', 'the name of the database in the URL cannot be read');
+  }
 }
 
 function refuseBytes(socket: Duplex, status: string): void {

@@ -1,12 +1,13 @@
 import { type Database, heldLocks, wholeDatabase } from '../client/index.ts';
 import { type HttpContext, withDatabase } from './context.ts';
 import type { Exchange } from './exchange.ts';
-import { databaseName } from './hrana/service.ts';
 import { HttpError } from './http-error.ts';
 import { parseQuestion } from './question.ts';
 import type { Service } from './service.ts';
 
 const PATH = /^(?:\/([^/]+))?\/quorate\/locks(?:\/(\d{1,15}))?$/;
+
+const READ_ONLY = 'the token only reads, and locks are rows of the database';
 
 type Answer = (database: Database, token: number, exchange: Exchange) => Promise<object>;
 
@@ -14,8 +15,9 @@ type Answer = (database: Database, token: number, exchange: Exchange) => Promise
 const ANSWERS: Readonly<Record<string, Answer>> = {
   GET: async (database) => ({ locks: await heldLocks(database) }),
   POST: (database, _, exchange) => take(database, exchange),
-  'PUT token': async (database, token) => held(await leasesOf(database).renew(token)),
-  'DELETE token': async (database, token) => held(await leasesOf(database).release(token)),
+  'PUT token': async (database, token) => held(await wholeDatabase(database).locks.renew(token)),
+  'DELETE token': async (database, token) =>
+    held(await wholeDatabase(database).locks.release(token)),
 };
 
 /** `/quorate/locks`: locks over HTTP. A token identifies the holder, so requests may go to different nodes. */
@@ -24,21 +26,14 @@ export function locksService(context: HttpContext): Service {
     const [isHere, name = '', token] = PATH.exec(path) ?? [];
     const answer = ANSWERS[token === undefined ? method : `${method} token`];
     if (isHere === undefined || answer === undefined) return undefined;
-    const decoded = databaseName(name);
     return {
-      needs: { database: decoded || context.defaultDatabase },
+      needs: { database: name },
       answer: async (exchange) => {
-        if (method !== 'GET' && exchange.rights.readOnly) {
-          throw new HttpError(
-            403,
-            'FORBIDDEN',
-            'the token only reads, and locks are rows of the database',
-          );
-        }
-        const value = await withDatabase(context, decoded, (database) =>
-          answer(database, Number(token), exchange),
-        );
-        exchange.answer(200, 'application/json', JSON.stringify(value));
+        const isRefused = method !== 'GET' && exchange.rights.readOnly;
+        if (isRefused) throw new HttpError(403, 'FORBIDDEN', READ_ONLY);
+        const run = (database: Database): Promise<object> =>
+          answer(database, Number(token), exchange);
+        exchange.json(await withDatabase(context, exchange.database, run));
       },
     };
   };
@@ -51,16 +46,12 @@ async function take(database: Database, exchange: Exchange): Promise<object> {
     ? question.text('holder')
     : `a program at ${exchange.client}, over HTTP`;
   return await exchange.whileWaiting(async (signal) => {
-    const leases = leasesOf(database);
+    const leases = wholeDatabase(database).locks;
     const token = await leases.take(question.text('name'), { timeoutMs, signal, who });
     // The client is gone, so nobody knows the token.
     if (exchange.aborted) await leases.release(token);
     return { token };
   });
-}
-
-function leasesOf(database: Database): ReturnType<typeof wholeDatabase>['locks'] {
-  return wholeDatabase(database).locks;
 }
 
 function held(isHeld: boolean): object {

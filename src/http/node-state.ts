@@ -20,9 +20,7 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
     '/serving': unless(async () => (await node.readiness()).reason),
     '/quorate/measurements': {
       needs: 'node',
-      answer: async (exchange) => {
-        exchange.answer(200, 'application/json', JSON.stringify(await node.measurements()));
-      },
+      answer: async (exchange) => exchange.json(await node.measurements()),
     },
     '/metrics': {
       needs: 'node',

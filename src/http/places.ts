@@ -29,9 +29,9 @@ export class Places {
   }
 }
 
-/** Throws TOO_MANY_STREAMS if there is no place for another stream of this client. */
-export function enterStream(streams: Places, client: string): void {
-  if (streams.enter(client)) return;
+/** Takes a place for a stream, and returns the function that frees it. Throws TOO_MANY_STREAMS. */
+export function enterStream(streams: Places, client: string): () => void {
+  if (streams.enter(client)) return () => streams.leave(client);
   const message = `too many streams are open: there are places for ${streams.max}, and one address may have half of them`;
   throw new QuorateError('TOO_MANY_STREAMS', message, { retryable: true, outcome: 'rolled-back' });
 }

@@ -1,7 +1,7 @@
 import type { Exchange } from './exchange.ts';
 
 export interface Endpoint {
-  /** What a token must open: a database, or all of the node. 'public': it needs no token. */
+  /** What a token must open: all of the node, or the database as the URL names it. 'public': it needs no token. */
   readonly needs: 'public' | 'node' | { readonly database: string };
   answer(exchange: Exchange): Promise<void>;
 }

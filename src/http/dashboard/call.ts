@@ -1,4 +1,5 @@
 import type { AskStarting } from '../../health/index.ts';
+import type { HttpContext } from '../context.ts';
 import type { Question } from '../question.ts';
 import type { PageFiles } from './page-files.ts';
 
@@ -11,5 +12,11 @@ export interface DashboardOptions {
   readonly nodeAddress: () => string;
 }
 
+export type Dashboard = DashboardOptions & HttpContext;
+
 /** One call of the page. `signal` is aborted if the page gives the call up. */
-export type Call = (question: Question, signal: AbortSignal) => Promise<object>;
+export type Call = (
+  question: Question,
+  dashboard: Dashboard,
+  signal: AbortSignal,
+) => Promise<object>;

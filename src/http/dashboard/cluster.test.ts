@@ -2,10 +2,9 @@ import { expect, test } from 'vitest';
 import { logIndex, QuorateError, term } from '../../common/base/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
 import { ALL_RIGHTS } from '../access.ts';
-import type { HttpContext } from '../context.ts';
 import { Question } from '../question.ts';
-import type { DashboardOptions } from './call.ts';
-import { reportCluster } from './cluster.ts';
+import type { Dashboard, DashboardOptions } from './call.ts';
+import { clusterReporter } from './cluster.ts';
 
 const [OWN, LEADER, THIRD] = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
 const MEMBERS = [OWN, LEADER, THIRD].map((address, at) => {
@@ -33,9 +32,10 @@ async function report(measured: object): Promise<ClusterReport> {
     client: () => ({ cluster: { status } }),
     measurements: async () => ({ at: 1, address: OWN, ...measured }),
   };
-  const ask = reportCluster(options as DashboardOptions, context as HttpContext);
+  const ask = clusterReporter();
   return (await ask(
     new Question(new Map(), ALL_RIGHTS),
+    { ...options, ...context } as Dashboard,
     new AbortController().signal,
   )) as ClusterReport;
 }

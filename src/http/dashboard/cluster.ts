@@ -2,9 +2,9 @@ import type { CallOptions } from '../../client/index.ts';
 import type { Role } from '../../common/base/index.ts';
 import type { ActivityReport, ClusterReport, MemberReport } from '../../dashboard/public.ts';
 import { askMembers, judge, type MemberHealth, statesOf } from '../../health/index.ts';
-import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
-import type { Call, DashboardOptions } from './call.ts';
+import type { Question } from '../question.ts';
+import type { Call, Dashboard } from './call.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
 /** Placeholder for a node that has never reported what it knows of the cluster. */
@@ -21,10 +21,10 @@ const CHANGE_MS = 20_000;
 const OWN = /__quorate_|\\_\\_quorate\\_/;
 
 /** Health and progress of all members. Pages that ask at the same time get the same answer. */
-export function reportCluster(options: DashboardOptions, context: HttpContext): Call {
+export function clusterReporter(): Call {
   let looking: Promise<ClusterReport> | undefined;
-  return async ({ rights }) => {
-    looking ??= lookAtCluster(options, context).finally(() => {
+  return async ({ rights }, dashboard) => {
+    looking ??= lookAtCluster(dashboard).finally(() => {
       looking = undefined;
     });
     const report = await looking;
@@ -32,10 +32,8 @@ export function reportCluster(options: DashboardOptions, context: HttpContext): 
   };
 }
 
-async function lookAtCluster(
-  { nodeAddress, startingWork, canWrite }: DashboardOptions,
-  { client, measurements }: HttpContext,
-): Promise<ClusterReport> {
+async function lookAtCluster(dashboard: Dashboard): Promise<ClusterReport> {
+  const { nodeAddress, startingWork, canWrite, client, measurements } = dashboard;
   const { events: _events, slowStatements: _slow, ...node } = await measurements();
   const { at, address } = node;
   const shared = { at, address, canWrite, node };
@@ -79,33 +77,36 @@ function inOrder(databases: Iterable<string>): readonly string[] {
   return [...databases].sort((a, b) => isOwn(a) - isOwn(b) || (a < b ? -1 : 1));
 }
 
-export function reportActivity({ measurements }: HttpContext): Call {
-  return async (): Promise<ActivityReport> => {
-    const { events, slowStatements } = await measurements();
-    return { events, slowStatements: slowStatements.filter(({ sql }) => !OWN.test(sql)) };
-  };
-}
+export const reportActivity: Call = async (_, { measurements }): Promise<ActivityReport> => {
+  const { events, slowStatements } = await measurements();
+  return { events, slowStatements: slowStatements.filter(({ sql }) => !OWN.test(sql)) };
+};
 
 function plain({ id, address, role, answers, leader, lag, logBytes, problem }: MemberHealth) {
   const name = id === undefined ? '' : String(id);
   return { id: name, address, role: role ?? '', answers, leader, lag, logBytes, problem } as const;
 }
 
-export function transferLeadership({ client }: HttpContext): Call {
-  return async (question, signal) => {
-    await client().cluster.transfer(question.id('id'), { signal, timeoutMs: CHANGE_MS });
-    return {};
-  };
-}
+export const transferLeadership: Call = async (question, dashboard, signal) => {
+  requireWriting(question, dashboard);
+  await dashboard.client().cluster.transfer(question.id('id'), { signal, timeoutMs: CHANGE_MS });
+  return {};
+};
 
-export function assignRole({ client }: HttpContext): Call {
-  return async (question, signal) => {
-    const wanted = question.text('role');
-    const role = ROLES.find((each) => each === wanted);
-    if (role === undefined) {
-      throw new HttpError(400, 'BAD_REQUEST', `a role is ${ROLES.join(', ')}`);
-    }
-    await client().cluster.assign(question.id('id'), role, { signal, timeoutMs: CHANGE_MS });
-    return {};
-  };
+export const assignRole: Call = async (question, dashboard, signal) => {
+  requireWriting(question, dashboard);
+  const wanted = question.text('role');
+  const role = ROLES.find((each) => each === wanted);
+  if (role === undefined) throw new HttpError(400, 'BAD_REQUEST', `a role is ${ROLES.join(', ')}`);
+  const { cluster } = dashboard.client();
+  await cluster.assign(question.id('id'), role, { signal, timeoutMs: CHANGE_MS });
+  return {};
+};
+
+const READ_ONLY =
+  'this dashboard only reads: start the node with --http-dashboard write to change something here';
+
+function requireWriting({ rights }: Question, { canWrite }: Dashboard): void {
+  if (!canWrite) throw new HttpError(403, 'READ_ONLY', READ_ONLY);
+  if (rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token only reads');
 }

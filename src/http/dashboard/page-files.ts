@@ -36,7 +36,7 @@ const HEADERS: Readonly<Record<string, string>> = {
 
 export class PageFiles {
   readonly #find: (name: string) => URL;
-  readonly #read = new Map<string, Promise<Uint8Array>>();
+  readonly #read = new Map<string, Uint8Array>();
 
   /** `find` returns the location of the file with this name. */
   constructor(find: (name: string) => URL) {
@@ -50,19 +50,11 @@ export class PageFiles {
     return {
       needs: 'public',
       answer: async (exchange) => {
-        exchange.send(200, { ...HEADERS, 'content-type': TYPES[name] }, await this.#bytes(name));
+        const bytes = this.#read.get(name) ?? (await this.#load(name));
+        this.#read.set(name, bytes);
+        exchange.send(200, { ...HEADERS, 'content-type': TYPES[name] }, bytes);
       },
     };
-  }
-
-  #bytes(name: string): Promise<Uint8Array> {
-    let bytes = this.#read.get(name);
-    if (bytes === undefined) {
-      bytes = this.#load(name);
-      this.#read.set(name, bytes);
-      bytes.catch(() => this.#read.delete(name));
-    }
-    return bytes;
   }
 
   async #load(name: string): Promise<Uint8Array> {

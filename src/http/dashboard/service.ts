@@ -4,7 +4,7 @@ import { HttpError } from '../http-error.ts';
 import { parseQuestion } from '../question.ts';
 import type { Endpoint, Service } from '../service.ts';
 import type { Call, DashboardOptions } from './call.ts';
-import { assignRole, reportActivity, reportCluster, transferLeadership } from './cluster.ts';
+import { assignRole, clusterReporter, reportActivity, transferLeadership } from './cluster.ts';
 import { reportMigrations } from './migrations.ts';
 import type { Past } from './past.ts';
 import { reportSql } from './sql.ts';
@@ -20,28 +20,25 @@ export function dashboardService(
   past: Past,
   context: HttpContext,
 ): Service {
-  const { files, canWrite } = options;
+  const dashboard = { ...context, ...options };
   const tickets = new Tickets(context.clock);
-  const changing = (call: Call): Call => {
-    return async (question, signal) => {
-      if (!canWrite) throw new HttpError(403, 'READ_ONLY', READ_ONLY);
-      if (question.rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token only reads');
-      return await call(question, signal);
-    };
-  };
-  const calls: Readonly<Record<string, Call>> = {
-    cluster: reportCluster(options, context),
-    activity: reportActivity(context),
-    past: async () => ({ list: past.list }),
-    tables: reportTables(options, context),
-    sizes: reportSizes(options, context),
-    migrations: reportMigrations(options, context),
-    sql: reportSql(options, context),
-    assign: changing(assignRole(context)),
-    transfer: changing(transferLeadership(context)),
-  };
+  const calling = (call: Call): Endpoint => ({
+    needs: 'node',
+    async answer(exchange) {
+      const question = await parseQuestion(exchange);
+      json(exchange, await exchange.whileWaiting((signal) => call(question, dashboard, signal)));
+    },
+  });
   const endpoints: Readonly<Record<string, Endpoint>> = {
-    ...Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, calling(call)])),
+    cluster: calling(clusterReporter()),
+    activity: calling(reportActivity),
+    past: calling(async () => ({ list: past.list })),
+    tables: calling(reportTables),
+    sizes: calling(reportSizes),
+    migrations: calling(reportMigrations),
+    sql: calling(reportSql),
+    assign: calling(assignRole),
+    transfer: calling(transferLeadership),
     ticket: {
       needs: 'node',
       answer: async (exchange) => json(exchange, { ticket: tickets.issue(exchange.token ?? '') }),
@@ -62,12 +59,10 @@ export function dashboardService(
     }
     if (method !== 'GET') return undefined;
     if (path === '/' || path === '/dashboard') return toPage;
-    return path.startsWith(ROOT) ? files.endpoint(path.slice(ROOT.length)) : undefined;
+    return path.startsWith(ROOT) ? options.files.endpoint(path.slice(ROOT.length)) : undefined;
   };
 }
 
-const READ_ONLY =
-  'this dashboard only reads: start the node with --http-dashboard write to change something here';
 const OLD_TICKET =
   'this link was used before, or is older than a minute: run quorate dashboard again';
 
@@ -75,16 +70,6 @@ const toPage: Endpoint = {
   needs: 'public',
   answer: async (exchange) => exchange.send(302, { location: ROOT }, ''),
 };
-
-function calling(call: Call): Endpoint {
-  return {
-    needs: 'node',
-    async answer(exchange) {
-      const question = await parseQuestion(exchange);
-      json(exchange, await exchange.whileWaiting((signal) => call(question, signal)));
-    },
-  };
-}
 
 /** Accepts calls only from the page itself. Browsers do not let other pages send JSON here, or read the answer. */
 function guarded(endpoint: Endpoint, { access }: HttpContext): Endpoint {

@@ -9,10 +9,10 @@ import {
 import type { Value } from '../../common/base/index.ts';
 import { firstKeyword, splitStatements, surelyReadOnly } from '../../common/sql/index.ts';
 import type { Cell, SqlReport, StatementReport } from '../../dashboard/public.ts';
-import { type HttpContext, withDatabase } from '../context.ts';
+import { withDatabase } from '../context.ts';
 import { failureOf } from '../hrana/failure.ts';
 import { reading } from '../hrana/read-only.ts';
-import type { Call, DashboardOptions } from './call.ts';
+import type { Call } from './call.ts';
 
 /** Maximum number of rows shown. A person reads no more, and a query can use LIMIT and OFFSET. */
 const ROWS_MAX = 1_000;
@@ -31,47 +31,41 @@ const NOT_ASKED_FOR =
 
 /** As a batch of mode 'read', for which the engine asks SQLite whether the statement writes. */
 const READ = { kind: 'batch', mode: 'read' } as const;
+const WRITE = { kind: 'statement', mode: 'write' } as const;
+const NO_VALUES = { kind: 'positional', values: [], exact: true } as const;
 
-export function reportSql(dashboard: DashboardOptions, context: HttpContext): Call {
-  return async (question, signal) => {
-    const canWrite = dashboard.canWrite && !question.rights.readOnly;
-    const texts = splitStatements(question.text('sql'));
-    const isPlan = question.flag('isPlan');
-    const mayWrite = canWrite && !isPlan && question.flag('mayWrite');
-    const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
-    // Reads stay on this node, whose engine refuses all other statements.
-    const options: CallOptions = {
-      signal,
-      timeoutMs: QUERY_MS,
-      readFrom: dashboard.nodeAddress(),
-      consistency: question.flag('local') ? 'local' : undefined,
-    };
-    if (texts.length > STATEMENTS_MAX) {
-      const error = `more than ${STATEMENTS_MAX} statements: use quorate shell`;
-      return { statements: [], error };
+export const reportSql: Call = async (question, dashboard, signal): Promise<SqlReport> => {
+  const canWrite = dashboard.canWrite && !question.rights.readOnly;
+  const texts = splitStatements(question.text('sql'));
+  const isPlan = question.flag('isPlan');
+  const mayWrite = canWrite && !isPlan && question.flag('mayWrite');
+  const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
+  const limits = { signal, timeoutMs: QUERY_MS };
+  // Reads stay on this node, whose engine refuses all other statements.
+  const consistency = question.flag('local') ? 'local' : undefined;
+  const here: CallOptions = { ...limits, readFrom: dashboard.nodeAddress(), consistency };
+  if (texts.length > STATEMENTS_MAX) {
+    return { statements: [], error: `more than ${STATEMENTS_MAX} statements: use quorate shell` };
+  }
+  return await withDatabase(dashboard, question.database, async (database) => {
+    if (!mayWrite || texts.every(isPlainRead)) {
+      return await runAll(texts, (sql, rows) => {
+        const asked = isPlan ? `EXPLAIN QUERY PLAN ${sql}` : sql;
+        return reading(() => runOne(database, READ, asked, rows, here), refusal);
+      });
     }
-    return await withDatabase(context, question.database, async (database) => {
-      if (!mayWrite || texts.every(isPlainRead)) {
-        return await runAll(texts, (sql, rows) => {
-          const asked = isPlan ? `EXPLAIN QUERY PLAN ${sql}` : sql;
-          return reading(() => runOne(database, READ, asked, rows, options), refusal);
-        });
-      }
-      const connection = await database.connection({ signal });
-      const write = { kind: 'statement', mode: 'write' } as const;
-      const limits = { signal, timeoutMs: QUERY_MS };
-      try {
-        const report = await runAll(texts, (sql, rows) =>
-          runOne(connection, write, sql, rows, limits),
-        );
-        const isOpen = connection.inTransaction && report.error === undefined;
-        return isOpen ? { ...report, error: OPEN } : report;
-      } finally {
-        await connection.close();
-      }
-    });
-  };
-}
+    const connection = await database.connection({ signal });
+    try {
+      const report = await runAll(texts, (sql, rows) =>
+        runOne(connection, WRITE, sql, rows, limits),
+      );
+      const isOpen = connection.inTransaction && report.error === undefined;
+      return isOpen ? { ...report, error: OPEN } : report;
+    } finally {
+      await connection.close();
+    }
+  });
+};
 
 /** A read-only engine also refuses to explain statements that would change a setting. */
 function isPlainRead(sql: string): boolean {
@@ -88,7 +82,8 @@ async function runAll(texts: readonly string[], run: RunOne): Promise<SqlReport>
     const began = performance.now();
     try {
       const changed = await run(sql, rows);
-      statements.push({ ...rows.report(), sql, changed, ms: performance.now() - began });
+      const { columns, shown, cut } = rows;
+      statements.push({ columns, rows: shown, cut, sql, changed, ms: performance.now() - began });
     } catch (error) {
       return { statements, error: failureOf(error).message };
     }
@@ -107,18 +102,10 @@ async function runOne(
   // The rows of a write arrive after it is done, so there is nothing to stop.
   const enough = way.mode === 'read' || surelyReadOnly(sql) ? rows.enough : undefined;
   const signal = AbortSignal.any([options.signal, enough].filter((each) => each !== undefined));
-  const parameters = { kind: 'positional', values: [], exact: true } as const;
-  const request: DatabaseRequest = {
-    ...way,
-    statements: [{ sql, parameters }],
-    rows: () => rows.handler(),
-  };
+  const statements = [{ sql, parameters: NO_VALUES }];
+  const request = { ...way, statements, rows: () => rows.handler() };
   try {
-    const [result] = await runRaw(place, request, {
-      ...options,
-      signal,
-      integers: 'bigint',
-    });
+    const [result] = await runRaw(place, request, { ...options, signal, integers: 'bigint' });
     rows.columns = result?.columns ?? [];
     return changes(sql) ? (result?.rowsAffected ?? 0) : 0;
   } catch (error) {
@@ -138,9 +125,12 @@ function changes(sql: string): boolean {
 class ShownRows {
   readonly #sizeMax: number;
   readonly #enough = new AbortController();
+  /** Aborted when no further row will be shown. */
+  readonly enough = this.#enough.signal;
   columns: readonly string[] = [];
-  #rows: Cell[][] = [];
-  #cut: string | undefined;
+  shown: Cell[][] = [];
+  /** Why further rows are left out. */
+  cut: string | undefined;
   #attempts = 0;
   size = 0;
 
@@ -148,14 +138,9 @@ class ShownRows {
     this.#sizeMax = sizeMax;
   }
 
-  /** Aborted when no further row will be shown. */
-  get enough(): AbortSignal {
-    return this.#enough.signal;
-  }
-
   handler(): RowsHandler {
     const attempt = ++this.#attempts;
-    this.#rows = [];
+    this.shown = [];
     this.size = 0;
     return (_statement, columns, rows, taken) => {
       // Late rows of an abandoned attempt are ignored.
@@ -168,23 +153,19 @@ class ShownRows {
   }
 
   #add(row: readonly Value[]): void {
-    if (this.#cut !== undefined) return;
+    if (this.cut !== undefined) return;
     const cells = row.map(cellOf);
     const size = cells.reduce((sum: number, cell) => sum + sizeOf(cell), 2);
-    if (this.#rows.length >= ROWS_MAX) {
-      this.#cut = `the first ${ROWS_MAX} rows; LIMIT and OFFSET give others`;
+    if (this.shown.length >= ROWS_MAX) {
+      this.cut = `the first ${ROWS_MAX} rows; LIMIT and OFFSET give others`;
     } else if (this.size + size > this.#sizeMax) {
-      this.#cut = `${this.#rows.length} rows: more do not fit into one answer`;
+      this.cut = `${this.shown.length} rows: more do not fit into one answer`;
     } else {
-      this.#rows.push(cells);
+      this.shown.push(cells);
       this.size += size;
       return;
     }
     this.#enough.abort();
-  }
-
-  report(): Pick<StatementReport, 'columns' | 'rows' | 'cut'> {
-    return { columns: this.columns, rows: this.#rows, cut: this.#cut };
   }
 }
 

@@ -1,4 +1,4 @@
-import { Arrivals, type Database, type StatementResult } from '../../client/index.ts';
+import { Arrivals, type Database } from '../../client/index.ts';
 import { failureOf } from './failure.ts';
 import { bound, holds, type Statement, type Step, type StepEnd } from './request.ts';
 import { columnsJson, countersJson, rowJson } from './result-text.ts';
@@ -35,21 +35,16 @@ async function* stepEntries(
 ): AsyncGenerator<string, undefined, undefined> {
   const arrivals = new Arrivals();
   const abort = new AbortController();
-  const request = {
-    kind: 'statement',
-    statements: [bound(statement)],
-    ...arrivals.request,
-  } as const;
-  let known: StatementResult | undefined;
-  const ended = stream.run(request, abort.signal).finally(() => arrivals.end());
-  ended.then(
-    (result) => {
-      known = result;
-    },
-    () => undefined,
-  );
-  const begin = (columns: readonly string[], types: readonly string[]): string =>
-    `{"type":"step_begin","step":${step},"cols":${columnsJson(columns, types)}}`;
+  const statements = [bound(statement)];
+  // The column types come with the end, which a small result reaches at once.
+  let types: readonly string[] | undefined;
+  const ended = stream.run({ kind: 'statement', statements, ...arrivals.request }, abort.signal);
+  void ended
+    .then(({ columnTypes }) => (types = columnTypes))
+    .catch(() => undefined)
+    .finally(() => arrivals.end());
+  const begin = (columns: readonly string[], declared: readonly string[]): string =>
+    `{"type":"step_begin","step":${step},"cols":${columnsJson(columns, declared)}}`;
   try {
     let begun = false;
     for (;;) {
@@ -57,9 +52,8 @@ async function* stepEntries(
       const arrived = arrivals.shift();
       if (arrived === undefined) break;
       if (!begun) {
-        // The column types come with the end, which a small result reaches at once.
-        const types = await typesOf(statement.sql, arrived.columns, stream.database, () => known);
-        yield begin(arrived.columns, types);
+        const described = types ?? (await typesOf(statement.sql, arrived.columns, stream.database));
+        yield begin(arrived.columns, types ?? described);
         begun = true;
       }
       const rows = statement.wantsRows ? arrived.rows : [];
@@ -81,15 +75,11 @@ async function typesOf(
   sql: string,
   columns: readonly string[],
   database: Database,
-  result: () => StatementResult | undefined,
 ): Promise<readonly string[]> {
-  const known = result();
-  if (known !== undefined) return known.columnTypes;
   try {
     const description = await database.prepare(sql).describe();
-    const isSame = description.columns.join('\0') === columns.join('\0');
-    return result()?.columnTypes ?? (isSame ? description.columnTypes : []);
+    return description.columns.join('\0') === columns.join('\0') ? description.columnTypes : [];
   } catch {
-    return result()?.columnTypes ?? [];
+    return [];
   }
 }

@@ -41,33 +41,23 @@ async function describedWithin(
   const keyword = firstKeyword(sql);
   const { count, names } = placeholdersOf(sql);
   const values = Array.from({ length: count }, () => null);
-  const parameters = Array.from(
-    { length: count },
-    (_, i) => names.get(i + 1)?.replace(/^\?$/, '') ?? '',
-  );
+  const parameters = values.map((_, i) => names.get(i + 1)?.replace(/^\?$/, '') ?? '');
   // This shows errors, and that the text is a single statement, which may then become a part of another one.
   await connection.execute(keyword === 'EXPLAIN' ? sql : `EXPLAIN ${sql}`, values);
-  const changesNothing = {
-    readonly: READING.has(keyword),
-    columns: [],
-    columnTypes: [],
-    parameters,
-  };
-  if (!QUERIES.has(keyword)) return changesNothing;
+  const noQuery = { readonly: READING.has(keyword), columns: [], columnTypes: [], parameters };
+  if (!QUERIES.has(keyword)) return noQuery;
   const query = `SELECT * FROM (${statement.replace(/;\s*$/, '')}\n) LIMIT 0`;
   try {
     const { columns, columnTypes } = await connection.execute(query, values);
     return { readonly: true, columns: columns.map(asWritten), columnTypes, parameters };
   } catch (error) {
     // WITH can also begin statements that write.
-    if (error instanceof QuorateError && error.code === 'SQLITE_ERROR') return changesNothing;
+    if (error instanceof QuorateError && error.code === 'SQLITE_ERROR') return noQuery;
     throw error;
   }
 }
 
 function asWritten(name: string, position: number, columns: readonly string[]): string {
   const written = REPEATED.exec(name)?.[1];
-  return written !== undefined && columns.indexOf(written) < position && columns.includes(written)
-    ? written
-    : name;
+  return written !== undefined && columns.slice(0, position).includes(written) ? written : name;
 }

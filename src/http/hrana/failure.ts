@@ -1,6 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { HttpError } from '../http-error.ts';
-import { ProtocolError } from './fields.ts';
 
 export interface Failure {
   readonly message: string;
@@ -27,7 +26,6 @@ const TEXTS: Readonly<Record<string, (message: string) => string>> = {
  */
 export function failureOf(error: unknown): Failure {
   if (error instanceof HttpError) return { message: error.message, code: error.code };
-  if (error instanceof ProtocolError) return { message: error.message, code: 'PROTOCOL' };
   if (!(error instanceof QuorateError)) return { message: 'internal error', code: 'INTERNAL' };
   const { code, outcome } = error;
   const message = TEXTS[code]?.(error.message) ?? error.message;

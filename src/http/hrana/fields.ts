@@ -1,8 +1,13 @@
+import { HttpError } from '../http-error.ts';
+
 /** Error for data that does not follow the protocol. The client gets the text. */
-export class ProtocolError extends Error {
-  override readonly name = 'ProtocolError';
+export class ProtocolError extends HttpError {
+  constructor(message: string) {
+    super(400, 'PROTOCOL', message);
+  }
 }
 
+/** A JSON object. An optional field may be missing or null. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 export function recordOf(json: unknown, what: string): Fields {
@@ -25,15 +30,12 @@ export function integerOf(json: unknown, what: string): number {
   throw new ProtocolError(`${what} must be an integer`);
 }
 
-/** Returns an optional field; undefined if it is missing or null. */
-export function field(fields: Fields, name: string): unknown {
-  return fields[name] ?? undefined;
-}
-
-export function parseJson(text: string): unknown {
+export function parseRecord(text: string, what: string): Fields {
+  let json: unknown;
   try {
-    return JSON.parse(text);
+    json = JSON.parse(text);
   } catch {
     throw new ProtocolError('this is no JSON');
   }
+  return recordOf(json, what);
 }

@@ -3,7 +3,7 @@ import type { Timer } from '../../common/base/index.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
-import { enterStream } from '../places.ts';
+import { type Fields, textOf } from './fields.ts';
 import { SqlTexts } from './sql-texts.ts';
 import { SqlStream } from './stream.ts';
 
@@ -24,11 +24,7 @@ export interface HttpStream {
   readonly database: string;
   readonly texts: SqlTexts;
   readonly sql: SqlStream;
-  readonly client: string;
 }
-
-/** The client that requests a stream, and its rights. */
-type Caller = Pick<Exchange, 'client' | 'rights'>;
 
 /**
  * Open streams of HTTP clients, found by unguessable batons. Each request takes the stream out, and its answer contains
@@ -47,18 +43,37 @@ export class HttpStreams {
     this.context = context;
   }
 
-  /** Throws TOO_MANY_STREAMS. */
-  open(database: string, { client, rights }: Caller, isResumed = false): HttpStream {
-    const sql = new SqlStream(this.context.database(database), rights.readOnly, isResumed);
-    enterStream(this.context.streams, client);
-    return { database, texts: new SqlTexts(), sql, client };
+  /**
+   * Runs a request on the stream of its baton, or without one on a new stream. `work` resolves to the next baton, or to
+   * null if the stream ends. The stream also ends if the client goes. Throws HttpError and TOO_MANY_STREAMS.
+   */
+  async use(
+    exchange: Exchange,
+    { baton = null }: Fields,
+    work: (stream: HttpStream) => Promise<string | null>,
+  ): Promise<void> {
+    const stream =
+      baton === null ? this.#open(exchange, false) : this.#take(textOf(baton, 'baton'), exchange);
+    const stopWatching = exchange.whenAborted(() => stream.sql.close());
+    let next: string | null = null;
+    try {
+      next = await work(stream);
+    } finally {
+      stopWatching();
+      if (next === null || exchange.aborted) stream.sql.close();
+      else this.#park(stream, next);
+    }
   }
 
-  /** Returns the stream of a baton, and reserves it for this request. Throws HttpError. */
-  take(baton: string, database: string, caller: Caller): HttpStream {
-    const parked = this.#parked.get(baton);
+  #open(exchange: Exchange, isResumed: boolean): HttpStream {
+    const sql = new SqlStream(this.context, exchange, exchange.rights.readOnly, isResumed);
+    return { database: exchange.database, texts: new SqlTexts(), sql };
+  }
+
+  #take(baton: string, exchange: Exchange): HttpStream {
+    const { database, rights } = exchange;
     if (this.#expired.get(baton) === database) {
-      const stream = this.open(database, caller, true);
+      const stream = this.#open(exchange, true);
       this.#expired.delete(baton);
       return stream;
     }
@@ -66,45 +81,37 @@ export class HttpStreams {
       const message = `the stream has expired: ${IDLE_MS} ms have passed without a request, and what was open is rolled back; begin a new one`;
       throw new HttpError(400, 'STREAM_EXPIRED', message);
     }
-    const isSame =
-      parked?.stream.database === database && parked.stream.sql.readOnly === caller.rights.readOnly;
-    if (parked === undefined || !isSame) {
+    const { stream, timer } = this.#parked.get(baton) ?? {};
+    if (stream?.database !== database || stream.sql.readOnly !== rights.readOnly) {
       const message =
         'no stream has this baton: it was used, or another node has given it. Behind a load balancer each node needs the URL under which clients reach it (--http-url)';
       throw new HttpError(400, 'BATON', message);
     }
     this.#parked.delete(baton);
-    parked.timer.cancel();
-    if (!parked.stream.sql.isLost) return parked.stream;
-    this.close(parked.stream);
-    if (isReplaceable(parked.stream)) return this.open(database, caller, true);
+    timer?.cancel();
+    if (!stream.sql.isLost) return stream;
+    stream.sql.close();
+    if (isReplaceable(stream)) return this.#open(exchange, true);
     const message = 'the stream has ended, since the leader has changed: begin a new one';
     throw new HttpError(409, 'CONNECTION_LOST', message);
   }
 
   /** Keeps a stream for its next request, which will have this baton. */
-  park(stream: HttpStream, baton: string): void {
+  #park(stream: HttpStream, baton: string): void {
     const timer = this.context.clock.after(IDLE_MS, () => {
       this.#parked.delete(baton);
       this.#expired.set(baton, isReplaceable(stream) ? stream.database : undefined);
-      for (const oldest of this.#expired.keys()) {
-        if (this.#expired.size <= ENDED_MAX) break;
-        this.#expired.delete(oldest);
-      }
-      this.close(stream);
+      const [oldest] = this.#expired.keys();
+      if (this.#expired.size > ENDED_MAX) this.#expired.delete(oldest);
+      stream.sql.close();
     });
     this.#parked.set(baton, { stream, timer });
-  }
-
-  close({ sql, client }: HttpStream): void {
-    sql.close();
-    this.context.streams.leave(client);
   }
 
   closeAll(): void {
     for (const { stream, timer } of this.#parked.values()) {
       timer.cancel();
-      this.close(stream);
+      stream.sql.close();
     }
     this.#parked.clear();
   }

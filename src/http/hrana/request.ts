@@ -1,15 +1,7 @@
 import type { StatementText } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { firstKeyword, placeholdersOf } from '../../common/sql/index.ts';
-import {
-  type Fields,
-  field,
-  integerOf,
-  listOf,
-  ProtocolError,
-  recordOf,
-  textOf,
-} from './fields.ts';
+import { type Fields, integerOf, listOf, ProtocolError, recordOf, textOf } from './fields.ts';
 import type { SqlTexts } from './sql-texts.ts';
 import { decodeValue } from './value.ts';
 
@@ -23,13 +15,18 @@ export interface Statement {
   readonly wantsRows: boolean;
 }
 
-export function decodeStatement(json: unknown, texts: SqlTexts): Statement {
+/** Returns a statement without arguments. */
+export function bareStatement(sql: string, wantsRows: boolean): Statement {
+  return { sql, values: [], named: [], wantsRows };
+}
+
+function decodeStatement(json: unknown, texts: SqlTexts): Statement {
   const statement = recordOf(json, 'a statement');
   return {
     sql: texts.of(statement),
-    values: listOf(field(statement, 'args') ?? [], 'args').map(decodeValue),
-    named: listOf(field(statement, 'named_args') ?? [], 'named_args').map(decodeNamed),
-    wantsRows: field(statement, 'want_rows') !== false,
+    values: listOf(statement.args ?? [], 'args').map(decodeValue),
+    named: listOf(statement.named_args ?? [], 'named_args').map(decodeNamed),
+    wantsRows: statement.want_rows !== false,
   };
 }
 
@@ -95,7 +92,7 @@ export type StepEnd = 'ok' | 'error' | undefined;
 export function decodeBatch(json: unknown, texts: SqlTexts): readonly Step[] {
   return listOf(recordOf(json, 'a batch').steps, 'steps').map((each, number) => {
     const step = recordOf(each, 'a step');
-    const condition = field(step, 'condition');
+    const condition = step.condition ?? undefined;
     return {
       condition: condition === undefined ? undefined : decodeCondition(condition, number, 0),
       statement: decodeStatement(step.stmt, texts),
@@ -107,6 +104,7 @@ function decodeCondition(json: unknown, before: number, depth: number): Conditio
   if (depth > DEPTH_MAX) throw new ProtocolError(`a condition with more than ${DEPTH_MAX} levels`);
   const condition = recordOf(json, 'a condition');
   const { type } = condition;
+  const inner = (each: unknown): Condition => decodeCondition(each, before, depth + 1);
   switch (type) {
     case 'ok':
     case 'error': {
@@ -115,15 +113,10 @@ function decodeCondition(json: unknown, before: number, depth: number): Conditio
       throw new ProtocolError('a condition names a step that does not come before it');
     }
     case 'not':
-      return { type, condition: decodeCondition(condition.cond, before, depth + 1) };
+      return { type, condition: inner(condition.cond) };
     case 'and':
-    case 'or': {
-      const conditions = listOf(condition.conds, 'conds');
-      return {
-        type,
-        conditions: conditions.map((each) => decodeCondition(each, before, depth + 1)),
-      };
-    }
+    case 'or':
+      return { type, conditions: listOf(condition.conds, 'conds').map(inner) };
     case 'is_autocommit':
       return { type };
     default:

@@ -6,7 +6,7 @@ const SUSPECT = /\b(?:drop|pragma|attach|detach|temp|temporary)\b/i;
 
 /** Part of a script that runs as one request. */
 export interface ScriptPart {
-  readonly text: string;
+  text: string;
   /**
    * True for a single statement that may have to be refused (`SqlStream.run`). Other parts contain all statements up to
    * the next such one.
@@ -19,18 +19,11 @@ export function partsOf(script: string, isEach: boolean): readonly ScriptPart[] 
   if (isEach) return splitStatements(script).map((text) => ({ text, isStatement: true }));
   if (!SUSPECT.test(script)) return [{ text: script, isStatement: false }];
   const parts: ScriptPart[] = [];
-  let before: string[] = [];
-  const flush = (): void => {
-    if (before.length > 0) parts.push({ text: before.join('\n'), isStatement: false });
-    before = [];
-  };
-  for (const statement of splitStatements(script)) {
-    if (droppedTable(statement) === undefined && !leavesState(statement)) before.push(statement);
-    else {
-      flush();
-      parts.push({ text: statement, isStatement: true });
-    }
+  for (const text of splitStatements(script)) {
+    const isStatement = droppedTable(text) !== undefined || leavesState(text);
+    const last = parts.at(-1);
+    if (isStatement || last === undefined || last.isStatement) parts.push({ text, isStatement });
+    else last.text += `\n${text}`;
   }
-  flush();
   return parts;
 }

@@ -1,11 +1,11 @@
 import type { Exchange } from '../exchange.ts';
-import { HttpError } from '../http-error.ts';
 import type { Endpoint, Service } from '../service.ts';
+import { type Fields, parseRecord } from './fields.ts';
 import type { HttpStreams } from './http-streams.ts';
 import { answerCursor, answerPipeline } from './pipeline.ts';
 import { answerRequest, answerStatements } from './single-request.ts';
 
-type Answer = (exchange: Exchange, database: string, streams: HttpStreams) => Promise<void>;
+type Answer = (exchange: Exchange, body: Fields, streams: HttpStreams) => Promise<void>;
 
 const CALLS: Readonly<Record<string, Answer>> = {
   '': answerStatements,
@@ -22,15 +22,16 @@ const VERSION = /^v\d$/;
 /** Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. */
 export function hranaService(streams: HttpStreams): Service {
   return (method, path) => {
-    const [, name = '', call] = PATH.exec(path) ?? [];
+    const [, database = '', call] = PATH.exec(path) ?? [];
     if (call === undefined) return undefined;
     if (method === 'GET' && VERSION.test(call)) return isServed;
     const answer = CALLS[call];
     if (method !== 'POST' || answer === undefined) return undefined;
-    const database = databaseName(name);
     return {
-      needs: { database: database || streams.context.defaultDatabase },
-      answer: (exchange) => answer(exchange, database, streams),
+      needs: { database },
+      answer: async (exchange) => {
+        await answer(exchange, parseRecord(await exchange.body(), 'the body'), streams);
+      },
     };
   };
 }
@@ -40,12 +41,3 @@ const isServed: Endpoint = {
   needs: 'public',
   answer: async (exchange) => exchange.answer(200, 'text/plain', 'this version is served\n'),
 };
-
-/** Decodes a name from a URL. Throws HttpError. */
-export function databaseName(encoded: string): string {
-  try {
-    return decodeURIComponent(encoded);
-  } catch {
-    throw new HttpError(400, 'DATABASE_NAME', 'the name of the database in the URL cannot be read');
-  }
-}

@@ -3,22 +3,23 @@ import { firstKeyword, TRANSACTION_CONTROL } from '../../common/sql/index.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { type Failure, failureOf } from './failure.ts';
-import { field, listOf, ProtocolError, parseJson, recordOf, textOf } from './fields.ts';
+import { type Fields, listOf, ProtocolError, recordOf, textOf } from './fields.ts';
 import type { HttpStreams } from './http-streams.ts';
 import {
+  bareStatement,
   type Condition,
   decodeRequest,
   type Statement,
   type Step,
   type StreamRequest,
 } from './request.ts';
+import type { SqlTexts } from './sql-texts.ts';
 import { decodeValue, floatJson } from './value.ts';
 
 /** `POST v1/execute` and `v1/batch`: one Hrana request on a stream that ends with it. */
 export function answerRequest(type: 'execute' | 'batch') {
-  return async (exchange: Exchange, database: string, streams: HttpStreams): Promise<void> => {
-    const body = recordOf(parseJson(await exchange.body()), 'the body');
-    const text = await runAlone(exchange, database, streams, ({ texts }) =>
+  return async (exchange: Exchange, body: Fields, streams: HttpStreams): Promise<void> => {
+    const text = await runAlone(exchange, streams, (texts) =>
       decodeRequest({ ...body, type }, texts),
     );
     exchange.answer(200, 'application/json', text);
@@ -46,10 +47,9 @@ interface JsonBatch {
 /** `POST /`, from before Hrana: statements in one transaction, with plain JSON values. */
 export async function answerStatements(
   exchange: Exchange,
-  database: string,
+  body: Fields,
   streams: HttpStreams,
 ): Promise<void> {
-  const body = recordOf(parseJson(await exchange.body()), 'the body');
   const statements = listOf(body.statements, 'statements').map(decodeQuery);
   if (statements.some(({ sql }) => TRANSACTION_CONTROL.has(firstKeyword(sql)))) {
     throw new ProtocolError(
@@ -57,7 +57,7 @@ export async function answerStatements(
     );
   }
   const steps = transactionOf(statements);
-  const text = await runAlone(exchange, database, streams, () => ({ type: 'batch', steps }));
+  const text = await runAlone(exchange, streams, () => ({ type: 'batch', steps }));
   const { result }: JsonBatch = JSON.parse(text);
   const failure = result.step_errors.find((each) => each !== null) ?? undefined;
   if (failure !== undefined) throw new HttpError(400, failure.code, failure.message);
@@ -73,29 +73,27 @@ export async function answerStatements(
 /** Runs a request on a new stream, and returns the JSON of its response. */
 async function runAlone(
   exchange: Exchange,
-  database: string,
   streams: HttpStreams,
-  request: (stream: ReturnType<HttpStreams['open']>) => StreamRequest,
+  request: (texts: SqlTexts) => StreamRequest,
 ): Promise<string> {
-  const stream = streams.open(database, exchange);
-  const leave = exchange.whenAborted(() => stream.sql.close());
-  try {
-    return await stream.sql.answer(request(stream), exchange.share, true);
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    const { code, message } = failureOf(error);
-    const isOurs = error.retryable || error.outcome === 'unknown';
-    throw new HttpError(isOurs ? 503 : 400, code, message);
-  } finally {
-    leave();
-    streams.close(stream);
-  }
+  let response = '';
+  await streams.use(exchange, {}, async ({ sql, texts }) => {
+    try {
+      response = await sql.answer(request(texts), exchange.share, true);
+      return null;
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      const { code, message } = failureOf(error);
+      const isOurs = error.retryable || error.outcome === 'unknown';
+      throw new HttpError(isOurs ? 503 : 400, code, message);
+    }
+  });
+  return response;
 }
 
 function transactionOf(statements: readonly Statement[]): readonly Step[] {
-  const control = (sql: string): Statement => ({ sql, values: [], named: [], wantsRows: false });
   const isOpen: Condition = { type: 'not', condition: { type: 'is_autocommit' } };
-  const all = [control('BEGIN'), ...statements, control('COMMIT')];
+  const all = [bareStatement('BEGIN', false), ...statements, bareStatement('COMMIT', false)];
   const steps = all.map((statement, number): Step => {
     const before: Condition = { type: 'ok', step: number - 1 };
     const condition: Condition = { type: 'and', conditions: [before, isOpen] };
@@ -103,24 +101,17 @@ function transactionOf(statements: readonly Statement[]): readonly Step[] {
   });
   const committed: Condition = { type: 'ok', step: all.length - 1 };
   const condition: Condition = { type: 'not', condition: committed };
-  return [...steps, { statement: control('ROLLBACK'), condition }];
+  return [...steps, { statement: bareStatement('ROLLBACK', false), condition }];
 }
 
 function decodeQuery(json: unknown): Statement {
-  if (typeof json === 'string') return { sql: json, values: [], named: [], wantsRows: true };
+  if (typeof json === 'string') return bareStatement(json, true);
   const query = recordOf(json, 'a statement');
-  const parameters = field(query, 'params') ?? [];
-  return {
-    sql: textOf(query.q, 'q'),
-    values: Array.isArray(parameters) ? parameters.map(decodePlain) : [],
-    named: Array.isArray(parameters)
-      ? []
-      : Object.entries(recordOf(parameters, 'params')).map(([name, value]) => [
-          name,
-          decodePlain(value),
-        ]),
-    wantsRows: true,
-  };
+  const bare = bareStatement(textOf(query.q, 'q'), true);
+  const parameters = query.params ?? [];
+  if (Array.isArray(parameters)) return { ...bare, values: parameters.map(decodePlain) };
+  const named = Object.entries(recordOf(parameters, 'params'));
+  return { ...bare, named: named.map(([name, value]) => [name, decodePlain(value)]) };
 }
 
 function decodePlain(json: unknown): Value {

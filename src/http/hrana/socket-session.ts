@@ -1,17 +1,16 @@
 import type { RawData, WebSocket } from 'ws';
 import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.ts';
-import { ALL_RIGHTS, type Rights, requireRight } from '../access.ts';
+import { ALL_RIGHTS, type Rights } from '../access.ts';
 import type { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';
-import { enterStream } from '../places.ts';
 import { type Failure, failureOf } from './failure.ts';
-import { type Fields, field, integerOf, ProtocolError, parseJson, recordOf } from './fields.ts';
+import { type Fields, integerOf, ProtocolError, parseRecord, recordOf } from './fields.ts';
 import { decodeBatch, decodeRequest } from './request.ts';
 import { type SocketCursor, SocketStream } from './socket-stream.ts';
 import { SqlTexts } from './sql-texts.ts';
-import { SqlStream } from './stream.ts';
+import { type Caller, SqlStream } from './stream.ts';
 
 /** Codes for closing a WebSocket (RFC 6455 §7.4.1). */
 const CLOSE = { protocol: 1002, binary: 1003, refused: 1008 } as const;
@@ -27,10 +26,8 @@ const PING_MS = 30_000;
 /** How long a token counts as valid after a check. The next request waits for another check. */
 const CHECK_MS = 1_000;
 
-export interface SocketOptions {
+export interface SocketOptions extends Caller {
   readonly context: HttpContext;
-  readonly database: string;
-  readonly client: string;
   /** Shown with the request for the WebSocket. */
   readonly token: string | undefined;
 }
@@ -85,7 +82,7 @@ export class SocketSession {
     }
     try {
       const text = String(data);
-      const message = recordOf(parseJson(text), 'a message');
+      const message = parseRecord(text, 'a message');
       if (message.type === 'request' && this.#isCheckDue) {
         this.#check(this.#checkAgain());
         this.#receive(data, isBinary);
@@ -98,7 +95,7 @@ export class SocketSession {
 
   #take(message: Fields, characters: number): void {
     if (message.type === 'hello') {
-      const jwt = field(message, 'jwt') ?? this.#options.token;
+      const jwt = message.jwt ?? this.#options.token;
       this.#check(this.#hello(jwt === undefined ? undefined : String(jwt)));
       return;
     }
@@ -155,11 +152,9 @@ export class SocketSession {
   }
 
   /** Throws HttpError and QuorateError. */
-  async #rightsOf(token: string | undefined): Promise<Rights> {
+  #rightsOf(token: string | undefined): Promise<Rights> {
     const { context, database } = this.#options;
-    const rights = await context.access.rightsOf(token);
-    requireRight(rights, database || context.defaultDatabase);
-    return rights;
+    return context.access.opening(token, database || context.defaultDatabase);
   }
 
   #refuse(error: Failure): void {
@@ -209,14 +204,8 @@ export class SocketSession {
         this.#openStream(integerOf(request.stream_id, 'stream_id'));
         return '{"type":"open_stream"}';
       case 'close_stream':
-        await this.#closeStream(integerOf(request.stream_id, 'stream_id'));
+        await taken(this.#streams, integerOf(request.stream_id, 'stream_id'))?.end();
         return '{"type":"close_stream"}';
-      case 'store_sql':
-        this.#texts.store(request);
-        return '{"type":"store_sql"}';
-      case 'close_sql':
-        this.#texts.remove(request);
-        return '{"type":"close_sql"}';
       case 'open_cursor':
         await this.#openCursor(request);
         return '{"type":"open_cursor"}';
@@ -225,34 +214,22 @@ export class SocketSession {
         return (await this.#cursor(request)).fetch(count, share);
       }
       case 'close_cursor': {
-        const id = integerOf(request.cursor_id, 'cursor_id');
-        const cursor = this.#cursors.get(id);
-        this.#cursors.delete(id);
-        await cursor?.then(
-          (opened) => opened.close(),
-          () => undefined,
-        );
+        const cursor = await taken(this.#cursors, integerOf(request.cursor_id, 'cursor_id'));
+        await cursor?.close();
         return '{"type":"close_cursor"}';
       }
       default:
-        return this.#stream(request).answer(decodeRequest(request, this.#texts), share);
+        return (
+          this.#texts.answer(request) ??
+          this.#stream(request).answer(decodeRequest(request, this.#texts), share)
+        );
     }
   }
 
   #openStream(id: number): void {
-    const { context, client, database } = this.#options;
     if (this.#streams.has(id)) throw new ProtocolError(`the stream ${id} is open already`);
-    const sql = new SqlStream(context.database(database), must(this.#rights).readOnly);
-    enterStream(context.streams, client);
+    const sql = new SqlStream(this.#options.context, this.#options, must(this.#rights).readOnly);
     this.#streams.set(id, new SocketStream(sql));
-  }
-
-  async #closeStream(id: number): Promise<void> {
-    const stream = this.#streams.get(id);
-    if (stream === undefined) return;
-    this.#streams.delete(id);
-    await stream.end();
-    this.#options.context.streams.leave(this.#options.client);
   }
 
   #stream(request: Fields): SocketStream {
@@ -269,7 +246,7 @@ export class SocketSession {
     if (this.#cursors.has(id)) throw new ProtocolError(`the cursor ${id} is open already`);
     const steps = decodeBatch(request.batch, this.#texts);
     const opened = this.#stream(request).openCursor(steps);
-    // A cursor that fails also keeps its number until it is closed.
+    // Requests for the cursor may arrive before it has its turn.
     this.#cursors.set(id, opened);
     await opened;
   }
@@ -315,10 +292,14 @@ export class SocketSession {
 
   #ended(): void {
     this.#timer.cancel();
-    for (const stream of this.#streams.values()) {
-      stream.close();
-      this.#options.context.streams.leave(this.#options.client);
-    }
+    for (const { sql } of this.#streams.values()) sql.close();
     this.#streams.clear();
   }
+}
+
+/** Removes an entry and returns it. */
+function taken<T>(entries: Map<number, T>, id: number): T | undefined {
+  const entry = entries.get(id);
+  entries.delete(id);
+  return entry;
 }

@@ -7,66 +7,50 @@ import type { SqlStream } from './stream.ts';
 /** Maximum length of a cursor's entries in one answer, in characters. A single longer entry is sent alone. */
 const FETCH_CHARACTERS = 256 * 1024;
 
-interface Task {
-  readonly isEnd: boolean;
-  run(isLast: boolean): Promise<void>;
-}
-
 /** A stream of a WebSocket. Its requests run in the order of their arrival. */
 export class SocketStream {
-  readonly #sql: SqlStream;
-  readonly #tasks: Task[] = [];
-  #isRunning = false;
+  readonly sql: SqlStream;
+  /** Resolves when all requests so far have run. */
+  #done: Promise<unknown> = Promise.resolve();
+  #requests = 0;
+  /** Number of the request before the end, once the client has asked for the end. */
+  #last: number | undefined;
   #cursor: SocketCursor | undefined;
 
   constructor(sql: SqlStream) {
-    this.#sql = sql;
+    this.sql = sql;
   }
 
   answer(request: StreamRequest, share: Share): Promise<string> {
-    return this.#inTurn(false, (isLast) => this.#sql.answer(request, share, isLast));
+    return this.#inTurn((isLast) => this.sql.answer(request, share, isLast));
   }
 
   /** Opens a cursor, which has the stream for itself until it is closed. */
   openCursor(steps: readonly Step[]): Promise<SocketCursor> {
-    return new Promise((resolve, reject) => {
-      this.#inTurn(false, async (isLast) => {
-        const cursor = new SocketCursor(cursorEntries(this.#sql, steps));
-        this.#cursor = cursor;
-        resolve(cursor);
-        if (isLast) void cursor.close();
-        await cursor.closed;
+    return new Promise((resolve) => {
+      void this.#inTurn(async (isLast) => {
+        this.#cursor = new SocketCursor(cursorEntries(this.sql, steps));
+        resolve(this.#cursor);
+        if (isLast) void this.#cursor.close();
+        await this.#cursor.closed;
         this.#cursor = undefined;
-      }).catch(reject);
+      });
     });
   }
 
   /** Closes the stream, and an open cursor, after all earlier requests. */
   end(): Promise<void> {
+    this.#last = this.#requests;
     void this.#cursor?.close();
-    return this.#inTurn(true, async () => this.#sql.close());
+    return this.#inTurn(async () => this.sql.close());
   }
 
-  close(): void {
-    this.#sql.close();
-  }
-
-  #inTurn<T>(isEnd: boolean, work: (isLast: boolean) => Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const run = (isLast: boolean): Promise<void> => work(isLast).then(resolve, reject);
-      this.#tasks.push({ isEnd, run });
-      if (this.#isRunning) return;
-      this.#isRunning = true;
-      // By then the list contains all requests that arrived together.
-      queueMicrotask(() => void this.#runAll());
-    });
-  }
-
-  async #runAll(): Promise<void> {
-    for (let task = this.#tasks.shift(); task !== undefined; task = this.#tasks.shift()) {
-      await task.run(this.#tasks[0]?.isEnd === true);
-    }
-    this.#isRunning = false;
+  /** The work begins in a microtask at the earliest, when all requests that arrived together are known. */
+  #inTurn<T>(work: (isLast: boolean) => Promise<T>): Promise<T> {
+    const number = ++this.#requests;
+    const result = this.#done.then(() => work(number === this.#last));
+    this.#done = result.catch(() => undefined);
+    return result;
   }
 }
 

@@ -1,5 +1,5 @@
 import { LIMITS, QuorateError } from '../../common/base/index.ts';
-import { type Fields, field, integerOf, ProtocolError, textOf } from './fields.ts';
+import { type Fields, integerOf, ProtocolError, textOf } from './fields.ts';
 
 /** As many texts as a connection may have prepared statements. */
 const TEXTS_MAX = LIMITS.statementsPerConnection;
@@ -17,9 +17,15 @@ export class SqlTexts {
     return this.#texts.size === 0;
   }
 
-  store(request: Fields): void {
-    const id = integerOf(request.sql_id, 'sql_id');
-    const sql = textOf(request.sql, 'sql');
+  /** Returns the JSON of the response to `store_sql` or `close_sql`; undefined for other requests. */
+  answer({ type, sql_id: id, sql }: Fields): string | undefined {
+    if (type === 'store_sql') this.#store(integerOf(id, 'sql_id'), textOf(sql, 'sql'));
+    else if (type === 'close_sql') this.#remove(integerOf(id, 'sql_id'));
+    else return undefined;
+    return `{"type":"${type}"}`;
+  }
+
+  #store(id: number, sql: string): void {
     if (this.#texts.has(id)) throw new ProtocolError(`the text ${id} is stored already`);
     if (this.#texts.size >= TEXTS_MAX || this.#characters + sql.length > CHARACTERS_MAX) {
       const message = `more than ${TEXTS_MAX} stored texts, or ${CHARACTERS_MAX} characters in them: close some`;
@@ -29,24 +35,21 @@ export class SqlTexts {
     this.#characters += sql.length;
   }
 
-  remove(request: Fields): void {
-    const id = integerOf(request.sql_id, 'sql_id');
+  #remove(id: number): void {
     this.#characters -= this.#texts.get(id)?.length ?? 0;
     this.#texts.delete(id);
   }
 
   /** Returns the SQL of a request or statement, which contains it directly or as the number of a text. */
   of(fields: Fields): string {
-    const sql = field(fields, 'sql');
-    const id = field(fields, 'sql_id');
+    const sql = fields.sql ?? undefined;
+    const id = fields.sql_id ?? undefined;
     if ((sql === undefined) === (id === undefined)) {
       throw new ProtocolError('exactly one of sql and sql_id must be given');
     }
     if (id === undefined) return textOf(sql, 'sql');
     const text = this.#texts.get(integerOf(id, 'sql_id'));
-    if (text === undefined) {
-      throw new QuorateError('TEXT_NOT_FOUND', `no text ${String(id)} is stored`);
-    }
-    return text;
+    if (text !== undefined) return text;
+    throw new QuorateError('TEXT_NOT_FOUND', `no text ${String(id)} is stored`);
   }
 }

@@ -17,10 +17,13 @@ import {
   TRANSACTION_CONTROL,
 } from '../../common/sql/index.ts';
 import type { Share } from '../budget.ts';
+import type { HttpContext } from '../context.ts';
+import { enterStream } from '../places.ts';
 import { describe } from './description.ts';
 import { failureOf } from './failure.ts';
 import { reading, requireReading, withoutTurn } from './read-only.ts';
 import {
+  bareStatement,
   bound,
   holds,
   type Statement,
@@ -54,11 +57,15 @@ interface StepAnswer {
   readonly error: string;
 }
 
-const SKIPPED: Promise<StepAnswer> = Promise.resolve({
-  end: undefined,
-  result: 'null',
-  error: 'null',
-});
+const SKIPPED: StepAnswer = { end: undefined, result: 'null', error: 'null' };
+
+/** The client of a stream. */
+export interface Caller {
+  /** Its address. */
+  readonly client: string;
+  /** The name in its URL; '' = the default. */
+  readonly database: string;
+}
 
 /**
  * A stream of the protocol: one SQLite connection at the leader, with one request after another. It opens the
@@ -73,7 +80,6 @@ export class SqlStream {
   #opening: Promise<DatabaseConnection> | undefined;
   /** True if `PRAGMA query_only` is set for a read-only transaction. */
   #readsOnly = false;
-
   /** True if an error has ended the transaction, and the node has not been told that the client knows it. */
   #isRolledBack = false;
   /** True if the connection is lost, together with its settings and temporary tables. */
@@ -82,9 +88,13 @@ export class SqlStream {
   #hasState = false;
   /** True if this stream continues an expired one, so that the client's earlier changes are unknown. */
   #isResumed: boolean;
+  /** Frees the stream's place; undefined after that. */
+  #leave: (() => void) | undefined;
 
-  constructor(database: Database, readOnly: boolean, isResumed = false) {
-    this.database = database;
+  /** Throws TOO_MANY_STREAMS. */
+  constructor(context: HttpContext, caller: Caller, readOnly: boolean, isResumed = false) {
+    this.database = context.database(caller.database);
+    this.#leave = enterStream(context.streams, caller.client);
     this.readOnly = readOnly;
     this.#isResumed = isResumed;
   }
@@ -111,8 +121,7 @@ export class SqlStream {
    * only changes its connection is refused. Throws QuorateError.
    */
   async answer(request: StreamRequest, share: Share, isLast: boolean): Promise<string> {
-    const { type } = request;
-    switch (type) {
+    switch (request.type) {
       case 'execute':
         return `{"type":"execute","result":${await this.#execute(request.statement, share, isLast)}}`;
       case 'batch':
@@ -155,8 +164,11 @@ export class SqlStream {
     const parts = partsOf(sql, this.readOnly);
     for (const [number, { text, isStatement }] of parts.entries()) {
       if (isStatement) {
-        const statement = { sql: text, values: [], named: [], wantsRows: false };
-        await this.#execute(statement, share, isLast && number === parts.length - 1);
+        await this.#execute(
+          bareStatement(text, false),
+          share,
+          isLast && number === parts.length - 1,
+        );
       } else {
         const connection = await this.#open();
         await this.#noticing(() => connection.executeMultiple(text));
@@ -243,15 +255,12 @@ export class SqlStream {
       if (whole !== undefined) return whole;
     }
     const ends: StepEnd[] = [];
-    const answers: Promise<StepAnswer>[] = [];
+    const answers: (StepAnswer | Promise<StepAnswer>)[] = [];
     const answer = async (statement: Statement): Promise<StepAnswer> => {
       const endsAll = isLast && statement === steps.at(-1)?.statement;
       try {
-        return {
-          end: 'ok',
-          result: await this.#execute(statement, share, endsAll),
-          error: 'null',
-        };
+        const result = await this.#execute(statement, share, endsAll);
+        return { end: 'ok', result, error: 'null' };
       } catch (failure) {
         return { end: 'error', result: 'null', error: JSON.stringify(failureOf(failure)) };
       }
@@ -286,6 +295,8 @@ export class SqlStream {
   /** Ends running statements, and rolls an open transaction back. */
   close(): void {
     void this.database.close();
+    this.#leave?.();
+    this.#leave = undefined;
   }
 }
 

@@ -1,5 +1,5 @@
 import { isInt64, type Value } from '../../common/base/index.ts';
-import { field, ProtocolError, recordOf, textOf } from './fields.ts';
+import { ProtocolError, recordOf, textOf } from './fields.ts';
 
 const INTEGER = /^[+-]?\d{1,20}$/;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
@@ -11,23 +11,22 @@ export function decodeValue(json: unknown): Value {
     case 'null':
       return null;
     case 'integer':
-      return decodeInteger(value);
+      return decodeInteger(value.value);
     case 'float':
     // The backend for Django uses this name.
     case 'real':
       if (typeof value.value === 'number') return value.value;
       throw new ProtocolError('the value of a float must be a number');
     case 'text':
-      return textOf(field(value, 'value'), 'the value of a text');
+      return textOf(value.value, 'the value of a text');
     case 'blob':
-      return decodeBlob(textOf(field(value, 'base64'), 'the base64 of a blob'));
+      return decodeBlob(textOf(value.base64, 'the base64 of a blob'));
     default:
       throw new ProtocolError('the type of a value must be null, integer, float, text or blob');
   }
 }
 
-function decodeInteger(value: Readonly<Record<string, unknown>>): bigint {
-  const text = value.value;
+function decodeInteger(text: unknown): bigint {
   if (typeof text !== 'string' || !INTEGER.test(text)) {
     throw new ProtocolError('the value of an integer must be its digits as a text');
   }
