@@ -25,3 +25,13 @@ export function useAnswer<T>(name: string, question: object, again = 0): Answer<
   }, [name, asked]);
   return answer;
 }
+
+/** Returns a number that grows at this interval, and renders the component again each time. */
+export function useTicks(everyMs: number): number {
+  const [ticks, setTicks] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setTicks((before) => before + 1), everyMs);
+    return () => clearInterval(timer);
+  }, [everyMs]);
+  return ticks;
+}

@@ -64,12 +64,8 @@ function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }
     if (box === null) return;
     const draw = (): void => {
       chart.current?.destroy();
-      const size = { width: box.clientWidth, height };
-      chart.current = new UPlot(
-        settings({ ...latest.current, ...size, isTime, isBytes }),
-        latest.current.data,
-        box,
-      );
+      const options = settings({ ...latest.current, height, isTime, isBytes }, box.clientWidth);
+      chart.current = new UPlot(options, latest.current.data, box);
     };
     draw();
     const resized = new ResizeObserver(() => {
@@ -93,14 +89,9 @@ function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }
 /** Steps of an axis, from a byte to a pebibyte. */
 const POWERS_OF_2 = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
-interface Settings extends Pick<ChartProps, 'lines' | 'text'> {
-  readonly isTime: boolean;
-  readonly isBytes: boolean;
-  readonly width: number;
-  readonly height: number;
-}
+type Look = Required<Omit<ChartProps, 'title' | 'hint' | 'x'>>;
 
-function settings({ lines, text, isTime, isBytes, width, height }: Settings): UPlot.Options {
+function settings({ lines, text, isTime, isBytes, height }: Look, width: number): UPlot.Options {
   const style = getComputedStyle(document.documentElement);
   const color = (name: string): string => style.getPropertyValue(`--${name}`).trim();
   const axis: UPlot.Axis = {

@@ -33,48 +33,41 @@ export function ClusterMap({ members, chosen, choose }: MapProps) {
       y: (isFlat ? 58 : 50) + Math.sin(angle) * 37,
     };
   });
+  const at = (x: number, y: number) => ({ left: `${x}%`, top: `${y}%` });
   const leader = placed.find(({ member }) => member.leader && member.answers);
+  const links = placed.flatMap((to) => (leader && to !== leader ? [{ ...to, leader }] : []));
+  const lagging = links.filter(
+    ({ member }) => !member.leader && member.answers && (member.lag ?? 0) >= LAG_SHOWN,
+  );
   return (
     <div class={`map of-${shown.length}`}>
       <svg aria-hidden="true">
-        {leader !== undefined &&
-          placed
-            .filter((each) => each !== leader)
-            .map((each) => (
-              <line
-                key={each.member.address}
-                class={`link ${linkState(each.member)}`}
-                x1={`${leader.x}%`}
-                y1={`${leader.y}%`}
-                x2={`${each.x}%`}
-                y2={`${each.y}%`}
-              />
-            ))}
+        {links.map(({ member, x, y, leader }) => (
+          <line
+            key={member.address}
+            class={`link ${linkState(member)}`}
+            x1={`${leader.x}%`}
+            y1={`${leader.y}%`}
+            x2={`${x}%`}
+            y2={`${y}%`}
+          />
+        ))}
       </svg>
-      {leader !== undefined &&
-        placed
-          .filter(
-            ({ member }) => !member.leader && member.answers && (member.lag ?? 0) >= LAG_SHOWN,
-          )
-          .map(({ member, x, y }) => (
-            <span
-              key={member.address}
-              class="lag"
-              style={{ left: `${(x + leader.x) / 2}%`, top: `${(y + leader.y) / 2}%` }}
-            >
-              {numberText(member.lag)} behind
-            </span>
-          ))}
+      {lagging.map(({ member, x, y, leader }) => (
+        <span key={member.address} class="lag" style={at((x + leader.x) / 2, (y + leader.y) / 2)}>
+          {numberText(member.lag)} behind
+        </span>
+      ))}
       {placed.map(({ member, x, y }) => (
         <button
           key={member.address}
           type="button"
           class={`member ${stateOf(member)}`}
           aria-pressed={chosen === member.address}
-          style={{ left: `${x}%`, top: `${y}%` }}
+          style={at(x, y)}
           onClick={() => choose(member.address)}
         >
-          <b>{member.leader && member.answers ? 'Leader' : roleText(member)}</b>
+          <b>{roleText(member)}</b>
           <span class="address">{member.address}</span>
           <small>{stateText(member)}</small>
         </button>
@@ -92,12 +85,12 @@ function linkState({ answers, problem }: MemberReport): string {
 }
 
 export function stateOf(member: MemberReport): string {
-  if (!member.answers) return 'bad';
-  if (member.problem !== undefined) return 'slow';
-  return member.leader ? 'leader' : 'good';
+  const state = linkState(member);
+  return state === 'good' && member.leader ? 'leader' : state;
 }
 
-export function roleText({ role }: MemberReport): string {
+export function roleText({ role, leader, answers }: MemberReport): string {
+  if (leader && answers) return 'Leader';
   return role === '' ? 'No member' : `${role.charAt(0).toUpperCase()}${role.slice(1)}`;
 }
 

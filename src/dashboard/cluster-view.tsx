@@ -1,11 +1,13 @@
 import { useState } from 'preact/hooks';
+import type { ProfileReport } from '../common/metrics/public.ts';
 import { Chart, COLORS, type Line } from './chart.tsx';
 import { ClusterMap, roleText, stateOf } from './cluster-map.tsx';
-import { bytesText, dayText, durationText, numberText, timeText } from './format.ts';
+import { bytesText, durationText, numberText, timeText } from './format.ts';
 import type { MemberSample, Sample } from './history.ts';
 import { MemberActions } from './member-actions.tsx';
 import { PageLink } from './page-link.tsx';
 import type { ClusterReport, MemberReport } from './public.ts';
+import { type Column, Table } from './table.tsx';
 import type { ViewProps } from './view.ts';
 
 /** Whether all is well, at a glance; then who is there, and how much is going on. */
@@ -48,10 +50,14 @@ export function ClusterView({ live, cluster }: ViewProps) {
             <MemberActions key={member.address} member={member} canWrite={canWrite} />
           )}
         </section>
-        <Charts samples={live.history.samples} cluster={cluster} />
+        <Charts live={live} cluster={cluster} />
       </div>
       <section class="panel scrolls">
-        <MemberTable members={members} own={cluster.address} />
+        <Table
+          columns={memberColumns(cluster.address)}
+          rows={members}
+          keyOf={(row) => row.address}
+        />
       </section>
     </>
   );
@@ -87,33 +93,30 @@ function shortNames(members: readonly MemberReport[]): readonly string[] {
   return isEnough ? hosts : members.map(({ address }) => address.replace(/^.*:/, ':'));
 }
 
-interface ChartsProps {
-  readonly samples: readonly Sample[];
-  readonly cluster: ClusterReport;
-}
+type Measure<T> = (sample: T) => number | undefined;
 
-function Charts({ samples, cluster: { members } }: ChartsProps) {
+function Charts({ live, cluster: { members } }: Omit<ViewProps, 'hash'>) {
+  const { samples } = live.history;
   const x = samples.map(({ at }) => at);
   const names = shortNames(members);
-  const line = (
-    label: string,
-    color: Line['color'],
-    value: (sample: Sample) => Line['values'][0],
-  ) => ({ label, color, values: samples.map(value) }) satisfies Line;
-  const ofEach = (value: (member: MemberSample) => Line['values'][0]): readonly Line[] =>
+  const line = (label: string, color: Line['color'], value: Measure<Sample>): Line => {
+    return { label, color, values: samples.map(value) };
+  };
+  const ofEach = (value: Measure<MemberSample>): readonly Line[] =>
     COLORS.slice(0, members.length).map((color, at) =>
       line(names[at] ?? '', color, (sample) => {
         const member = sample.members.get(members[at]?.address ?? '');
         return member && value(member);
       }),
     );
+  const counts = { x, text: numberText };
+  const bytes = { x, text: bytesText, isBytes: true };
   return (
     <section class="charts" aria-label="The last minutes">
       <Chart
         title="Commits per second"
-        x={x}
-        text={numberText}
         lines={[line('', 'accent', ({ commitsPerSecond }) => commitsPerSecond)]}
+        {...counts}
       />
       <Chart
         title="Latency"
@@ -128,107 +131,73 @@ function Charts({ samples, cluster: { members } }: ChartsProps) {
       <Chart
         title="Behind"
         hint="Log entries that the leader has and a member has not"
-        x={x}
-        text={numberText}
         lines={ofEach(({ lag }) => lag)}
+        {...counts}
       />
       <Chart
         title="Memory"
         hint="Of the process of each member"
-        x={x}
-        text={bytesText}
-        isBytes
         lines={ofEach(({ residentBytes }) => residentBytes)}
+        {...bytes}
       />
       <Chart
         title="Log"
         hint="Log and snapshots on the disk of each member"
-        x={x}
-        text={bytesText}
-        isBytes
         lines={ofEach(({ logBytes }) => logBytes)}
+        {...bytes}
       />
-      <Chart
-        title="Free disk"
-        x={x}
-        text={bytesText}
-        isBytes
-        lines={ofEach(({ freeBytes }) => freeBytes)}
-      />
+      <Chart title="Free disk" lines={ofEach(({ freeBytes }) => freeBytes)} {...bytes} />
     </section>
   );
 }
 
 function latencyText(ms: number | undefined): string {
-  return ms === undefined ? '' : ms === 0 ? '0' : durationText(ms);
+  if (ms === undefined) return '';
+  return ms === 0 ? '0' : durationText(ms);
 }
 
-/** A difference that one slow answer explains is none. */
-const CLOCK_MS = 2_000;
-
-/** `own`: whose page this is. */
-function MemberTable({
-  members,
-  own,
-}: {
-  readonly members: readonly MemberReport[];
-  readonly own: string;
-}) {
-  return (
-    <table>
-      <thead>
-        <tr>
-          <th>Member</th>
-          <th>Role</th>
-          <th class="number">Behind</th>
-          <th class="number">Term</th>
-          <th class="number">Applied</th>
-          <th class="number">Log</th>
-          <th class="number">Free disk</th>
-          <th class="number">Data in memory</th>
-          <th>Version</th>
-          <th class="number">Runs for</th>
-          <th>Certificate ends</th>
-          <th class="number">Clock</th>
-        </tr>
-      </thead>
-      <tbody>
-        {members.map((member) => (
-          <tr key={member.address}>
-            <td>
-              <span class={`dot ${stateOf(member)}`} /> <code>{member.address}</code>{' '}
-              {member.address !== own && <PageLink member={member} />}
-            </td>
-            <td>{member.leader && member.answers ? 'Leader' : roleText(member)}</td>
-            <td class="number">{member.answers ? numberText(member.lag) : 'silent'}</td>
-            <td class="number">{numberText(member.term)}</td>
-            <td class="number">{numberText(member.applied)}</td>
-            <td class="number">{bytesText(member.logBytes)}</td>
-            <ProfileCells member={member} />
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  );
-}
-
-function ProfileCells({ member: { profile, clockMs = 0 } }: { readonly member: MemberReport }) {
-  if (profile === undefined) return <td colSpan={6} />;
-  const { version, startedAt, at, freeBytes, certificateEndsAt } = profile;
-  const { dataBytes, dataBytesInMemory } = profile;
-  const isOff = Math.abs(clockMs) >= CLOCK_MS;
-  return (
+/** `own`: address of the node that serves this page. */
+function memberColumns(own: string): readonly Column<MemberReport>[] {
+  const name = (member: MemberReport) => (
     <>
-      <td class="number">{bytesText(freeBytes)}</td>
-      <td class="number">
-        {bytesText(dataBytesInMemory)} of {bytesText(dataBytes)}
-      </td>
-      <td>{version}</td>
-      <td class="number">{durationText(at - startedAt)}</td>
-      <td>{certificateEndsAt === undefined ? 'none' : dayText(certificateEndsAt)}</td>
-      <td class="number">
-        {isOff ? `${durationText(Math.abs(clockMs))} ${clockMs > 0 ? 'ahead' : 'behind'}` : 'same'}
-      </td>
+      <span class={`dot ${stateOf(member)}`} /> <code>{member.address}</code>{' '}
+      {member.address !== own && <PageLink member={member} />}
     </>
   );
+  return [
+    ['Member', name],
+    ['Role', roleText],
+    ['Behind', ({ answers, lag }) => (answers ? numberText(lag) : 'silent'), 'number'],
+    ['Term', ({ term }) => numberText(term), 'number'],
+    ['Applied', ({ applied }) => numberText(applied), 'number'],
+    ['Log', ({ logBytes }) => bytesText(logBytes), 'number'],
+    ['Free disk', ({ profile }) => bytesText(profile?.freeBytes), 'number'],
+    ['Data in memory', ({ profile }) => profile && memoryText(profile), 'number'],
+    ['Version', ({ profile }) => profile?.version],
+    [
+      'Runs for',
+      ({ profile }) => profile && durationText(profile.at - profile.startedAt),
+      'number',
+    ],
+    ['Certificate ends', ({ profile }) => profile && certificateText(profile)],
+    ['Clock', ({ profile, clockMs }) => profile && clockText(clockMs), 'number'],
+  ];
+}
+
+function memoryText({ dataBytes, dataBytesInMemory }: ProfileReport): string {
+  return `${bytesText(dataBytesInMemory)} of ${bytesText(dataBytes)}`;
+}
+
+function certificateText({ certificateEndsAt }: ProfileReport): string {
+  return certificateEndsAt === undefined
+    ? 'none'
+    : new Date(certificateEndsAt).toLocaleDateString();
+}
+
+/** One slow answer can explain a smaller difference between clocks. */
+const CLOCK_MS = 2_000;
+
+function clockText(aheadMs = 0): string {
+  if (Math.abs(aheadMs) < CLOCK_MS) return 'same';
+  return `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead' : 'behind'}`;
 }

@@ -95,6 +95,7 @@ export class SqlEditor {
       ],
     });
     this.#view = new EditorView({ state, parent: root, root });
+    this.#view.focus();
   }
 
   /** Names that the editor suggests. */
@@ -103,21 +104,12 @@ export class SqlEditor {
     this.#view.dispatch({ effects: this.#language.reconfigure(language) });
   }
 
-  set text(text: string) {
-    const { length } = this.#view.state.doc;
-    this.#view.dispatch({ changes: { from: 0, to: length, insert: text } });
-  }
-
   /** The selected text, or everything. */
   get wanted(): string {
     const { state } = this.#view;
     const { from, to } = state.selection.main;
     const selected = state.sliceDoc(from, to);
     return selected.trim() === '' ? state.doc.toString() : selected;
-  }
-
-  focus(): void {
-    this.#view.focus();
   }
 
   destroy(): void {

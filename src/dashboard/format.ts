@@ -31,9 +31,8 @@ export function durationText(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < 60_000) return `${(ms / 1_000).toFixed(1)} s`;
   if (ms < 3_600_000) return `${Math.round(ms / 60_000)} min`;
-  return ms < 172_800_000
-    ? `${Math.round(ms / 3_600_000)} h`
-    : `${Math.round(ms / 86_400_000)} days`;
+  if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
+  return `${Math.round(ms / 86_400_000)} days`;
 }
 
 export function timeText(ms: number): string {
@@ -42,11 +41,7 @@ export function timeText(ms: number): string {
   return isToday ? date.toLocaleTimeString() : date.toLocaleString();
 }
 
-export function dayText(ms: number): string {
-  return new Date(ms).toLocaleDateString();
-}
-
-export function textOf(cell: Cell): string {
+export function textOf(cell: Cell = null): string {
   if (cell === null) return 'NULL';
   return typeof cell === 'object' ? cell.text : String(cell);
 }

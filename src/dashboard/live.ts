@@ -13,52 +13,37 @@ export interface Live {
   readonly history: History;
 }
 
-/** Asks repeatedly as long as the page is visible, one question at a time. */
+type Past = { readonly list: readonly PastMeasurements[] };
+
+const UNKNOWN: Live = { cluster: undefined, failure: undefined, history: History.of([], '') };
+
+/** Asks repeatedly as long as the page is visible. Only for the root of the page, since it never stops. */
 export function useLive(): Live {
-  const [live, setLive] = useState<Live>(() => ({
-    cluster: undefined,
-    failure: undefined,
-    history: History.of([], ''),
-  }));
+  const [live, setLive] = useState(UNKNOWN);
   useEffect(() => {
     let timer = 0;
-    let isOver = false;
-    let past: { readonly list: readonly PastMeasurements[] } | undefined;
-    const look = async (): Promise<void> => {
-      if (!document.hidden) {
-        try {
-          const cluster = await call<ClusterReport>('cluster', {});
-          if (past === undefined) {
-            past = await call<{ readonly list: readonly PastMeasurements[] }>('past', {});
-            const history = History.of(past.list, cluster.address);
-            setLive((before) => ({ ...before, history }));
-          }
-          if (isOver) return;
-          setLive(({ history }) => ({
-            cluster,
-            failure: undefined,
-            history: history.with(cluster),
-          }));
-        } catch (error) {
-          if (isOver) return;
-          const failure = error instanceof CallError ? error : new CallError(String(error));
-          setLive((before) => ({ ...before, failure }));
-        }
+    let history: History | undefined;
+    const ask = async (): Promise<void> => {
+      try {
+        const cluster = await call<ClusterReport>('cluster', {});
+        history ??= History.of((await call<Past>('past', {})).list, cluster.address);
+        history = history.with(cluster);
+        setLive({ cluster, failure: undefined, history });
+      } catch (error) {
+        const failure = error instanceof CallError ? error : new CallError(String(error));
+        setLive((before) => ({ ...before, failure }));
       }
+    };
+    const look = async (): Promise<void> => {
+      if (!document.hidden) await ask();
       timer = setTimeout(look, LOOK_MS);
     };
     void look();
-    const wake = (): void => {
-      if (document.hidden || isOver) return;
+    document.addEventListener('visibilitychange', () => {
+      if (document.hidden) return;
       clearTimeout(timer);
       timer = setTimeout(look, 0);
-    };
-    document.addEventListener('visibilitychange', wake);
-    return () => {
-      isOver = true;
-      clearTimeout(timer);
-      document.removeEventListener('visibilitychange', wake);
-    };
+    });
   }, []);
   return live;
 }

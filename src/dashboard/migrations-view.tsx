@@ -1,25 +1,31 @@
-import { useEffect, useState } from 'preact/hooks';
-import { useAnswer } from './answer.ts';
+import { useAnswer, useTicks } from './answer.ts';
 import { DatabaseChoice } from './database-choice.tsx';
 import { durationText, timeText } from './format.ts';
-import type { MigrationsReport } from './public.ts';
+import type { MigrationsReport, ParticipantReport } from './public.ts';
+import { type Column, Table } from './table.tsx';
 import { chosenDatabase, type ViewProps } from './view.ts';
 
 const LOOK_MS = 5_000;
 
+const PARTICIPANT_COLUMNS: readonly Column<ParticipantReport>[] = [
+  ['Takes part', ({ name }) => <code>{name}</code>],
+  ['Release', ({ release, state }) => release || state],
+  ['Knows', ({ knows }) => knows, 'number'],
+  ['Heard', ({ silentMs }) => (silentMs === undefined ? '' : `${durationText(silentMs)} ago`)],
+];
+
+const APPLIED_COLUMNS: readonly Column<MigrationsReport['applied'][number]>[] = [
+  ['Applied', ({ name }) => name],
+  ['Kind', ({ kind }) => kind],
+  ['When', ({ finishedMs }) => timeText(finishedMs)],
+];
+
+type Lines = { readonly lines: readonly MigrationsReport[] };
+
 /** Where the migrations of a database stand, and who is waited for. */
 export function MigrationsView({ cluster: { databases }, hash }: ViewProps) {
   const database = chosenDatabase(hash, databases) ?? 'app';
-  const [again, setAgain] = useState(0);
-  useEffect(() => {
-    const timer = setInterval(() => setAgain((times) => times + 1), LOOK_MS);
-    return () => clearInterval(timer);
-  }, []);
-  const { value, failure } = useAnswer<{ readonly lines: readonly MigrationsReport[] }>(
-    'migrations',
-    { database },
-    again,
-  );
+  const { value, failure } = useAnswer<Lines>('migrations', { database }, useTicks(LOOK_MS));
   return (
     <>
       <DatabaseChoice view="migrations" databases={databases} chosen={database} />
@@ -67,46 +73,8 @@ function Line({ line }: { readonly line: MigrationsReport }) {
         <p>Next: {pending.map(({ name, kind }) => `${name} (${kind})`).join(', ')}</p>
       )}
       <div class="halves">
-        <table>
-          <thead>
-            <tr>
-              <th>Takes part</th>
-              <th>Release</th>
-              <th class="number">Knows</th>
-              <th>Heard</th>
-            </tr>
-          </thead>
-          <tbody>
-            {participants.map(({ name, release, knows, silentMs, state }) => (
-              <tr key={name}>
-                <td>
-                  <code>{name}</code>
-                </td>
-                <td>{release || state}</td>
-                <td class="number">{knows}</td>
-                <td>{silentMs === undefined ? '' : `${durationText(silentMs)} ago`}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-        <table>
-          <thead>
-            <tr>
-              <th>Applied</th>
-              <th>Kind</th>
-              <th>When</th>
-            </tr>
-          </thead>
-          <tbody>
-            {applied.map(({ name, kind, finishedMs }) => (
-              <tr key={name}>
-                <td>{name}</td>
-                <td>{kind}</td>
-                <td>{timeText(finishedMs)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <Table columns={PARTICIPANT_COLUMNS} rows={participants} keyOf={({ name }) => name} />
+        <Table columns={APPLIED_COLUMNS} rows={applied} keyOf={({ name }) => name} />
       </div>
     </section>
   );

@@ -11,36 +11,25 @@ import { SqlView } from './sql-view.tsx';
 import { TablesView } from './tables-view.tsx';
 import { ThemeButton } from './theme.tsx';
 
-const VIEWS = {
-  cluster: ['Cluster', ClusterView],
-  data: ['Data', TablesView],
-  sql: ['SQL', SqlView],
-  migrations: ['Migrations', MigrationsView],
-  activity: ['Activity', ActivityView],
-} as const;
-
-type ViewName = keyof typeof VIEWS;
-
-function viewOf(hash: string): ViewName {
-  const name = /^#\/(\w+)/.exec(hash)?.[1];
-  return name !== undefined && Object.hasOwn(VIEWS, name) ? (name as ViewName) : 'cluster';
-}
+const VIEWS = [
+  { name: 'cluster', title: 'Cluster', View: ClusterView },
+  { name: 'data', title: 'Data', View: TablesView },
+  { name: 'sql', title: 'SQL', View: SqlView },
+  { name: 'migrations', title: 'Migrations', View: MigrationsView },
+  { name: 'activity', title: 'Activity', View: ActivityView },
+] as const;
 
 function Page({ refused }: { readonly refused: string | undefined }) {
   const [hash, setHash] = useState(location.hash);
   const live = useLive();
-  useEffect(() => {
-    const follow = (): void => setHash(location.hash);
-    addEventListener('hashchange', follow);
-    return () => removeEventListener('hashchange', follow);
-  }, []);
+  useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
   const { cluster, failure } = live;
   if (failure?.code === 'UNAUTHORIZED') return <EnterView reason={refused ?? failure.message} />;
-  const name = viewOf(hash);
+  const asked = /^#\/(\w+)/.exec(hash)?.[1];
+  const { name: shown, View } = VIEWS.find(({ name }) => name === asked) ?? VIEWS[0];
   const others = (cluster?.members ?? []).filter(
     ({ address, profile }) => address !== cluster?.address && profile?.dashboard !== undefined,
   );
-  const [, View] = VIEWS[name];
   return (
     <>
       <header>
@@ -49,8 +38,8 @@ function Page({ refused }: { readonly refused: string | undefined }) {
           Quorate
         </a>
         <nav aria-label="Views">
-          {Object.entries(VIEWS).map(([each, [title]]) => (
-            <a key={each} href={`#/${each}`} aria-current={each === name ? 'page' : undefined}>
+          {VIEWS.map(({ name, title }) => (
+            <a key={name} href={`#/${name}`} aria-current={name === shown ? 'page' : undefined}>
               {title}
             </a>
           ))}
@@ -92,14 +81,7 @@ function Page({ refused }: { readonly refused: string | undefined }) {
   );
 }
 
-async function start(): Promise<void> {
-  let refused: string | undefined;
-  try {
-    await redeemTicket();
-  } catch (error) {
-    refused = error instanceof CallError ? error.message : String(error);
-  }
-  render(<Page refused={refused} />, document.body);
-}
-
-void start();
+void redeemTicket()
+  .then(() => undefined)
+  .catch((error: unknown) => (error instanceof CallError ? error.message : String(error)))
+  .then((refused) => render(<Page refused={refused} />, document.body));

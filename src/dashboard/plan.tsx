@@ -22,11 +22,7 @@ function hintOf(detail: string): readonly [kind: string, text: string] | undefin
 
 export function Plan({ statement: { rows, sql } }: { readonly statement: StatementReport }) {
   const steps = rows.map(([id, parent, , detail]): Step => {
-    return {
-      id: textOf(id ?? null),
-      parent: textOf(parent ?? null),
-      detail: textOf(detail ?? null),
-    };
+    return { id: textOf(id), parent: textOf(parent), detail: textOf(detail) };
   });
   return (
     <section class="panel result">

@@ -41,15 +41,9 @@ export function ResultChart({ statement }: { readonly statement: StatementReport
       }),
     );
     const isTime = typeof rows[0]?.[0] === 'string';
+    const title = `by ${columns[0]}`;
     return (
-      <Chart
-        title={`by ${columns[0]}`}
-        x={x}
-        lines={lines}
-        text={numberText}
-        isTime={isTime}
-        height={260}
-      />
+      <Chart title={title} x={x} lines={lines} text={numberText} isTime={isTime} height={260} />
     );
   }
   const column = others[0] ?? numeric[0] ?? 0;
@@ -59,7 +53,7 @@ export function ResultChart({ statement }: { readonly statement: StatementReport
     <div class="bars">
       {inOrder(values, (value, index) => (
         <div>
-          <span>{column === 0 ? index + 1 : textOf(rows[index]?.[0] ?? null)}</span>
+          <span>{column === 0 ? index + 1 : textOf(rows[index]?.[0])}</span>
           <i>
             <b
               class={value < 0 ? 'negative' : ''}

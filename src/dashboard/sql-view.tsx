@@ -1,8 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { useAnswer } from './answer.ts';
+import { useAnswer, useTicks } from './answer.ts';
 import { CallError, call } from './call.ts';
 import type { SqlEditor } from './editor.ts';
 import { inOrder } from './in-order.ts';
+import { Plan } from './plan.tsx';
 import type { SqlQuestion, SqlReport, TablesReport } from './public.ts';
 import { StatementResult } from './statement-result.tsx';
 import { chosenDatabase, isFollowed, rememberDatabase, type ViewProps, valueIn } from './view.ts';
@@ -38,13 +39,9 @@ export function SqlView({ cluster, hash }: ViewProps) {
     setStartedAt(Date.now());
     const sql = editor.current?.wanted ?? '';
     const question: SqlQuestion = { database, sql, local: isLocal, isPlan, mayWrite };
-    let report: SqlReport;
-    try {
-      report = await call<SqlReport>('sql', question, abort.signal);
-    } catch (error) {
-      const message = error instanceof CallError ? error.message : 'cancelled';
-      report = { statements: [], error: message };
-    }
+    const report = await call<SqlReport>('sql', question, abort.signal).catch((error: unknown) => {
+      return { statements: [], error: error instanceof CallError ? error.message : 'cancelled' };
+    });
     if (running.current !== abort) return;
     running.current = undefined;
     setStartedAt(undefined);
@@ -67,7 +64,6 @@ export function SqlView({ cluster, hash }: ViewProps) {
         run: () => void latestRun.current({ mayWrite: true }),
         changed: (text) => sessionStorage.setItem(KEPT, text),
       });
-      editor.current.focus();
       setReady(true);
       const isWanted = asked !== undefined && isFollowed(asked);
       setBrought(asked !== undefined && !isWanted);
@@ -84,10 +80,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
   const { value: schema } = useAnswer<TablesReport>('tables', { database });
   useEffect(() => {
     if (!isReady || editor.current === undefined || schema === undefined) return;
-    const names = schema.tables.map(({ name, columns }) => [
-      name,
-      columns.map((each) => each.name),
-    ]);
+    const names = schema.tables.map((table) => [table.name, table.columns.map(({ name }) => name)]);
     editor.current.schema = Object.fromEntries(names);
   }, [isReady, schema]);
 
@@ -151,23 +144,20 @@ export function SqlView({ cluster, hash }: ViewProps) {
 }
 
 function Running({ since }: { readonly since: number }) {
-  const [now, setNow] = useState(Date.now());
-  useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), 200);
-    return () => clearInterval(timer);
-  }, []);
+  useTicks(200);
   return (
     <p class="quiet" role="status">
-      Running for {((now - since) / 1_000).toFixed(1)} s …
+      Running for {((Date.now() - since) / 1_000).toFixed(1)} s …
     </p>
   );
 }
 
 function Results({ answer: { report, isPlan } }: { readonly answer: Answer }) {
+  const Result = isPlan ? Plan : StatementResult;
   return (
     <div aria-live="polite">
       {inOrder(report.statements, (statement) => (
-        <StatementResult statement={statement} isPlan={isPlan} />
+        <Result statement={statement} />
       ))}
       {report.error !== undefined && (
         <p class="notice bad" role="alert">

@@ -1,20 +1,15 @@
 import { useState } from 'preact/hooks';
 import { bytesText, countText, durationText, numberText, textOf } from './format.ts';
 import { inOrder } from './in-order.ts';
-import { Plan } from './plan.tsx';
 import type { Cell, StatementReport } from './public.ts';
 import { canChart, ResultChart } from './result-chart.tsx';
 
-interface ResultProps {
-  readonly statement: StatementReport;
-  readonly isPlan: boolean;
-}
-
-export function StatementResult({ statement, isPlan }: ResultProps) {
+export function StatementResult({ statement }: { readonly statement: StatementReport }) {
   const [wantsChart, setWantsChart] = useState(false);
   const { sql, columns, rows, cut, changed, ms } = statement;
   const isChart = wantsChart && canChart(statement);
-  if (isPlan) return <Plan statement={statement} />;
+  const amount =
+    columns.length === 0 ? `${countText(changed, 'row')} changed` : countText(rows.length, 'row');
   return (
     <section class="panel result">
       <header>
@@ -22,8 +17,7 @@ export function StatementResult({ statement, isPlan }: ResultProps) {
           {sql}
         </code>
         <span class="quiet">
-          {columns.length === 0 ? changedText(changed) : countText(rows.length, 'row')} ·{' '}
-          {durationText(ms)}
+          {amount} · {durationText(ms)}
         </span>
         {canChart(statement) && (
           <button type="button" aria-pressed={isChart} onClick={() => setWantsChart(!isChart)}>
@@ -36,10 +30,6 @@ export function StatementResult({ statement, isPlan }: ResultProps) {
       {!isChart && columns.length > 0 && <ResultTable statement={statement} />}
     </section>
   );
-}
-
-function changedText(changed: number): string {
-  return `${countText(changed, 'row')} changed`;
 }
 
 function ResultTable({ statement: { columns, rows } }: { readonly statement: StatementReport }) {
@@ -90,7 +80,8 @@ const SHORT = 60;
 function CellView({ cell, open }: CellProps) {
   if (cell === null) return <td class="null">NULL</td>;
   const text = textOf(cell);
-  const isNumber = typeof cell === 'number' || (typeof cell === 'object' && !hasLength(cell));
+  const isNumber =
+    typeof cell === 'number' || (typeof cell === 'object' && cell.length === undefined);
   if (isNumber) return <td class="number">{text}</td>;
   const note = noteOf(cell);
   if (text.length <= SHORT && !text.includes('\n') && note === '') return <td>{text}</td>;
@@ -101,10 +92,6 @@ function CellView({ cell, open }: CellProps) {
       </button>
     </td>
   );
-}
-
-function hasLength(cell: Cell): boolean {
-  return typeof cell === 'object' && cell !== null && cell.length !== undefined;
 }
 
 /** What of a value is not shown. */

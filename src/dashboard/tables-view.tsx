@@ -1,9 +1,21 @@
-import { useMemo, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { useAnswer } from './answer.ts';
 import { DatabaseChoice } from './database-choice.tsx';
 import { bytesText, countText, durationText, numberText } from './format.ts';
-import type { TableReport, TableSize, TablesReport } from './public.ts';
-import { chosenDatabase, follow, linkTo, type ViewProps } from './view.ts';
+import type { LockReport, TableReport, TableSize, TablesReport } from './public.ts';
+import { type Column, Table } from './table.tsx';
+import { chosenDatabase, sqlLink, type ViewProps } from './view.ts';
+
+const COLUMNS_SHOWN = 12;
+
+const LOCK_COLUMNS: readonly Column<LockReport>[] = [
+  ['Lock', ({ name }) => name],
+  ['Held by', ({ holder }) => holder],
+  ['For', ({ heldMs }) => durationText(heldMs), 'number'],
+  ['Waiting', ({ waiting }) => numberText(waiting), 'number'],
+];
+
+type Sizes = { readonly sizes: readonly TableSize[] };
 
 export function TablesView({ cluster: { databases }, hash }: ViewProps) {
   const chosen = chosenDatabase(hash, databases);
@@ -26,26 +38,14 @@ function Tables({ database }: { readonly database: string }) {
   const [wanted, setWanted] = useState('');
   const [again, setAgain] = useState(0);
   const { value, failure } = useAnswer<TablesReport>('tables', { database }, again);
-  const measured = useAnswer<{ readonly sizes: readonly TableSize[] }>(
-    'sizes',
-    { database },
-    again,
-  );
-  const sizes = useMemo(
-    () => new Map(measured.value?.sizes.map((size) => [size.name, size])),
-    [measured.value],
-  );
+  const measured = useAnswer<Sizes>('sizes', { database }, again);
   if (value === undefined) {
-    return (
-      <p class={failure === undefined ? 'quiet' : 'notice bad'}>
-        {failure ?? 'Reading the schema …'}
-      </p>
-    );
+    if (failure !== undefined) return <p class="notice bad">{failure}</p>;
+    return <p class="quiet">Reading the schema …</p>;
   }
-  const shown = value.tables.filter(({ name }) =>
-    name.toLowerCase().includes(wanted.toLowerCase()),
-  );
-  const most = Math.max(1, ...[...sizes.values()].map(totalBytes));
+  const text = wanted.toLowerCase();
+  const shown = value.tables.filter(({ name }) => name.toLowerCase().includes(text));
+  const columns = tableColumns(database, measured.value?.sizes ?? []);
   return (
     <section class="panel">
       <header class="toolbar">
@@ -65,101 +65,59 @@ function Tables({ database }: { readonly database: string }) {
       </header>
       {measured.failure !== undefined && <p class="notice">No sizes: {measured.failure}</p>}
       <div class="scrolls">
-        <table>
-          <thead>
-            <tr>
-              <th>Table</th>
-              <th class="number">Rows</th>
-              <th class="number">Size</th>
-              <th class="wide-only">Share</th>
-              <th class="wide-only">Columns</th>
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map((table) => (
-              <TableRow
-                key={table.name}
-                database={database}
-                table={table}
-                size={sizes.get(table.name)}
-                most={most}
-              />
-            ))}
-          </tbody>
-        </table>
+        <Table columns={columns} rows={shown} keyOf={({ name }) => name} />
       </div>
       {value.more > 0 && <p class="quiet">and {numberText(value.more)} more</p>}
-      {value.locks.length > 0 && <Locks locks={value.locks} />}
+      {value.locks.length > 0 && (
+        <div class="scrolls">
+          <Table columns={LOCK_COLUMNS} rows={value.locks} keyOf={({ name }) => name} />
+        </div>
+      )}
     </section>
   );
 }
 
-function Locks({ locks }: Pick<TablesReport, 'locks'>) {
-  return (
-    <div class="scrolls">
-      <table>
-        <thead>
-          <tr>
-            <th>Lock</th>
-            <th>Held by</th>
-            <th class="number">For</th>
-            <th class="number">Waiting</th>
-          </tr>
-        </thead>
-        <tbody>
-          {locks.map(({ name, holder, heldMs, waiting }) => (
-            <tr key={name}>
-              <td>{name}</td>
-              <td>{holder}</td>
-              <td class="number">{durationText(heldMs)}</td>
-              <td class="number">{numberText(waiting)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+function tableColumns(database: string, all: readonly TableSize[]): Column<TableReport>[] {
+  const sizes = new Map(all.map((size) => [size.name, size]));
+  const most = Math.max(1, ...all.map(totalBytes));
+  const share = ({ name }: TableReport) => (
+    <i class="share">
+      <b style={{ width: `${(totalBytes(sizes.get(name)) / most) * 100}%` }} />
+    </i>
   );
+  return [
+    ['Table', (table) => tableLink(database, table)],
+    ['Rows', ({ name }) => numberText(sizes.get(name)?.rows), 'number'],
+    ['Size', ({ name }) => sizeCell(sizes.get(name)), 'number'],
+    ['Share', share, 'wide-only'],
+    ['Columns', columnNames, 'wide-only columns'],
+  ];
 }
 
-function totalBytes({ bytes, indexBytes }: TableSize): number {
-  return bytes + indexBytes;
+function totalBytes(size: TableSize | undefined): number {
+  return size === undefined ? 0 : size.bytes + size.indexBytes;
 }
 
-interface RowProps {
-  readonly database: string;
-  readonly table: TableReport;
-  readonly size: TableSize | undefined;
-  readonly most: number;
-}
-
-function TableRow({ database, table: { name, kind, columns }, size, most }: RowProps) {
+function tableLink(database: string, { name, kind }: TableReport) {
   const sql = `SELECT * FROM "${name.replaceAll('"', '""')}" LIMIT 100;`;
-  const total = size === undefined ? 0 : totalBytes(size);
   return (
-    <tr>
-      <td>
-        <a href={linkTo('sql', { database, sql })} onClick={() => follow(sql)}>
-          {name}
-        </a>
-        {kind !== 'table' && <small class="quiet"> {kind}</small>}
-      </td>
-      <td class="number">{numberText(size?.rows)}</td>
-      <td class="number" title={size && `${bytesText(size.indexBytes)} of it are indexes`}>
-        {size === undefined ? '' : bytesText(total)}
-      </td>
-      <td class="wide-only">
-        <i class="share">
-          <b style={{ width: `${(total / most) * 100}%` }} />
-        </i>
-      </td>
-      <td class="wide-only columns">
-        {columns.slice(0, 12).map((column) => (
-          <span key={column.name} title={column.type}>
-            {column.name}
-          </span>
-        ))}
-        {columns.length > 12 && ` and ${columns.length - 12} more`}
-      </td>
-    </tr>
+    <>
+      <a {...sqlLink({ database, sql })}>{name}</a>
+      {kind !== 'table' && <small class="quiet"> {kind}</small>}
+    </>
   );
+}
+
+function sizeCell(size: TableSize | undefined) {
+  const indexes = `${bytesText(size?.indexBytes)} of it are indexes`;
+  return size && <span title={indexes}>{bytesText(totalBytes(size))}</span>;
+}
+
+function columnNames({ columns }: TableReport) {
+  const shown = columns.slice(0, COLUMNS_SHOWN).map(({ name, type }) => (
+    <span key={name} title={type}>
+      {name}
+    </span>
+  ));
+  return [shown, columns.length > COLUMNS_SHOWN && ` and ${columns.length - COLUMNS_SHOWN} more`];
 }

@@ -13,12 +13,9 @@ const DATABASE = 'quorate-database';
 /** Returns the database in the address, or the one that was shown last. */
 export function chosenDatabase(hash: string, databases: readonly string[]): string | undefined {
   const named = valueIn(hash, 'database');
-  if (named !== undefined) {
-    rememberDatabase(named);
-    return named;
-  }
+  if (named !== undefined) rememberDatabase(named);
   const last = sessionStorage.getItem(DATABASE);
-  return databases.find((name) => name === last) ?? databases[0];
+  return named ?? databases.find((name) => name === last) ?? databases[0];
 }
 
 export function rememberDatabase(name: string): void {
@@ -32,9 +29,9 @@ export function linkTo(view: string, values: Readonly<Record<string, string>>): 
 
 let followed: string | undefined;
 
-/** Called when the user clicks on a link of this page that contains SQL. */
-export function follow(sql: string): void {
-  followed = sql;
+/** Returns the attributes of a link to the SQL view, whose statement runs after a click. */
+export function sqlLink(values: Readonly<Record<string, string>>): object {
+  return { href: linkTo('sql', values), onClick: () => (followed = values.sql) };
 }
 
 /** Whether the user has just clicked on a link with this SQL. SQL from anywhere else does not run by itself. */
