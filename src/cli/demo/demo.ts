@@ -66,10 +66,7 @@ class Demo {
       const ms = (performance.now() - startedAt).toFixed(1);
       const role = executedBy.id === leaderId ? 'leader' : 'follower';
       say(`${title}  [${role}, node ${executedBy.id}, ${ms} ms]`);
-      sayTable(
-        columns,
-        rows.map((row) => [...row]),
-      );
+      sayTable(columns, rows);
     }
   }
 
@@ -168,9 +165,8 @@ class Demo {
   async cleanUp(removeData: boolean): Promise<void> {
     for (const node of this.#nodes) node.retired = true;
     await Promise.allSettled(this.#handles.map((handle) => handle.close()));
-    await Promise.allSettled(
-      this.#nodes.map((node) => node.end(removeData ? 'SIGTERM' : 'SIGKILL')),
-    );
+    const signal = removeData ? 'SIGTERM' : 'SIGKILL';
+    await Promise.allSettled(this.#nodes.map((node) => node.end(signal)));
     if (removeData) rmSync(this.#root, { recursive: true, force: true });
   }
 }

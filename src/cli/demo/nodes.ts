@@ -5,6 +5,7 @@ import { createWriteStream, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../common/base/index.ts';
 
 const START_LIMIT_MS = 30_000;
@@ -34,34 +35,24 @@ export class DemoNode {
   }
 
   /** Starts the process and waits for its line "serves". */
-  async start(join_: readonly string[]): Promise<void> {
+  async start(others: readonly string[]): Promise<void> {
     if (this.retired) throw new QuorateError('DEMO_NODE', 'the demo has ended');
-    const args = [
-      // The path with which this program was started.
-      process.argv[1] ?? 'quorate',
-      'start',
-      '--dir',
-      this.directory,
-      '--address',
-      this.address,
-      ...SNAPSHOT_OPTIONS,
-    ];
-    if (join_.length > 0) args.push('--join', join_.join(','));
+    // The path with which this program was started.
+    const program = process.argv[1] ?? 'quorate';
+    const place = ['--dir', this.directory, '--address', this.address];
+    const args = [program, 'start', ...place, ...SNAPSHOT_OPTIONS];
+    if (others.length > 0) args.push('--join', others.join(','));
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#process = child;
-    const log = createWriteStream(`${this.directory}.log`, { flags: 'a' });
-    child.stderr?.pipe(log);
+    const log = `${this.directory}.log`;
+    child.stderr.pipe(createWriteStream(log, { flags: 'a' }));
     const line = await Promise.race([
-      once(child.stdout ?? child, 'data').then(([chunk]) => String(chunk)),
+      once(child.stdout, 'data').then(([chunk]) => String(chunk)),
       once(child, 'exit').then(([code]) => `exit ${code}`),
       delay(START_LIMIT_MS).then(() => 'no answer'),
     ]);
-    if (!line.includes('serves')) {
-      throw new QuorateError(
-        'DEMO_NODE',
-        `${this.name} did not start (${line.trim()}); see ${this.directory}.log`,
-      );
-    }
+    if (line.includes('serves')) return;
+    throw new QuorateError('DEMO_NODE', `${this.name} did not start (${line.trim()}); see ${log}`);
   }
 
   /** Ends the process, after ten seconds with SIGKILL. */
@@ -107,7 +98,5 @@ function isFree(port: number): Promise<boolean> {
 
 /** Does not keep the process alive, since the demo continues for a moment after Ctrl-C. */
 export function delay(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms).unref();
-  });
+  return sleep(ms, undefined, { ref: false });
 }

@@ -1,5 +1,6 @@
 import process from 'node:process';
 import { styleText } from 'node:util';
+import type { Value } from '../../common/base/index.ts';
 import { formatTable } from '../../common/sql/index.ts';
 
 const isTerminal = process.stdout.isTTY === true;
@@ -14,11 +15,9 @@ export function say(text: string): void {
   console.log(`   ${text}`);
 }
 
-export function sayTable(
-  columns: readonly string[],
-  rows: Parameters<typeof formatTable>[1],
-): void {
-  for (const line of formatTable(columns, rows, { mode: 'table' }).split('\n')) say(`  ${line}`);
+export function sayTable(columns: readonly string[], rows: readonly Iterable<Value>[]): void {
+  const values = rows.map((row) => [...row]);
+  for (const line of formatTable(columns, values, { mode: 'table' }).split('\n')) say(`  ${line}`);
 }
 
 export function style(format: 'bold' | 'green' | 'red', text: string): string {

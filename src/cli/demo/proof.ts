@@ -1,6 +1,6 @@
-import { connect } from '../../app/index.ts';
-import type { Database } from '../../client/index.ts';
+import type { Database, ResultSet } from '../../client/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
+import { withDatabase } from '../connection.ts';
 import type { Ledger } from './ledger.ts';
 import { type DemoNode, delay } from './nodes.ts';
 import { say, sayTable } from './print.ts';
@@ -44,16 +44,14 @@ async function proveLedger(table: string, ledger: Ledger, database: Database): P
 }
 
 async function proveIntegrity({ name, address }: DemoNode, database: string): Promise<string[]> {
-  const replica = connect({ servers: [address], database, readFrom: address });
-  try {
-    const { rows, executedBy } = await replica.execute('PRAGMA integrity_check');
-    const text = String(rows[0]?.[0]);
-    say(`integrity_check on ${name}, executed by node ${executedBy.id}: ${text}`);
-    if (executedBy.address !== address) return [`${name} did not check its own pages`];
-    return text === 'ok' ? [] : [`${name}: integrity_check: ${text}`];
-  } finally {
-    await replica.close();
-  }
+  const options = { servers: [address], database, readFrom: address };
+  const check = (replica: Database): Promise<ResultSet> =>
+    replica.execute('PRAGMA integrity_check');
+  const { rows, executedBy } = await withDatabase(options, check);
+  const text = String(rows[0]?.[0]);
+  say(`integrity_check on ${name}, executed by node ${executedBy.id}: ${text}`);
+  if (executedBy.address !== address) return [`${name} did not check its own pages`];
+  return text === 'ok' ? [] : [`${name}: integrity_check: ${text}`];
 }
 
 /** Waits until all replicas report the same index. Then their pages must be equal. */

@@ -1,16 +1,15 @@
 import { printable, QuorateError } from '../../common/base/index.ts';
+import { reasonOf } from '../output.ts';
 
 /** After these errors the connection has ended, or its node no longer leads. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);
 
 /** An error, and the place in a script that caused it, such as `dump.sql line 12`. */
 export class PlacedError extends Error {
-  override readonly cause: unknown;
   readonly place: string;
 
   constructor(cause: unknown, place: string) {
-    super(cause instanceof Error ? cause.message : String(cause));
-    this.cause = cause;
+    super(reasonOf(cause), { cause });
     this.place = place;
   }
 }
@@ -18,6 +17,11 @@ export class PlacedError extends Error {
 /** Returns the error without its place. */
 export function causeOf(error: unknown): unknown {
   return error instanceof PlacedError ? error.cause : error;
+}
+
+/** Whether the operating system has refused something. */
+export function isSystemError(error: unknown): boolean {
+  return error instanceof Error && 'syscall' in error;
 }
 
 export function isConnectionGone(error: unknown): boolean {
@@ -28,9 +32,7 @@ export function isConnectionGone(error: unknown): boolean {
 export function describeError(error: unknown): string {
   const { cause, place } = error instanceof PlacedError ? error : { cause: error, place: '' };
   const suffix = place === '' ? '' : ` [${place}]`;
-  if (!(cause instanceof QuorateError)) {
-    return printable(`${cause instanceof Error ? cause.message : String(cause)}${suffix}`);
-  }
+  if (!(cause instanceof QuorateError)) return printable(`${reasonOf(cause)}${suffix}`);
   const outcome = cause.outcome === undefined ? '' : ` [outcome: ${cause.outcome}]`;
   return printable(`${cause.code}: ${cause.message}${outcome}${suffix}`);
 }

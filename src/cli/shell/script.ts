@@ -1,7 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
-import { PlacedError } from './errors.ts';
+import { fileFailure } from '../output.ts';
+import { isSystemError, PlacedError } from './errors.ts';
 import { decodedText } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { ScriptLoader } from './load/script-loader.ts';
@@ -11,7 +12,7 @@ import type { Session } from './session.ts';
 export const TYPED = '';
 
 /** Runs a dot command, given with its point. */
-export type CommandRunner = (line: string) => Promise<void>;
+export type CommandRunner = (session: Session, line: string) => Promise<void>;
 
 /** Runs the statements and dot commands of a text that arrives line by line. */
 export class Script {
@@ -27,10 +28,7 @@ export class Script {
     this.#name = name;
     this.#session = session;
     this.#command = command;
-    this.#loader = new ScriptLoader({
-      connection: () => session.connection(),
-      run: (statement) => this.#run(statement),
-    });
+    this.#loader = new ScriptLoader(session, (statement) => this.#run(statement));
   }
 
   /** Whether the next line can be a dot command. */
@@ -58,7 +56,7 @@ export class Script {
       const command = line.trim();
       if (command.startsWith('.')) {
         await this.#loader.flush();
-        await this.#command(command);
+        await this.#command(this.#session, command);
         return;
       }
       if (/^ROLLBACK; -- due to errors/.test(line)) {
@@ -80,14 +78,9 @@ export class Script {
     });
   }
 
-  clear(): void {
-    this.#reader.clear();
-    this.#loader.clear();
-  }
-
   async #run(statement: FoundStatement): Promise<void> {
     try {
-      await this.#session.run(statement);
+      await this.#session.run(statement.sql);
     } catch (error) {
       throw this.#atLine(error, lineOf(error, statement));
     }
@@ -152,9 +145,6 @@ export async function runFile(
   try {
     await runBytes(createReadStream(path), path, session, command);
   } catch (error) {
-    if (!(error instanceof Error && 'syscall' in error)) throw error;
-    throw new QuorateError('FILE_FAILED', `${path} cannot be read: ${error.message}`, {
-      cause: error,
-    });
+    throw isSystemError(error) ? fileFailure(`${path} cannot be read`, error) : error;
   }
 }

@@ -1,18 +1,16 @@
-import type { Cluster, Database, DatabaseConnection, ResultSet } from '../../client/index.ts';
+import type { DatabaseConnection, ResultSet } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import type { FoundStatement } from '../../common/sql/index.ts';
+import type { ClusterDatabase } from '../../migrations/index.ts';
 import { checkDrop } from './drop-guard.ts';
 import { isConnectionGone } from './errors.ts';
 import type { Output } from './output/output.ts';
-
-export type ShellDatabase = Database & { readonly cluster: Cluster };
 
 /**
  * The connection that all commands and statements of a shell share, with all that SQLite keeps there, and how results
  * are shown.
  */
 export class Session {
-  readonly database: ShellDatabase;
+  readonly database: ClusterDatabase;
   readonly output: Output;
   /** Encoding of files without a byte-order mark; undefined: UTF-8, or what the bytes clearly show. */
   encoding: string | undefined;
@@ -24,7 +22,7 @@ export class Session {
   signal: AbortSignal | undefined;
   #connection: DatabaseConnection | undefined;
 
-  constructor(database: ShellDatabase, output: Output, encoding: string | undefined) {
+  constructor(database: ClusterDatabase, output: Output, encoding: string | undefined) {
     this.database = database;
     this.output = output;
     this.encoding = encoding;
@@ -64,7 +62,7 @@ export class Session {
     }
   }
 
-  async run({ sql }: Pick<FoundStatement, 'sql'>): Promise<void> {
+  async run(sql: string): Promise<void> {
     const begun = performance.now();
     this.output.show(await this.execute(sql));
     if (this.isTimed) {

@@ -13,7 +13,7 @@ import { encodingOf } from './input/encoding.ts';
 import { textsOf } from './input/words.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
 import { runBytes, Script } from './script.ts';
-import { Session, type ShellDatabase } from './session.ts';
+import { Session } from './session.ts';
 import { interact } from './terminal.ts';
 
 const NO_COMMIT = 'the input ended inside a transaction, which was rolled back; end it with COMMIT';
@@ -57,8 +57,7 @@ async function runShell(input: CommandInput): Promise<number> {
   }
   const timeout = input.number('timeout', 1, 2 ** 31 - 1) ?? 30_000;
   const mode = shellMode(input.text('mode') ?? 'table');
-  const named = input.text('encoding');
-  const encoding = named === undefined ? undefined : encodingOf(named);
+  const encoding = input.parsed('encoding', encodingOf);
   const database = connect({ ...connection, database: name, timeoutMs: timeout });
   const isForSpreadsheet = input.has('spreadsheet');
   const output = new Output({ mode, isForSpreadsheet }, writeData);
@@ -71,7 +70,7 @@ async function runShell(input: CommandInput): Promise<number> {
     }
     // Scripts may read both outputs as one. If they name their cluster, they get no additional text.
     if (process.stderr.isTTY || !input.has('servers')) {
-      void tellSilence(database);
+      void silence(database).then((why) => why && console.error(`quorate: trying on: ${why}`));
     }
     return await interruptible(async (signal) => {
       session.signal = signal;
@@ -99,14 +98,9 @@ function defaultDatabase(input: CommandInput): string {
   return 'app';
 }
 
-async function tellSilence(database: ShellDatabase): Promise<void> {
-  const reason = await silence(database);
-  if (reason !== '') console.error(`quorate: trying on: ${reason}`);
-}
-
 /** Throws at the first failure. */
 async function runArguments(session: Session, args: readonly string[]): Promise<void> {
-  const script = new Script(undefined, session, (line) => runCommand(session, line));
+  const script = new Script(undefined, session, runCommand);
   try {
     for (const text of textsOf(args)) {
       await script.add(text.split('\n'), 1);
@@ -126,7 +120,7 @@ async function runArguments(session: Session, args: readonly string[]): Promise<
 async function runInput(session: Session): Promise<boolean> {
   let failure: unknown;
   try {
-    await runBytes(process.stdin, undefined, session, (line) => runCommand(session, line));
+    await runBytes(process.stdin, undefined, session, runCommand);
   } catch (error) {
     if (session.signal?.aborted === true) throw error;
     failure = error;

@@ -37,7 +37,7 @@ export async function interact(
       : `Not connected yet: ${reason}. Statements wait for a leader; .help lists the commands.`,
   );
   if (missing !== '') session.output.line(missing);
-  const script = new Script(TYPED, session, (line) => runCommand(session, line));
+  let script = new Script(TYPED, session, runCommand);
   let typed: string[] = [];
   let running: AbortController | undefined;
   const prompt = (): void => {
@@ -50,7 +50,7 @@ export async function interact(
       running.abort();
       return;
     }
-    script.clear();
+    script = new Script(TYPED, session, runCommand);
     typed = [];
     prompt();
   });
@@ -64,7 +64,7 @@ export async function interact(
       const bare = script.isBetween ? BARE_COMMAND.exec(line)?.[1] : undefined;
       await script.add([bare === undefined ? line : `.${bare.toLowerCase()}`], typed.length);
     } catch (error) {
-      script.clear();
+      script = new Script(TYPED, session, runCommand);
       console.error(`Error: ${describeError(error)}`);
       const step = nextStep(error, session.inTransaction);
       if (step !== '') console.error(step);

@@ -11,14 +11,16 @@ import { IMPORT_COMMAND } from './import.ts';
 import { OUTPUT_COMMANDS } from './output.ts';
 import { SCHEMA_COMMANDS } from './schema.ts';
 
-const OTHER_COMMANDS: ShellCommands = {
+const ALL_COMMANDS: ShellCommands = {
+  ...SCHEMA_COMMANDS,
+  ...OUTPUT_COMMANDS,
   ...IMPORT_COMMAND,
   ...DUMP_COMMAND,
   '.read FILE': {
     help: 'run the statements and commands of a file',
     run: async (session, [path, ...more]) => {
       if (path === undefined || more.length > 0) throw new UsageError('.read takes a file');
-      await runFile(path, session, (line) => runCommand(session, line));
+      await runFile(path, session, runCommand);
     },
   },
   '.encoding [NAME]': {
@@ -49,15 +51,16 @@ const OTHER_COMMANDS: ShellCommands = {
   },
   '.quit [CODE]': {
     help: 'leave (also .exit and Ctrl-D)',
-    run: quit,
+    run: (session, [code = '']) => {
+      session.isOver = true;
+      if (/^\d+$/.test(code)) session.exitCode = Number(code) % 256;
+    },
   },
 };
 
-const COMMANDS = Object.entries({
-  ...SCHEMA_COMMANDS,
-  ...OUTPUT_COMMANDS,
-  ...OTHER_COMMANDS,
-}).map(([usage, command]) => ({ name: usage.split(' ')[0], usage, ...command }));
+const COMMANDS = Object.entries(ALL_COMMANDS).map(([usage, command]) => {
+  return { name: usage.split(' ')[0], usage, ...command };
+});
 /** Other names, from SQLite's shell or by habit. */
 const ALIASES: Readonly<Record<string, string>> = {
   '.exit': '.quit',
@@ -65,11 +68,6 @@ const ALIASES: Readonly<Record<string, string>> = {
   '.index': '.indexes',
   '.indices': '.indexes',
 };
-
-function quit(session: Session, [code]: readonly string[]): void {
-  session.isOver = true;
-  if (code !== undefined && /^\d+$/.test(code)) session.exitCode = Number(code) % 256;
-}
 
 /** Runs a dot command. Throws UsageError for an unknown name, and the errors of the command. */
 export async function runCommand(session: Session, line: string): Promise<void> {

@@ -7,18 +7,13 @@ import {
   sqlValue,
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
-import { searchContent } from '../load/virtual-tables.ts';
+import { columnNames, searchContent } from '../load/virtual-tables.ts';
 import type { Session } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 import { ended } from './schema.ts';
 
 const USAGE = '[--data-only] [--nosys] [--preserve-rowids] [PATTERN…]';
-const OPTIONS: ReadonlySet<string> = new Set([
-  '--data-only',
-  '--nosys',
-  '--preserve-rowids',
-  '--newlines',
-]);
+const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 /** Lines are written in pieces of about this many characters. */
 const PIECE_LENGTH = 64 * 1024;
 /** Tables with the state of migrations, which only the engine may write. */
@@ -56,7 +51,10 @@ class Dump {
     const tables = objects.filter(({ type }) => type === 'table');
     for (const object of tables) {
       if (OWN.test(object.name)) this.#line(`-- left out: ${object.name}; quorate backup has it`);
-      else await this.#table(object, hasSchema);
+      else if (/^sqlite_/i.test(object.name)) await this.#statistics(object.name);
+      else if (!VIRTUAL.test(object.sql)) await this.#table(object, hasSchema);
+      else if (hasSchema) this.#schemaRow(object);
+      else await this.#virtualRows(object);
     }
     if (!this.#options.has('--nosys')) await this.#counters(tables);
     for (const { type, name, sql } of objects) {
@@ -68,30 +66,28 @@ class Dump {
   }
 
   async #table({ name, sql }: SchemaObject, hasSchema: boolean): Promise<void> {
-    if (/^sqlite_/i.test(name)) {
-      if (this.#options.has('--nosys') || !/^sqlite_stat\d$/.test(name)) return;
-      if (!this.#hasStatistics) this.#line('ANALYZE sqlite_schema;');
-      this.#hasStatistics = true;
-    } else if (VIRTUAL.test(sql)) {
-      if (!hasSchema) {
-        await this.#virtualRows(name, sql);
-        return;
-      }
-      if (!this.#isSchemaWritable) this.#line('PRAGMA writable_schema=ON;');
-      this.#isSchemaWritable = true;
-      const [quoted, text] = [quoteText(name), quoteText(sql)];
-      this.#line(
-        `INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table',${quoted},${quoted},0,${text});`,
-      );
-      return;
-    } else if (hasSchema) {
-      this.#line(ended(sql.replace(/^CREATE TABLE (?=['"])/, 'CREATE TABLE IF NOT EXISTS ')));
-    }
-    await this.#rows(name, this.#options.has('--preserve-rowids'));
+    const create = sql.replace(/^CREATE TABLE (?=['"])/, 'CREATE TABLE IF NOT EXISTS ');
+    if (hasSchema) this.#line(ended(create));
+    await this.#rows(name);
+  }
+
+  async #statistics(name: string): Promise<void> {
+    if (this.#options.has('--nosys') || !/^sqlite_stat\d$/.test(name)) return;
+    if (!this.#hasStatistics) this.#line('ANALYZE sqlite_schema;');
+    this.#hasStatistics = true;
+    await this.#rows(name);
+  }
+
+  /** Writes a virtual table as a row of the schema. */
+  #schemaRow({ name, sql }: SchemaObject): void {
+    if (!this.#isSchemaWritable) this.#line('PRAGMA writable_schema=ON;');
+    this.#isSchemaWritable = true;
+    const values = `'table',${quoteText(name)},${quoteText(name)},0,${quoteText(sql)}`;
+    this.#line(`INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES(${values});`);
   }
 
   /** Writes the rows of an existing virtual table, without the tables in which it keeps them. */
-  async #virtualRows(name: string, sql: string): Promise<void> {
+  async #virtualRows({ name, sql }: SchemaObject): Promise<void> {
     const content = searchContent(sql);
     const table = plainIdentifier(name);
     if (content === 'own') await this.#rows(name, true);
@@ -99,12 +95,8 @@ class Dump {
     else this.#line(`-- left out: ${table}, which keeps no texts (content='')`);
   }
 
-  async #rows(name: string, hasRowids: boolean): Promise<void> {
-    const found = await this.#connection.query<{ name: string }>(
-      'SELECT name FROM pragma_table_info(?)',
-      [name],
-    );
-    const names = found.map((column) => column.name);
+  async #rows(name: string, hasRowids = this.#options.has('--preserve-rowids')): Promise<void> {
+    const names = await columnNames(this.#connection, name);
     const columns = names.map(quoteIdentifier);
     let head = `INSERT INTO ${plainIdentifier(name)}`;
     if (hasRowids) {
@@ -167,9 +159,8 @@ class Dump {
 async function dump(session: Session, words: readonly string[]): Promise<void> {
   const options = new Set(words.filter((word) => word.startsWith('--')));
   const patterns = words.filter((word) => !word.startsWith('--'));
-  for (const word of options) {
-    if (!OPTIONS.has(word)) throw new UsageError(`.dump takes ${USAGE}, not ${word}`);
-  }
+  const unknown = [...options].find((word) => !OPTIONS.includes(word));
+  if (unknown !== undefined) throw new UsageError(`.dump takes ${USAGE}, not ${unknown}`);
   const connection = await session.connection();
   // All tables must be from the same moment.
   const isOpen = connection.inTransaction;

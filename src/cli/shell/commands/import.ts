@@ -3,10 +3,12 @@ import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
+import { fileFailure } from '../../output.ts';
 import { headerOf, layoutFor, type TableColumn } from '../csv/columns.ts';
 import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
 import { type CellRules, RowWriter } from '../csv/row-writer.ts';
 import { hasBlanks, separatorOf, toldSeparator } from '../csv/separator.ts';
+import { isSystemError } from '../errors.ts';
 import { decodedText, encodingOf } from '../input/encoding.ts';
 import { isMissingReference, withMissingReferences } from '../load/missing-references.ts';
 import type { Session } from '../session.ts';
@@ -17,33 +19,28 @@ const USAGE =
 /** Number of rows that show the format of a file. */
 const HEAD_ROWS = 20;
 
-interface ImportOptions extends CellRules {
-  readonly path: string;
-  readonly table: string;
-  /** Number of rows to skip at the beginning; undefined: those that are no data. */
-  readonly skipped: number | undefined;
-  /** undefined: the encoding of the shell. */
-  readonly encoding: string | undefined;
-  readonly hasPlainQuotes: boolean;
-  readonly isTold: boolean;
+interface ImportFlags extends CellRules {
+  /** Number of rows to skip at the beginning; default: those that are no data. */
+  skipped?: number;
+  /** Default: the encoding of the shell. */
+  encoding?: string;
+  hasPlainQuotes?: boolean;
+  isTold?: boolean;
 }
+
+type ImportOptions = Readonly<ImportFlags & { path: string; table: string }>;
 
 function parse(words: readonly string[]): ImportOptions {
   const places: string[] = [];
-  let nullText: string | undefined;
-  let skipped: number | undefined;
-  let encoding: string | undefined;
-  let hasDecimalComma = false;
-  let hasPlainQuotes = false;
-  let isTold = false;
+  const flags: ImportFlags = {};
   for (let i = 0; i < words.length; i++) {
     const word = words[i].replace(/^--?(?=[a-z])/, '--');
-    if (word === '--skip') skipped = Number(words[++i]);
-    else if (word === '--null') nullText = words[++i] ?? '';
-    else if (word === '--encoding') encoding = encodingOf(words[++i] ?? '');
-    else if (word === '--decimal-comma') hasDecimalComma = true;
-    else if (word === '--no-quotes') hasPlainQuotes = true;
-    else if (word === '--v') isTold = true;
+    if (word === '--skip') flags.skipped = Number(words[++i]);
+    else if (word === '--null') flags.nullText = words[++i] ?? '';
+    else if (word === '--encoding') flags.encoding = encodingOf(words[++i] ?? '');
+    else if (word === '--decimal-comma') flags.hasDecimalComma = true;
+    else if (word === '--no-quotes') flags.hasPlainQuotes = true;
+    else if (word === '--v') flags.isTold = true;
     else if (word === '--schema') {
       if (words[++i] !== 'main') throw new UsageError('.import writes into the schema main only');
     } else if (word !== '--csv') {
@@ -51,19 +48,18 @@ function parse(words: readonly string[]): ImportOptions {
       places.push(word);
     }
   }
-  const [path, table, ...more] = places;
-  if (table === undefined || more.length > 0 || !Number.isInteger(skipped ?? 0)) {
+  const [path, table] = places;
+  if (places.length !== 2 || !Number.isInteger(flags.skipped ?? 0)) {
     throw new UsageError(`.import takes ${USAGE}`);
   }
   if (path.startsWith('|')) throw new UsageError('the shell starts no programs: name a file');
-  const rules = { nullText, hasDecimalComma, hasPlainQuotes };
-  return { path, table, skipped, encoding, isTold, ...rules };
+  return { ...flags, path, table };
 }
 
 /** Returns the rows of a file in groups, as they arrive. */
 async function* rowGroups(
   session: Session,
-  { path, encoding = session.encoding, hasPlainQuotes }: ImportOptions,
+  { path, encoding = session.encoding, hasPlainQuotes = false }: ImportOptions,
 ): AsyncGenerator<CsvRow[], void, undefined> {
   const options = { name: path, encoding };
   let reader: CsvReader | undefined;
@@ -87,12 +83,13 @@ async function* rowGroups(
 }
 
 /** Runs something that is undone as a whole if it fails, within a transaction that may be open already. */
-async function undoable(connection: DatabaseConnection, run: () => Promise<void>): Promise<void> {
+async function undoable<T>(connection: DatabaseConnection, run: () => Promise<T>): Promise<T> {
   const isPart = connection.inTransaction;
   await connection.execute(isPart ? 'SAVEPOINT quorate_import' : 'BEGIN IMMEDIATE');
   try {
-    await run();
+    const result = await run();
     await connection.execute(isPart ? 'RELEASE quorate_import' : 'COMMIT');
+    return result;
   } catch (failure) {
     const error = isMissingReference(failure)
       ? await withMissingReferences(connection, failure)
@@ -136,66 +133,42 @@ async function importFile(session: Session, words: readonly string[]): Promise<v
     );
   }
   const connection = await session.connection();
-  const head: CsvRow[] = [];
-  const { progress } = session.output;
-  let writer: RowWriter | undefined;
-  try {
-    await undoable(connection, async () => {
-      for await (const rows of rowGroups(session, options)) {
-        if (writer !== undefined) {
-          for (const row of rows) await writer.add(row);
-          const stored = writer.rows;
-          progress.show(() => `${stored} rows`);
-          continue;
-        }
-        for (const row of rows) head.push(row);
-        if (head.length < HEAD_ROWS + (options.skipped ?? 0)) continue;
-        writer = await begin(connection, options, head);
-      }
-      writer ??= await begin(connection, options, head);
-      await writer.end();
-    });
-  } catch (error) {
-    throw notImported(error, options.path);
-  } finally {
-    progress.clear();
-  }
-  for (const note of notesOf(writer)) console.error(printable(`${options.path}: ${note}`));
-  if (options.isTold) session.output.line(`${writer?.rows ?? 0} rows`);
+  const writer = await undoable(connection, () => store(session, connection, options))
+    .catch((error: unknown) => Promise.reject(notImported(error, options.path)))
+    .finally(() => session.output.progress.clear());
+  for (const note of writer.notes()) console.error(printable(`${options.path}: ${note}`));
+  if (options.isTold) session.output.line(`${writer.rows} rows`);
 }
 
-/** Returns notes about what was not stored exactly as it is in the file. */
-function notesOf(writer: RowWriter | undefined): string[] {
-  if (writer === undefined) return [];
-  const { emptyRows, shortRows, textsForNumbers, firstText, firstThousands } = writer;
-  const { leftOut } = writer.layout;
-  const notes = [
-    writer.rows === 0 && 'there are no rows in it',
-    leftOut > 0 && `${leftOut} rows above the header were left out`,
-    emptyRows > 0 && `${emptyRows} empty rows were left out`,
-    shortRows > 0 && `${shortRows} rows have fewer cells than the header: NULL for the rest`,
-    writer.hasUnevenEnds &&
-      `${writer.longRows} rows end with a separator that others lack, the first in line ${writer.firstLongRow}: it is left out. If it belongs to a text, put the text in quotes`,
-    firstThousands !== undefined &&
-      `line ${firstThousands.line} has ${firstThousands.cell} in a column of integers, read with a decimal point: if the point separates thousands, import the file with --decimal-comma`,
-    firstText !== undefined &&
-      `${textsForNumbers} cells in columns of numbers are stored as texts, the first in line ${firstText.line}: "${firstText.cell}"; --null TEXT makes NULL of such a text`,
-  ];
-  return notes.filter((note) => note !== false);
+async function store(
+  session: Session,
+  connection: DatabaseConnection,
+  options: ImportOptions,
+): Promise<RowWriter> {
+  const head: CsvRow[] = [];
+  let writer: RowWriter | undefined;
+  for await (const rows of rowGroups(session, options)) {
+    if (writer === undefined) {
+      for (const row of rows) head.push(row);
+      const isEnough = head.length >= HEAD_ROWS + (options.skipped ?? 0);
+      if (isEnough) writer = await begin(connection, options, head);
+    } else {
+      for (const row of rows) await writer.add(row);
+      session.output.progress.show(() => `${writer?.rows} rows`);
+    }
+  }
+  writer ??= await begin(connection, options, head);
+  await writer.end();
+  return writer;
 }
 
 function notImported(error: unknown, path: string): unknown {
-  if (error instanceof Error && 'syscall' in error) {
-    return new QuorateError('FILE_FAILED', `${path} cannot be read: ${error.message}`);
-  }
+  if (isSystemError(error)) return fileFailure(`${path} cannot be read`, error);
   if (!(error instanceof QuorateError)) return error;
   const where = error.message.startsWith(path) ? '' : `${path} `;
   const { outcome, retryable } = error;
-  return new QuorateError(
-    error.code,
-    `${where}${error.message}${outcome === 'unknown' ? '' : '; nothing was imported'}`,
-    { outcome, retryable, cause: error },
-  );
+  const message = `${where}${error.message}${outcome === 'unknown' ? '' : '; nothing was imported'}`;
+  return new QuorateError(error.code, message, { outcome, retryable, cause: error });
 }
 
 export const IMPORT_COMMAND: ShellCommands = {

@@ -2,25 +2,25 @@ import { plainIdentifier, TABLE_MODES } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
 import { shellMode } from '../output/output.ts';
 import type { Session } from '../session.ts';
-import { isOn, type ShellCommands } from './command.ts';
+import type { ShellCommands } from './command.ts';
 
 /** A name in quotes or with its schema, which `.mode insert` writes as it is. */
 const WRITTEN_NAME = /^["'`[]|\./;
 
-function setMode({ output }: Session, [name, table]: readonly string[]): void {
+function setMode({ output }: Session, [name, into]: readonly string[]): void {
   if (name === undefined) {
     output.line(output.settings.mode);
     return;
   }
   const { headers, nullText, isForSpreadsheet } = output.settings;
-  const isWritten = table === undefined || WRITTEN_NAME.test(table);
-  output.settings = {
-    mode: shellMode(name),
-    headers,
-    nullText,
-    table: isWritten ? table : plainIdentifier(table),
-    isForSpreadsheet,
-  };
+  const table = into === undefined || WRITTEN_NAME.test(into) ? into : plainIdentifier(into);
+  output.settings = { mode: shellMode(name), headers, nullText, table, isForSpreadsheet };
+}
+
+function isOn(command: string, word = ''): boolean {
+  if (/^(?:on|1|yes|true)$/i.test(word)) return true;
+  if (/^(?:off|0|no|false)$/i.test(word)) return false;
+  throw new UsageError(`${command} takes on or off`);
 }
 
 function openFile({ output }: Session, words: readonly string[], isOnce: boolean): void {
@@ -33,13 +33,10 @@ function openFile({ output }: Session, words: readonly string[], isOnce: boolean
   if (path?.startsWith('|') === true) {
     throw new UsageError('the shell starts no programs: write a file, or pipe its standard output');
   }
-  if (path === undefined || path === 'stdout') {
-    output.close();
-    return;
-  }
   const isForSpreadsheet = options.includes('--spreadsheet');
   const hasMark = isForSpreadsheet || options.includes('--bom');
-  output.open(path, { isOnce, isForSpreadsheet, hasMark });
+  if (path === undefined || path === 'stdout') output.close();
+  else output.open(path, { isOnce, isForSpreadsheet, hasMark });
 }
 
 export const OUTPUT_COMMANDS: ShellCommands = {
@@ -50,9 +47,7 @@ export const OUTPUT_COMMANDS: ShellCommands = {
   '.headers on|off': {
     help: 'print the names of columns',
     run: ({ output }, [word]) => {
-      const headers = isOn(word);
-      if (headers === undefined) throw new UsageError('.headers takes on or off');
-      output.settings = { ...output.settings, headers };
+      output.settings = { ...output.settings, headers: isOn('.headers', word) };
     },
   },
   '.nullvalue TEXT': {
@@ -84,9 +79,7 @@ export const OUTPUT_COMMANDS: ShellCommands = {
   '.timer on|off': {
     help: 'print how long each statement took',
     run: (session, [word]) => {
-      const isTimed = isOn(word);
-      if (isTimed === undefined) throw new UsageError('.timer takes on or off');
-      session.isTimed = isTimed;
+      session.isTimed = isOn('.timer', word);
     },
   },
 };

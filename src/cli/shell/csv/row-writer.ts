@@ -1,6 +1,7 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { isInt64, QuorateError, type Value } from '../../../common/base/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
+import { reasonOf } from '../../output.ts';
 import { isMissingReference } from '../load/missing-references.ts';
 import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
@@ -47,9 +48,9 @@ const INTEGER_DIGITS = 19;
 
 export interface CellRules {
   /** Cells with this text are NULL. */
-  readonly nullText: string | undefined;
+  nullText?: string;
   /** Whether 1.234,5 is a number. */
-  readonly hasDecimalComma: boolean;
+  hasDecimalComma?: boolean;
 }
 
 /** Stores rows of cells in a table, many at a time, within the open transaction. */
@@ -57,24 +58,24 @@ export class RowWriter {
   readonly #connection: DatabaseConnection;
   readonly #table: string;
   readonly #head: string;
-  readonly layout: Layout;
+  readonly #layout: Layout;
   readonly #rules: CellRules;
-  #waiting: { readonly line: number; readonly values: string }[] = [];
+  readonly #waiting: { readonly line: number; readonly values: string }[] = [];
   #length = 0;
   #groupLength = FIRST_LENGTH;
   /** Statements that remove what only the import needs. */
   readonly #atEnd: string[] = [];
   rows = 0;
-  emptyRows = 0;
-  shortRows = 0;
+  #emptyRows = 0;
+  #shortRows = 0;
   /** Number of rows with empty cells behind the last column, and the line of the first one. */
-  longRows = 0;
-  firstLongRow: number | undefined;
-  /** Number of texts in columns of numbers, and the first of them. */
-  textsForNumbers = 0;
-  firstText: { readonly line: number; readonly cell: string } | undefined;
-  /** The first fraction in a column of integers that may be meant with a separator of thousands. */
-  firstThousands: typeof this.firstText;
+  #longRows = 0;
+  #firstLongRow: number | undefined;
+  /** Number of texts in columns of numbers, and the place of the first one. */
+  #textsForNumbers = 0;
+  #firstText: string | undefined;
+  /** The first fraction in a column of integers that may be meant with a separator of thousands, and its place. */
+  #firstThousands: string | undefined;
 
   constructor(connection: DatabaseConnection, table: string, layout: Layout, rules: CellRules) {
     this.#connection = connection;
@@ -82,29 +83,28 @@ export class RowWriter {
     const stored = layout.columns.filter(({ isGenerated }) => isGenerated === 0);
     const names = stored.map(({ name }) => quoteIdentifier(name)).join(',');
     this.#head = `INSERT INTO ${quoteIdentifier(table)}(${names}) VALUES`;
-    this.layout = layout;
+    this.#layout = layout;
     this.#rules = rules;
   }
 
   /** Throws CSV_ROW with the line. Errors of the server get the line, too. */
   async add(row: CsvRow): Promise<void> {
     if (row.isEmpty) {
-      this.emptyRows++;
+      this.#emptyRows++;
       return;
     }
     const { cells, line } = row;
-    const { columns } = this.layout;
+    const { columns } = this.#layout;
     const width = columns.length;
     if (cells.slice(width).some((cell) => cell.trim() !== '')) {
-      throw new QuorateError(
-        'CSV_ROW',
-        `line ${line} has ${cells.length} cells, and there are ${width} columns: a cell with the separator inside needs quotes`,
-      );
+      const why = 'a cell with the separator inside needs quotes';
+      const found = `line ${line} has ${cells.length} cells, and there are ${width} columns`;
+      throw new QuorateError('CSV_ROW', `${found}: ${why}`);
     }
-    if (cells.length < width) this.shortRows++;
+    if (cells.length < width) this.#shortRows++;
     if (cells.length > width) {
-      this.longRows++;
-      this.firstLongRow ??= line;
+      this.#longRows++;
+      this.#firstLongRow ??= line;
     }
     const values = columns.flatMap((column, i) =>
       column.isGenerated === 0 ? [formatLiteral(this.#value(row, i, column))] : [],
@@ -119,11 +119,26 @@ export class RowWriter {
     }
   }
 
-  /** Whether only some rows have empty cells behind the last column, so that they may be parts of texts. */
-  get hasUnevenEnds(): boolean {
-    const { headerCells = Number.POSITIVE_INFINITY, columns } = this.layout;
-    const hasShortHeader = headerCells <= columns.length;
-    return this.longRows > 0 && (this.longRows < this.rows || hasShortHeader);
+  /** Returns notes about what was not stored exactly as it is in the file. */
+  notes(): string[] {
+    const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.#layout;
+    // If only some rows have empty cells behind the last column, these may be parts of texts.
+    const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
+    const notes = [
+      this.rows === 0 && 'there are no rows in it',
+      leftOut > 0 && `${leftOut} rows above the header were left out`,
+      this.#emptyRows > 0 && `${this.#emptyRows} empty rows were left out`,
+      this.#shortRows > 0 &&
+        `${this.#shortRows} rows have fewer cells than the header: NULL for the rest`,
+      this.#longRows > 0 &&
+        isUneven &&
+        `${this.#longRows} rows end with a separator that others lack, the first in line ${this.#firstLongRow}: it is left out. If it belongs to a text, put the text in quotes`,
+      this.#firstThousands !== undefined &&
+        `${this.#firstThousands} in a column of integers, read with a decimal point: if the point separates thousands, import the file with --decimal-comma`,
+      this.#firstText !== undefined &&
+        `${this.#textsForNumbers} cells in columns of numbers are stored as texts, the first in ${this.#firstText}; --null TEXT makes NULL of such a text`,
+    ];
+    return notes.filter((note) => note !== false);
   }
 
   #value({ cells, line, emptyTexts }: CsvRow, index: number, { name, type }: TableColumn): Value {
@@ -156,7 +171,8 @@ export class RowWriter {
       return cell.replace(/[^\d,+-]/g, '').replace(',', '.');
     }
     if (SQL_NUMBER.test(cell) && !this.#rules.hasDecimalComma) {
-      if (/int/i.test(type) && THOUSANDS.test(cell)) this.firstThousands ??= { line, cell };
+      if (/int/i.test(type) && THOUSANDS.test(cell))
+        this.#firstThousands ??= `line ${line} has ${cell}`;
       return cell;
     }
     throw new QuorateError(
@@ -167,15 +183,13 @@ export class RowWriter {
 
   #textForNumber(cell: string, type: string, line: number): string {
     if (NUMBER_TYPE.test(type) && !NUMBER.test(cell)) {
-      this.textsForNumbers++;
-      this.firstText ??= { line, cell: cell.slice(0, 20) };
+      this.#textsForNumbers++;
+      this.#firstText ??= `line ${line}: "${cell.slice(0, 20)}"`;
     }
     return cell;
   }
 
-  async #flush(): Promise<void> {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+  async #flush(waiting = this.#waiting.splice(0)): Promise<void> {
     this.#length = 0;
     if (waiting.length === 0) return;
     const insert = (values: string): Promise<unknown> =>
@@ -186,15 +200,13 @@ export class RowWriter {
       if (!(error instanceof QuorateError && error.code.startsWith('SQLITE_'))) throw error;
       if (this.#connection.closed || !this.#connection.inTransaction) throw error;
       if (isMissingReference(error) && (await this.#awaitsLaterRows())) {
-        this.#waiting = waiting;
-        await this.#flush();
+        await this.#flush(waiting);
         return;
       }
       // Everything will be undone. This only finds the row that has failed.
       for (const { line, values } of waiting) {
         await insert(values).catch((cause: unknown) => {
-          const why = cause instanceof Error ? cause.message : String(cause);
-          throw new QuorateError(error.code, `line ${line}: ${why}`, { cause });
+          throw new QuorateError(error.code, `line ${line}: ${reasonOf(cause)}`, { cause });
         });
       }
       throw error;

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { fileKind, isPacked, shellQuoted, UNPACKING } from '../../../app/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
@@ -8,7 +9,6 @@ const ZERO_SHARE = 0.35;
 const LOOKED_AT_BYTES = 1024;
 /** Length of the longest byte-order mark. */
 const MARK_BYTES = 3;
-const NEWLINE = 10;
 const SHOWN_LENGTH = 60;
 
 /** Name of a file in messages, and its encoding if the user has named it. */
@@ -35,74 +35,52 @@ export function encodingOf(name: string): string {
  */
 export async function* decodedText(
   chunks: AsyncIterable<Uint8Array>,
-  options: TextOptions,
+  { name, encoding }: TextOptions,
 ): AsyncGenerator<string, void, undefined> {
-  let text: TextPieces | undefined;
-  let head: Uint8Array = new Uint8Array(0);
-  for await (const chunk of chunks) {
-    if (text !== undefined) {
-      yield text.decode(chunk);
-      continue;
-    }
-    head = head.length === 0 ? chunk : Buffer.concat([head, chunk]);
-    if (head.length <= MARK_BYTES) continue;
-    text = new TextPieces(head, options);
-    yield text.decode(head);
-  }
-  if (text === undefined) {
-    text = new TextPieces(head, options);
-    yield text.decode(head);
-  }
-  yield text.decode(undefined);
-}
-
-class TextPieces {
-  readonly #options: TextOptions;
-  readonly #decoder: TextDecoder;
-  #line = 1;
-
-  constructor(head: Uint8Array, options: TextOptions) {
-    refuseOtherFiles(head, options.name);
-    this.#options = options;
-    this.#decoder = new TextDecoder(markedEncoding(head) ?? options.encoding ?? unmarked(head), {
+  let decoder: TextDecoder | undefined;
+  let line = 1;
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    if (decoder === undefined) refuseOtherFiles(bytes, name);
+    decoder ??= new TextDecoder(markedEncoding(bytes) ?? encoding ?? unmarked(bytes), {
       fatal: true,
     });
-  }
-
-  /** undefined = the end of the file. */
-  decode(bytes: Uint8Array | undefined): string {
     try {
-      const text = this.#decoder.decode(bytes, { stream: bytes !== undefined });
-      this.#line += text.split('\n').length - 1;
+      const text = decoder.decode(bytes, { stream });
+      line += text.split('\n').length - 1;
       return text;
     } catch {
-      throw this.#failure(bytes ?? new Uint8Array(0));
+      if (decoder.encoding === 'utf-8') throw notUtf8(bytes, name, line);
+      throw new QuorateError('TEXT_UNREADABLE', `${name} line ${line} is not ${decoder.encoding}`);
     }
+  };
+  // The first pieces wait until they are long enough to show the encoding.
+  const waiting: Uint8Array[] = [];
+  for await (const chunk of chunks) {
+    waiting.push(chunk);
+    if (decoder === undefined && Buffer.concat(waiting).length <= MARK_BYTES) continue;
+    yield decode(Buffer.concat(waiting.splice(0)), true);
   }
+  yield decode(Buffer.concat(waiting), false);
+}
 
-  #failure(bytes: Uint8Array): QuorateError {
-    const { name } = this.#options;
-    const { encoding } = this.#decoder;
-    if (encoding !== 'utf-8') {
-      return new QuorateError('TEXT_UNREADABLE', `${name} line ${this.#line} is not ${encoding}`);
-    }
-    const [lines, bad] = brokenLine(bytes);
-    const shown = new TextDecoder('windows-1252').decode(bad).trim().slice(0, SHOWN_LENGTH);
-    return new QuorateError(
-      'TEXT_UNREADABLE',
-      `${name} line ${this.#line + lines} is not UTF-8. If this is how it should read: ${shown} — it is Windows-1252: save it as UTF-8, or name the encoding (--encoding windows-1252, in the shell .encoding windows-1252)`,
-    );
-  }
+/** Returns the error for the first line that is not UTF-8. `first`: the line in which the bytes begin. */
+function notUtf8(bytes: Uint8Array, name: string, first: number): QuorateError {
+  const lines = Buffer.from(bytes).toString('latin1').split('\n');
+  const at = lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1')));
+  const bad = Buffer.from(lines[at] ?? '', 'latin1');
+  const shown = new TextDecoder('windows-1252').decode(bad).trim().slice(0, SHOWN_LENGTH);
+  return new QuorateError(
+    'TEXT_UNREADABLE',
+    `${name} line ${first + Math.max(0, at)} is not UTF-8. If this is how it should read: ${shown} — it is Windows-1252: save it as UTF-8, or name the encoding (--encoding windows-1252, in the shell .encoding windows-1252)`,
+  );
 }
 
 function refuseOtherFiles(head: Uint8Array, name: string): void {
   const kind = fileKind(head);
   if (isPacked(kind)) {
     const command = `${UNPACKING[kind]} ${shellQuoted(name)} | quorate shell …`;
-    throw new QuorateError(
-      'TEXT_UNREADABLE',
-      `${name} is packed with ${kind}: ${command} reads it`,
-    );
+    const message = `${name} is packed with ${kind}: ${command} reads it`;
+    throw new QuorateError('TEXT_UNREADABLE', message);
   }
   if (kind === 'database') {
     throw new QuorateError(
@@ -125,21 +103,4 @@ function unmarked(head: Uint8Array): string {
   for (const [i, byte] of bytes.entries()) if (byte === 0) zeros[i % 2]++;
   if (zeros[1] > bytes.length * ZERO_SHARE) return 'utf-16le';
   return zeros[0] > bytes.length * ZERO_SHARE ? 'utf-16be' : 'utf-8';
-}
-
-/** Returns the first line that is not UTF-8, and the number of lines before it. */
-function brokenLine(bytes: Uint8Array): [before: number, line: Uint8Array] {
-  let start = 0;
-  for (let before = 0; start < bytes.length; before++) {
-    const newline = bytes.indexOf(NEWLINE, start);
-    const end = newline < 0 ? bytes.length : newline;
-    const line = bytes.subarray(start, end);
-    try {
-      new TextDecoder('utf-8', { fatal: true }).decode(line);
-    } catch {
-      return [before, line];
-    }
-    start = end + 1;
-  }
-  return [0, bytes.subarray(0, 0)];
 }

@@ -1,6 +1,7 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
 import { causeOf } from '../errors.ts';
+import type { Session } from '../session.ts';
 import { furthestApplied, isOfMigrations } from './migration-tables.ts';
 import { isMissingReference, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
@@ -22,6 +23,7 @@ const INDIFFERENT =
  * of SQLite's shell, Python, DB Browser. Other scripts work as they would without this.
  */
 export class ScriptLoader {
+  readonly #session: Session;
   readonly #runner: StatementRunner;
   readonly #queue: StatementQueue;
   readonly #virtualTables: VirtualTables;
@@ -32,21 +34,17 @@ export class ScriptLoader {
   /** Furthest migration in the history of a dump, which is left out. */
   #applied: string | undefined;
 
-  constructor(runner: StatementRunner) {
+  constructor(session: Session, runner: StatementRunner) {
+    this.#session = session;
     this.#runner = runner;
-    this.#queue = new StatementQueue({
-      connection: runner.connection,
-      run: (statement) => this.#run(statement),
-    });
+    this.#queue = new StatementQueue(session, (statement) => this.#run(statement));
     this.#virtualTables = new VirtualTables(async () => {
       await this.#queue.flush();
-      return await runner.connection();
+      return await session.connection();
     });
   }
 
-  /**
-   * Runs the statement, or keeps it until `flush` at the latest. Throws the error of this statement or an earlier one.
-   */
+  /** Runs the statement, or keeps it until `flush` at the latest. Throws its error, or that of an earlier one. */
   async add(statement: FoundStatement): Promise<void> {
     const { sql } = statement;
     if ((this.#hasJustBegun || this.#isDump) && isOfMigrations(sql)) {
@@ -55,20 +53,11 @@ export class ScriptLoader {
     }
     const instead =
       systemStatements(sql, this.#isDump) ?? (await this.#virtualTables.translated(sql));
-    if (instead === undefined) await this.#queue.add(statement);
-    else for (const each of instead) await this.#queue.add({ ...statement, sql: each });
+    for (const each of instead ?? [sql]) await this.#queue.add({ ...statement, sql: each });
   }
 
   async flush(): Promise<void> {
     await this.#queue.flush();
-  }
-
-  clear(): void {
-    this.#queue.clear();
-    this.#waiting.clear();
-    this.#virtualTables.clear();
-    this.#applied = undefined;
-    this.#isDump = false;
   }
 
   async #run(statement: FoundStatement): Promise<void> {
@@ -84,9 +73,9 @@ export class ScriptLoader {
     }
     if (!INDIFFERENT.test(sql)) await this.#endWaiting();
     try {
-      await (END.test(sql) ? this.#commit(statement) : this.#runner.run(statement));
+      await (END.test(sql) ? this.#commit(statement) : this.#runner(statement));
       // The dump ends with its transaction. Later statements would wait for rows that never come.
-      this.#isDump &&= (await this.#runner.connection()).inTransaction;
+      this.#isDump &&= (await this.#session.connection()).inTransaction;
     } catch (error) {
       if (table === undefined || !isReference(error)) throw error;
       this.#waiting.set(table, [statement]);
@@ -100,32 +89,25 @@ export class ScriptLoader {
    */
   async #endWaiting(): Promise<void> {
     let before = Number.POSITIVE_INFINITY;
-    for (;;) {
+    while (this.#waiting.size > 0) {
       const waiting = [...this.#waiting.values()].flat();
       this.#waiting.clear();
-      if (waiting.length === 0) return;
-      if (waiting.length === before) {
-        const connection = await this.#runner.connection();
-        await connection.execute('PRAGMA defer_foreign_keys = ON');
-        await this.#runAll(waiting, this.#runner.run);
-        return;
-      }
+      const isCircle = waiting.length === before;
       before = waiting.length;
-      await this.#runAll(waiting, (statement) => this.#run(statement));
+      if (isCircle)
+        await (await this.#session.connection()).execute('PRAGMA defer_foreign_keys = ON');
+      const run: StatementRunner = isCircle ? this.#runner : (statement) => this.#run(statement);
+      const queue = new StatementQueue(this.#session, run);
+      for (const statement of waiting) await queue.add(statement);
+      await queue.flush();
     }
-  }
-
-  async #runAll(statements: readonly FoundStatement[], run: StatementRunner['run']): Promise<void> {
-    const queue = new StatementQueue({ connection: this.#runner.connection, run });
-    for (const statement of statements) await queue.add(statement);
-    await queue.flush();
   }
 
   async #commit(statement: FoundStatement): Promise<void> {
     const applied = this.#applied;
     this.#applied = undefined;
     try {
-      await this.#runner.run(statement);
+      await this.#runner(statement);
       if (applied !== undefined) {
         console.error(
           `left out: the history of migrations. Before a program migrates: quorate migrate baseline --at ${applied}`,
@@ -134,7 +116,7 @@ export class ScriptLoader {
     } catch (failure) {
       const error = causeOf(failure);
       if (!isMissingReference(error)) throw failure;
-      throw await withMissingReferences(await this.#runner.connection(), error);
+      throw await withMissingReferences(await this.#session.connection(), error);
     }
   }
 }

@@ -1,6 +1,6 @@
-import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues } from '../../../common/sql/index.ts';
+import type { Session } from '../session.ts';
 
 /** Rows of about this many characters are sent together. Longer statements are no faster. */
 const GROUP_LENGTH = 128 * 1024;
@@ -8,31 +8,28 @@ const STATEMENT_LENGTH = 16 * 1024;
 /** A group is a transaction, and C nodes have no nested ones. */
 const NO_GROUPS = /within a transaction/;
 
-export interface StatementRunner {
-  readonly connection: () => Promise<DatabaseConnection>;
-  /** Runs a statement and shows its result. Throws its error. */
-  readonly run: (statement: FoundStatement) => Promise<void>;
-}
+/** Runs a statement and shows its result. Throws its error. */
+export type StatementRunner = (statement: FoundStatement) => Promise<void>;
 
 /**
  * Runs INSERTs with literal rows in groups. A dump has one INSERT for each row, and a request for each would take ten
  * times as long. The result is the same as if they ran one after another.
  */
 export class StatementQueue {
-  readonly #runner: StatementRunner;
+  readonly #session: Session;
+  readonly #run: StatementRunner;
   #head = '';
-  #inserts: FoundStatement[] = [];
-  #rows: string[] = [];
+  readonly #inserts: FoundStatement[] = [];
+  readonly #rows: string[] = [];
   #length = 0;
   #runsGroups = true;
 
-  constructor(runner: StatementRunner) {
-    this.#runner = runner;
+  constructor(session: Session, run: StatementRunner) {
+    this.#session = session;
+    this.#run = run;
   }
 
-  /**
-   * Runs the statement, or keeps it until `flush` at the latest. Throws the error of this statement or an earlier one.
-   */
+  /** Runs the statement, or keeps it until `flush` at the latest. Throws its error, or that of an earlier one. */
   async add(statement: FoundStatement): Promise<void> {
     const insert =
       this.#runsGroups && statement.sql.length <= STATEMENT_LENGTH
@@ -40,7 +37,7 @@ export class StatementQueue {
         : undefined;
     if (insert === undefined) {
       await this.flush();
-      await this.#runner.run(statement);
+      await this.#run(statement);
       return;
     }
     if (insert.head !== this.#head || this.#length > GROUP_LENGTH) await this.flush();
@@ -51,17 +48,11 @@ export class StatementQueue {
   }
 
   async flush(): Promise<void> {
-    const inserts = this.#inserts;
-    const rows = this.#rows;
-    this.clear();
-    if (inserts.length > 2 && (await this.#runGroup(this.#head, rows))) return;
-    for (const statement of inserts) await this.#runner.run(statement);
-  }
-
-  clear(): void {
-    this.#inserts = [];
-    this.#rows = [];
+    const inserts = this.#inserts.splice(0);
+    const rows = this.#rows.splice(0);
     this.#length = 0;
+    if (inserts.length > 2 && (await this.#runGroup(this.#head, rows))) return;
+    for (const statement of inserts) await this.#run(statement);
   }
 
   /**
@@ -69,7 +60,7 @@ export class StatementQueue {
    * own, for changes().
    */
   async #runGroup(head: string, rows: readonly string[]): Promise<boolean> {
-    const connection = await this.#runner.connection();
+    const connection = await this.#session.connection();
     const { inTransaction } = connection;
     try {
       await connection.batch([head + rows.slice(0, -1).join(','), head + rows.at(-1)], 'write');

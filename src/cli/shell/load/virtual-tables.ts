@@ -42,9 +42,7 @@ export class VirtualTables {
   readonly #tables = new Map<string, ShadowedTable>();
   /** Tables that belong to these, by name. Other tables may have similar names. */
   readonly #shadows = new Map<string, { readonly owner: string; readonly suffix: string }>();
-  /**
-   * Virtual tables that the dump has created as rows of the schema. Their other tables, with all rows, follow later.
-   */
+  /** Virtual tables that the dump has created as rows of the schema. Their other tables and rows follow later. */
   readonly #bare = new Set<string>();
   readonly #connection: () => Promise<Executor>;
 
@@ -79,32 +77,21 @@ export class VirtualTables {
     return [];
   }
 
-  clear(): void {
-    this.#tables.clear();
-    this.#shadows.clear();
-    this.#bare.clear();
-  }
-
   #finish(): string[] {
     const statements = [...this.#tables.values()].flatMap((table) => table.finish());
     const bare = [...this.#bare].join(', ');
-    this.clear();
-    if (bare !== '') {
-      throw new QuorateError(
-        'NOT_SUPPORTED',
-        `the dump has ${bare} without its rows, which are in tables named ${bare}_…: dump the whole database, or these tables too`,
-      );
-    }
-    return statements;
+    for (const known of [this.#tables, this.#shadows, this.#bare]) known.clear();
+    if (bare === '') return statements;
+    throw new QuorateError(
+      'NOT_SUPPORTED',
+      `the dump has ${bare} without its rows, which are in tables named ${bare}_…: dump the whole database, or these tables too`,
+    );
   }
 
   async #add(name: string, module: string, create: string): Promise<void> {
     if (module !== 'fts5' && !module.startsWith('rtree')) return;
     const connection = await this.#connection();
-    const rows = await connection.query<{ name: string }>('select name from pragma_table_info(?)', [
-      name,
-    ]);
-    const columns = rows.map((column) => column.name);
+    const columns = await columnNames(connection, name);
     const coordinates = columns.length - 1 - (create.match(/[(,]\s*\+/g)?.length ?? 0);
     const table =
       module === 'fts5'
@@ -123,14 +110,17 @@ export class VirtualTables {
   }
 }
 
+export async function columnNames(connection: Executor, table: string): Promise<string[]> {
+  const sql = 'SELECT name FROM pragma_table_info(?)';
+  return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
+}
+
 /** Names are compared without regard to case. */
 function plainName(written: string): string {
   return nameIn(written).toLowerCase();
 }
 
-/**
- * DB Browser writes the same rows twice: into the virtual table and then, with their numbers, into its other tables.
- */
+/** DB Browser writes the same rows twice: into the virtual table, then with their numbers into its other tables. */
 function emptied(table: string): string {
   return `DELETE FROM ${table}`;
 }

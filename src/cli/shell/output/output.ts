@@ -1,6 +1,5 @@
 import { closeSync, openSync } from 'node:fs';
 import type { ResultSet } from '../../../client/index.ts';
-import { QuorateError } from '../../../common/base/index.ts';
 import {
   formatTable,
   TABLE_MODES,
@@ -8,7 +7,7 @@ import {
   type TableOptions,
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
-import { writeAll } from '../../output.ts';
+import { fileFailure, writeAll } from '../../output.ts';
 import { ProgressLine } from '../../progress-line.ts';
 
 /** Rows that are made one text at a time, where the width of a column does not depend on all of them. */
@@ -16,17 +15,11 @@ const GROUP_ROWS = 5_000;
 const ROW_BY_ROW: ReadonlySet<TableMode> = new Set(['csv', 'list', 'tabs', 'quote', 'insert']);
 export const BYTE_ORDER_MARK = '\ufeff';
 
-/** What a file gets besides the rows. */
 export interface FileOptions {
   /** Spreadsheets know UTF-8 by a byte-order mark. */
   readonly hasMark: boolean;
   /** Whether to write CSV in which cells that look like formulas stay texts. */
   readonly isForSpreadsheet: boolean;
-}
-
-interface OpenFile extends FileOptions {
-  readonly file: number;
-  readonly path: string;
   /** For the next result only. */
   readonly isOnce: boolean;
 }
@@ -44,7 +37,7 @@ export class Output {
   readonly #standard: (text: string) => void;
   /** The progress line of long work on a terminal, until something else is printed. */
   readonly progress = new ProgressLine();
-  #file: OpenFile | undefined;
+  #file: (FileOptions & { readonly file: number; readonly path: string }) | undefined;
 
   constructor(settings: TableOptions, standard: (text: string) => void) {
     this.settings = settings;
@@ -52,8 +45,7 @@ export class Output {
   }
 
   /** Prints the rows of a statement, if it can have any. */
-  show(result: Pick<ResultSet, 'columns' | 'rows'>): void {
-    const { columns, rows } = result;
+  show({ columns, rows }: Pick<ResultSet, 'columns' | 'rows'>): void {
     if (columns.length === 0) return;
     const isForSpreadsheet =
       this.#file?.isForSpreadsheet === true || this.settings.isForSpreadsheet;
@@ -62,11 +54,8 @@ export class Output {
     const size = ROW_BY_ROW.has(options.mode) ? GROUP_ROWS : Math.max(1, rows.length);
     for (let at = 0; at === 0 || at < rows.length; at += size) {
       const values = rows.slice(at, at + size).map((row) => [...row]);
-      const text = formatTable(
-        columns,
-        values,
-        at === 0 ? options : { ...options, headers: false },
-      );
+      const headers = at === 0 ? options.headers : false;
+      const text = formatTable(columns, values, { ...options, headers });
       const isNothing = text === '' && values.length === 0;
       if (!isNothing) this.#write(`${text}${options.rowSeparator ?? '\n'}`);
     }
@@ -84,13 +73,12 @@ export class Output {
   }
 
   /** Sends what follows into a new file; one that exists is replaced, as SQLite's shell does it. Throws FILE_FAILED. */
-  open(path: string, options: FileOptions & { readonly isOnce: boolean }): void {
+  open(path: string, options: FileOptions): void {
     this.close();
     try {
       this.#file = { ...options, path, file: openSync(path, 'w') };
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      throw new QuorateError('FILE_FAILED', `${path} cannot be written: ${why}`, { cause: error });
+      throw fileFailure(`${path} cannot be written`, error);
     }
     if (options.hasMark) this.#write(BYTE_ORDER_MARK);
   }

@@ -31,7 +31,7 @@ export async function startShellWorld(): Promise<ShellWorld> {
       let error = '';
       try {
         const bytes = [typeof text === 'string' ? new TextEncoder().encode(text) : text];
-        await runBytes(chunksOf(bytes), undefined, session, (line) => runCommand(session, line));
+        await runBytes(chunksOf(bytes), undefined, session, runCommand);
         if (session.inTransaction) error = 'in a transaction';
       } catch (failure) {
         error = describeError(failure);
