@@ -36,16 +36,9 @@ export async function call<T>(name: string, question: object, signal?: AbortSign
     if (signal?.aborted === true) throw error;
     throw new CallError('no answer');
   }
-  throw await refusalOf(response);
-}
-
-async function refusalOf(response: Response): Promise<CallError> {
-  try {
-    const { code, message }: Partial<Refusal> = await response.json();
-    return new CallError(String(message), code);
-  } catch {
-    return new CallError(`the port answers with status ${response.status}`);
-  }
+  const refusal: Refusal | null = await response.json().catch(() => null);
+  if (refusal === null) throw new CallError(`the port answers with status ${response.status}`);
+  throw new CallError(String(refusal.message), refusal.code);
 }
 
 export function keepToken(token: string): void {

@@ -24,7 +24,7 @@ interface ChartProps {
   readonly height?: number;
 }
 
-/** A value that is older than so many points is not what is going on now. */
+/** The caption shows the newest value among this many last points. Older values are not current. */
 const RECENT = 5;
 
 export function Chart(props: ChartProps) {
@@ -48,7 +48,7 @@ export function Chart(props: ChartProps) {
   );
 }
 
-/** What uPlot draws. Other lines need another one; new values only move its lines. */
+/** The drawing of uPlot. New values update it; another set of lines needs a new canvas. */
 function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<UPlot | undefined>(undefined);

@@ -1,9 +1,9 @@
 import { numberText } from './format.ts';
 import type { MemberReport } from './public.ts';
 
-/** More do not fit: the list below has all of them. */
+/** Number of members that fit on the map. The table below it has all of them. */
 const SHOWN = 9;
-/** Log entries: under load there are always some on their way. */
+/** Smallest lag that is shown, in log entries. Under load some entries are always on their way. */
 const LAG_SHOWN = 100;
 
 interface MapProps {

@@ -15,7 +15,6 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
   const { id, address, leader, role, answers } = member;
   const change = async (name: string, question: object, done: string): Promise<void> => {
     setBusy(true);
-    setSaid('');
     try {
       await call(name, question, AbortSignal.timeout(30_000));
       setSaid(done);

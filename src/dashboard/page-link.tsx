@@ -1,9 +1,9 @@
 import type { MemberReport } from './public.ts';
 
-/** To the same page of another member: most needed when the node of this one is gone. */
+/** A link to the dashboard of another member, for the time when this page's node is gone. */
 export function PageLink({ member: { address, profile } }: { readonly member: MemberReport }) {
   const url = profile?.dashboard ?? '';
-  // What other nodes say is no address to be followed blindly.
+  // The address comes from another node, so its scheme is checked.
   if (!/^https?:\/\//.test(url)) return null;
   return (
     <a href={url} title={`The dashboard of ${address}`}>

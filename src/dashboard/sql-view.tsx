@@ -9,7 +9,7 @@ import { StatementResult } from './statement-result.tsx';
 import { chosenDatabase, isFollowed, rememberDatabase, type ViewProps, valueIn } from './view.ts';
 
 const KEPT = 'quorate-sql';
-/** Of ten thousand databases; the one that was chosen on the data page is among them in any case. */
+/** Most databases in the list. The one that was chosen on the data page is always offered. */
 const OFFERED_MAX = 200;
 const FIRST = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
 
@@ -56,7 +56,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
     const box = place.current;
     if (box === null) return;
     let isOver = false;
-    // Other views do not wait for it.
+    // The editor is loaded on demand, so that other views do not wait for it.
     void import('./editor.ts').then((module) => {
       if (isOver) return;
       editor.current = new module.SqlEditor(box, {

@@ -1,17 +1,9 @@
-/** The memory that all clients of the port may use at one time, in bytes. */
-export class Memory {
+/** The memory that clients of the port may still use, in bytes. */
+export interface Memory {
   left: number;
-
-  constructor(bytesMax: number) {
-    this.left = bytesMax;
-  }
-
-  /** Returns a share of the memory for one exchange, which returns it at its end. */
-  share(): Share {
-    return new Share(this);
-  }
 }
 
+/** The part of that memory which one request and its answer use. */
 export class Share {
   readonly #memory: Memory;
   #bytes = 0;
@@ -28,7 +20,7 @@ export class Share {
     return true;
   }
 
-  /** Returns all of it. */
+  /** Gives back everything that was taken. */
   release(): void {
     this.#memory.left += this.#bytes;
     this.#bytes = 0;

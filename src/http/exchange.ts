@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { NO_RIGHTS, type Rights, tokenOf } from './access.ts';
 import { readBody } from './body.ts';
-import type { Share } from './budget.ts';
+import { Share } from './budget.ts';
 import type { HttpContext } from './context.ts';
 import { HttpError } from './http-error.ts';
 import { piecesOf } from './pieces.ts';
@@ -25,7 +25,7 @@ export class Exchange {
     this.#socket = request.socket;
     this.#response = response;
     this.#context = context;
-    this.share = context.memory.share();
+    this.share = new Share(context.memory);
     response.once('close', () => this.share.release());
   }
 

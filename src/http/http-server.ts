@@ -6,7 +6,6 @@ import type { WebSocket, WebSocketServer } from 'ws';
 import { type Database, findToken, TOKENS_DATABASE } from '../client/index.ts';
 import { formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
 import { Access, tokenOf } from './access.ts';
-import { Memory } from './budget.ts';
 import { changesService } from './changes.ts';
 import type { HttpContext, NodeAccess } from './context.ts';
 import type { DashboardOptions } from './dashboard/call.ts';
@@ -62,14 +61,14 @@ export class HttpServer {
   readonly #server: Server;
   readonly #context: HttpContext;
   readonly #streams: HttpStreams;
-  readonly #past: Past | undefined;
+  readonly #past: Past;
   readonly #services: Service[];
   #sockets: Promise<WebSocketServer> | undefined;
   readonly #places: Places;
   readonly #connections = new Set<Socket>();
 
   private constructor(options: HttpServerOptions, createTlsServer: CreateTlsServer | undefined) {
-    const { limits, clock, client, secure, url, page } = options;
+    const { limits, client, secure, url, page } = options;
     const defaultDatabase = options.database ?? DEFAULT_DATABASE;
     let tokens: Database | undefined;
     const find = (token: string): ReturnType<typeof findToken> => {
@@ -79,7 +78,7 @@ export class HttpServer {
     this.#context = {
       ...options,
       access: new Access(options.tokens, find, options.names),
-      memory: new Memory(MEMORY_BYTES),
+      memory: { left: MEMORY_BYTES },
       // All streams share one connection to the node, which limits their number.
       streams: new Places(limits.streamsPerConnection, limits.streamsPerConnection / 2),
       defaultDatabase,
@@ -88,14 +87,14 @@ export class HttpServer {
     };
     this.#places = new Places(limits.connections, limits.connectionsPerAddress);
     this.#streams = new HttpStreams(this.#context);
-    this.#past = page && new Past(clock, options.measurements);
+    this.#past = new Past(options);
     this.#services = [
       nodeStateService(options),
       changesService(this.#context),
       locksService(this.#context),
       hranaService(this.#streams),
     ];
-    if (page && this.#past) this.#services.push(dashboardService(page, this.#past, this.#context));
+    if (page !== undefined) this.#services.push(dashboardService(page, this.#past, this.#context));
     const settings = {
       noDelay: true,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -130,7 +129,7 @@ export class HttpServer {
     const tls = options.secure && (await import('node:https'));
     const server = new HttpServer(options, tls?.createServer);
     await server.#listen(options.address);
-    server.#past?.start();
+    if (options.page !== undefined) server.#past.start();
     return server;
   }
 
@@ -230,9 +229,8 @@ export class HttpServer {
     }
     const token = tokenOf(request);
     const client = request.socket.remoteAddress ?? '';
-    const begin = (webSocket: WebSocket): void => {
-      void new SocketSession(webSocket, { context: this.#context, database, client, token });
-    };
+    const options = { context: this.#context, database, client, token };
+    const begin = (webSocket: WebSocket): SocketSession => new SocketSession(webSocket, options);
     this.#sockets ??= this.#loadSockets();
     this.#sockets.then(
       (sockets) => sockets.handleUpgrade(request, socket, head, begin),
@@ -248,7 +246,7 @@ export class HttpServer {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     for (const socket of this.#connections) socket.destroy();
     this.#streams.closeAll();
-    this.#past?.stop();
+    this.#past.stop();
     await closed;
   }
 }

@@ -51,7 +51,10 @@ export const shellCommand: Command = {
 
 async function runShell(input: CommandInput): Promise<number> {
   const connection = connectionOrLocal(input);
-  const [name = defaultDatabase(input), ...rest] = input.positionals;
+  const [name = 'app', ...rest] = input.positionals;
+  // With --servers, the database must be named too, so that a dump does not get into another one.
+  const isUnnamed = input.has('servers') && input.positionals.length === 0;
+  if (isUnnamed) throw new UsageError('name the database');
   if (rest.length === 0 && STATEMENT.test(name)) {
     throw new UsageError(`the database comes before the SQL: quorate shell app "${name}"`);
   }
@@ -90,12 +93,6 @@ async function runShell(input: CommandInput): Promise<number> {
     await session.close();
     await database.close();
   }
-}
-
-/** With --servers, the database must be named too, so that a dump does not get into another one. */
-function defaultDatabase(input: CommandInput): string {
-  if (input.has('servers')) throw new UsageError('name the database');
-  return 'app';
 }
 
 /** Throws at the first failure. */

@@ -1,6 +1,7 @@
-import type { Clock, Timer } from '../../common/base/index.ts';
+import type { Timer } from '../../common/base/index.ts';
 import type { NodeMeasurements } from '../../common/metrics/index.ts';
 import type { PastMeasurements } from '../../dashboard/public.ts';
+import type { NodeAccess } from '../context.ts';
 
 /** Pause between two measurements; together they cover a quarter of an hour. */
 const EVERY_MS = 6_000;
@@ -8,15 +9,13 @@ const KEPT = 150;
 
 /** Remembers the node's measurements, so that somebody who opens the page after a problem sees how it began. */
 export class Past {
-  readonly #clock: Clock;
-  readonly #measurements: () => Promise<NodeMeasurements>;
+  readonly #node: NodeAccess;
   /** The newest at the end. */
   readonly list: PastMeasurements[] = [];
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, measurements: () => Promise<NodeMeasurements>) {
-    this.#clock = clock;
-    this.#measurements = measurements;
+  constructor(node: NodeAccess) {
+    this.#node = node;
   }
 
   stop(): void {
@@ -25,11 +24,11 @@ export class Past {
   }
 
   start(): void {
-    this.#timer = this.#clock.after(EVERY_MS, () => void this.#measure());
+    this.#timer = this.#node.clock.after(EVERY_MS, () => void this.#measure());
   }
 
   async #measure(): Promise<void> {
-    const measured = await this.#measurements().catch(() => undefined);
+    const measured = await this.#node.measurements().catch(() => undefined);
     if (this.#timer === undefined) return;
     if (measured !== undefined) this.#keep(measured);
     this.start();

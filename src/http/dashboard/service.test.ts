@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { LIMITS } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { Access } from '../access.ts';
-import { Memory } from '../budget.ts';
+import { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { DashboardOptions } from './call.ts';
@@ -14,12 +14,12 @@ test('answers that wait for slow clients use no more memory than the port may ha
   const context: Partial<HttpContext> = { access, clock: systemClock, limits: LIMITS };
   const past: object = { list: ['x'.repeat(600)] };
   const service = dashboardService({} as DashboardOptions, past as Past, context as HttpContext);
-  const memory = new Memory(1_000);
+  const memory = { left: 1_000 };
   const sent: number[] = [];
   const ask = async (): Promise<Exchange> => {
     const exchange: object = {
       request: { headers: { host: '127.0.0.1', 'content-type': 'application/json' }, socket: {} },
-      share: memory.share(),
+      share: new Share(memory),
       body: async () => '{}',
       whileWaiting: (run: (signal: AbortSignal) => Promise<object>) => run(AbortSignal.abort()),
       answer: (status: number) => sent.push(status),

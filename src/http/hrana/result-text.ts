@@ -41,14 +41,13 @@ export class ResultText {
     let text = '';
     for (const row of rows) text += `${text === '' ? '' : ','}${rowJson(row)}`;
     if (!this.#share.take(text.length)) {
-      this.#refuse('too many answers are under way');
+      this.#tooLarge = 'too many answers are under way';
     } else if (this.#rows.length + text.length > ANSWER_CHARACTERS) {
-      this.#refuse(`the rows take more than ${ANSWER_CHARACTERS} characters of JSON`);
-    } else this.#rows += this.#rows === '' || text === '' ? text : `,${text}`;
-  }
-
-  #refuse(reason: string): void {
-    this.#tooLarge = reason;
+      this.#tooLarge = `the rows take more than ${ANSWER_CHARACTERS} characters of JSON`;
+    } else {
+      this.#rows += this.#rows === '' || text === '' ? text : `,${text}`;
+      return;
+    }
     this.#rows = '';
     this.#abort.abort();
   }

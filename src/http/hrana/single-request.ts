@@ -38,10 +38,8 @@ interface JsonResult {
 }
 
 interface JsonBatch {
-  readonly result: {
-    readonly step_results: readonly (JsonResult | null)[];
-    readonly step_errors: readonly (Failure | null)[];
-  };
+  readonly step_results: readonly (JsonResult | null)[];
+  readonly step_errors: readonly (Failure | null)[];
 }
 
 /** `POST /`, from before Hrana: statements in one transaction, with plain JSON values. */
@@ -58,7 +56,7 @@ export async function answerStatements(
   }
   const steps = transactionOf(statements);
   const text = await runAlone(exchange, streams, () => ({ type: 'batch', steps }));
-  const { result }: JsonBatch = JSON.parse(text);
+  const result: JsonBatch = JSON.parse(text).result;
   const failure = result.step_errors.find((each) => each !== null) ?? undefined;
   if (failure !== undefined) throw new HttpError(400, failure.code, failure.message);
   const results = result.step_results.slice(1, -2).filter((each) => each !== null);

@@ -1,11 +1,11 @@
 import type { RawData, WebSocket } from 'ws';
 import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.ts';
 import { ALL_RIGHTS, type Rights } from '../access.ts';
-import type { Share } from '../budget.ts';
+import { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';
-import { type Failure, failureOf } from './failure.ts';
+import { failureOf } from './failure.ts';
 import { type Fields, integerOf, ProtocolError, parseRecord, recordOf } from './fields.ts';
 import { decodeBatch, decodeRequest } from './request.ts';
 import { type SocketCursor, SocketStream } from './socket-stream.ts';
@@ -102,16 +102,14 @@ export class SocketSession {
     if (message.type !== 'request') throw new ProtocolError('unknown type of message');
     if (this.#rights === undefined) throw new ProtocolError('a request before hello');
     const id = integerOf(message.request_id, 'request_id');
-    const share = this.#options.context.memory.share();
+    const share = new Share(this.#options.context.memory);
     this.#unanswered++;
     this.#regulate();
     this.#answer(recordOf(message.request, 'a request'), share, characters)
       .then(
         (response) => `{"type":"response_ok","request_id":${id},"response":${response}}`,
-        (error: unknown) => {
-          const failure = JSON.stringify(failureOf(error));
-          return `{"type":"response_error","request_id":${id},"error":${failure}}`;
-        },
+        (error: unknown) =>
+          JSON.stringify({ type: 'response_error', request_id: id, error: failureOf(error) }),
       )
       .then((text) => this.#send(text))
       .finally(() => {
@@ -141,7 +139,10 @@ export class SocketSession {
       }
       this.#rights = rights;
     } catch (error) {
-      this.#refuse(failureOf(error));
+      const failure = failureOf(error);
+      this.#isRefused = true;
+      const sent = this.#send(JSON.stringify({ type: 'hello_error', error: failure }));
+      void sent.finally(() => this.#socket.close(CLOSE.refused, failure.message.slice(0, 100)));
       return;
     }
     this.#token = token;
@@ -155,13 +156,6 @@ export class SocketSession {
   #rightsOf(token: string | undefined): Promise<Rights> {
     const { context, database } = this.#options;
     return context.access.opening(token, database || context.defaultDatabase);
-  }
-
-  #refuse(error: Failure): void {
-    this.#isRefused = true;
-    this.#send(JSON.stringify({ type: 'hello_error', error })).finally(() => {
-      this.#socket.close(CLOSE.refused, error.message.slice(0, 100));
-    });
   }
 
   /** Only tokens of the cluster can be taken back while the node runs. */

@@ -1,4 +1,9 @@
-import { type Database, type DatabaseConnection, runRaw } from '../../client/index.ts';
+import {
+  type Database,
+  type DatabaseConnection,
+  type RowsHandler,
+  runRaw,
+} from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { droppedTable, surelyReadOnly } from '../../common/sql/index.ts';
 import type { Share } from '../budget.ts';
@@ -32,30 +37,22 @@ export async function runWholeTransaction(
   // The single steps show which statement writes.
   if ((readOnly || asked === 'READONLY') && !isRead) return undefined;
   const texts = inner.map(({ statement }) => new ResultText(statement.wantsRows, share));
+  const rows = (): RowsHandler => {
+    const handlers = texts.map((text) => text.handler());
+    return (index, columns, values, taken) => handlers[index](index, columns, values, taken);
+  };
   try {
     const statements = inner.map(({ statement }) => bound(statement));
-    const results = await runRaw(
-      place,
-      {
-        kind: 'batch',
-        mode: isRead ? 'read' : 'write',
-        statements,
-        rows: () => {
-          const handlers = texts.map((text) => text.handler());
-          return (index, columns, values, taken) => handlers[index](index, columns, values, taken);
-        },
-      },
-      { integers: 'bigint' },
-    );
+    const request = { kind: 'batch', mode: isRead ? 'read' : 'write', statements, rows } as const;
+    const results = await runRaw(place, request, { integers: 'bigint' });
     for (const text of texts) text.check(isRead ? undefined : 'committed');
     const done = texts.map((text, i) => text.json(results[i]));
     const isEnded = steps.length > inner.length + 2;
     const all = [EMPTY, ...done, EMPTY, ...(isEnded ? ['null'] : [])];
     return `{"step_results":[${all.join()}],"step_errors":[${all.map(() => 'null').join()}]}`;
   } catch (error) {
-    const isUndone = error instanceof QuorateError && mayRunAgain(error);
-    if (!isUndone) throw error;
-    return undefined;
+    if (error instanceof QuorateError && mayRunAgain(error)) return undefined;
+    throw error;
   }
 }
 

@@ -5,7 +5,7 @@ import type { ShellCommands } from './command.ts';
 
 const LEADER_MS = 3_000;
 
-/** Returns a query for names in the order of lists, with a LIKE pattern if there is one. */
+/** Returns a further condition for a query if there is a LIKE pattern. */
 function matching(column: string, pattern: string | undefined): string {
   return pattern === undefined ? '' : ` AND ${column} LIKE ${quoteText(pattern)} ESCAPE '\\'`;
 }
