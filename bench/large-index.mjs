@@ -1,15 +1,12 @@
 // Measures what others notice while a cluster of three processes creates an index on a large table, with default
 // settings: `node bench/large-index.mjs --mb 1024` after `npm run build`. Prints the duration of each step, the peak
 // memory of each process, elections, and the longest waits of small reads and writes.
-import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import process from 'node:process';
-import { createInterface } from 'node:readline';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connect } from 'quorate';
+import { freeAddress, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -19,15 +16,10 @@ const { values } = parseArgs({
   },
 });
 const HOUR = { timeoutMs: 3_600_000 };
-const PROGRAM = resolve(import.meta.dirname, '../bin/quorate.js');
 const dir = mkdtempSync(join(values.dir, 'quorate-bench-large-'));
-const ports = await Promise.all([freePort(), freePort(), freePort()]);
-const servers = ports.map((port) => `127.0.0.1:${port}`);
-let elections = 0;
+const servers = await Promise.all([freeAddress(), freeAddress(), freeAddress()]);
 const nodes = [];
-process.on('exit', () => {
-  for (const node of nodes) node.kill('SIGKILL');
-});
+const elections = () => logged(/this node is leader/).length;
 for (const [i, address] of servers.entries()) nodes.push(await start(i, address));
 const db = connect({ servers, database: 'app' });
 const other = connect({ servers, database: 'other' });
@@ -48,7 +40,8 @@ try {
   console.log(`then: ${mib((await pages()) * 4096)}`);
 } finally {
   await Promise.all([db.close(), other.close()]);
-  for (const node of nodes.splice(0)) node.kill('SIGKILL');
+  await Promise.all(nodes.map((node) => node.kill()));
+  for (const line of logged(/ (warn|error) /i)) console.log(line);
   rmSync(dir, { recursive: true, force: true });
 }
 
@@ -58,7 +51,7 @@ async function pages() {
 
 /** Runs `work`, and at the same time small calls, one after another of each kind. */
 async function measure(name, work) {
-  const before = elections;
+  const before = elections();
   let isOver = false;
   const repeat = async (call) => {
     const found = { count: 0, longest: 0, failed: {} };
@@ -90,42 +83,23 @@ async function measure(name, work) {
   const took = performance.now() - from;
   isOver = true;
   console.log(
-    `${name}: ${error ?? 'done'} after ${seconds(took)}, ${elections - before} elections`,
+    `${name}: ${error ?? 'done'} after ${seconds(took)}, ${elections() - before} elections`,
   );
   for (const [what, { count, longest, failed }] of await Promise.all(running)) {
     const failures = Object.keys(failed).length > 0 ? `, failed: ${JSON.stringify(failed)}` : '';
     console.log(`  ${what}: ${count}, the longest ${seconds(longest)}${failures}`);
   }
-  console.log(`  peak memory: ${nodes.map(peak).join(', ')}`);
+  console.log(`  peak memory: ${nodes.map((node) => node.megabytes('VmHWM')).join(', ')} MB`);
 }
 
-/** Since the process started. */
-function peak({ pid }) {
-  const [, kib] = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
-  return mib(Number(kib) * 1024);
-}
-
-async function start(i, address) {
+function start(i, address) {
   const options = ['--dir', join(dir, String(i)), '--address', address, '--join', servers.join()];
-  if (i === 0) options.push('--start', 'bootstrap');
-  const node = spawn(process.execPath, [PROGRAM, 'start', ...options]);
-  createInterface(node.stderr).on('line', (line) => {
-    if (line.includes('this node is leader')) elections++;
-    if (/ (warn|error) /i.test(line)) console.log(`  node ${i + 1}: ${line}`);
-  });
-  await new Promise((serves, fails) => {
-    node.stdout.once('data', serves);
-    node.once('exit', (code) => fails(new Error(`a node ended with ${code}`)));
-  });
-  return node;
+  return startNode(...options, ...(i === 0 ? ['--start', 'bootstrap'] : []));
 }
 
-async function freePort() {
-  const server = createServer();
-  await new Promise((done) => server.listen(0, '127.0.0.1', done));
-  const { port } = server.address();
-  await new Promise((done) => server.close(done));
-  return port;
+/** Returns the lines with a pattern that the nodes have printed. */
+function logged(pattern) {
+  return nodes.flatMap((node) => node.log().split('\n')).filter((line) => pattern.test(line));
 }
 
 function mib(bytes) {

@@ -1,13 +1,11 @@
 // A node with a database for each customer: its memory, its start, writes to random databases beside writes to one that is in use, and a scheduled backup.
-import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
-import { arch, cpus, loadavg, release, tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect, forEachDatabase } from 'quorate';
+import { computer, freeAddress, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -22,14 +20,13 @@ const COUNT = Number(values.count);
 const WRITES = Number(values.writes);
 /** Clients that create databases, and that write to them. */
 const CLIENTS = 16;
-const PROGRAM = fileURLToPath(new URL('../bin/quorate.js', import.meta.url));
 const INSERT = "insert into item (name) values ('a thing of some length')";
 const nameOf = (i) => `customer-${i}`;
 
 const dir = mkdtempSync(join(values.dir, 'quorate-bench-many-'));
-const address = `127.0.0.1:${await freePort()}`;
+const address = await freeAddress();
 const figures = { databases: COUNT };
-let node = await startNode();
+let node = await start();
 try {
   const open = openAll();
   await timed('createSeconds', () =>
@@ -47,7 +44,7 @@ try {
 
   await node.kill();
   await timed('startSeconds', async () => {
-    node = await startNode('--backup-every', '1d', '--backup-to', join(dir, 'backups'));
+    node = await start('--backup-every', '1d', '--backup-to', join(dir, 'backups'));
     await open[0](nameOf(0)).execute(INSERT);
   });
   figures.startedMegabytes = node.megabytes('VmRSS');
@@ -116,46 +113,13 @@ async function timed(name, run) {
   console.log(name, figures[name]);
 }
 
-async function startNode(...more) {
+function start(...more) {
   const memory = values.memory === undefined ? [] : ['--memory', values.memory];
-  const args = ['start', '--dir', join(dir, 'data'), '--address', address, ...memory, ...more];
-  const child = spawn(process.execPath, [PROGRAM, ...args]);
-  let text = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk) => {
-      text += chunk;
-    });
-  }
-  const says = async (wanted) => {
-    while (!text.includes(wanted)) {
-      if (child.exitCode !== null) throw new Error(`the node has ended:\n${text}`);
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  };
-  await says('serves');
-  return {
-    says,
-    megabytes(kind) {
-      const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
-      return Math.round(Number(new RegExp(`${kind}:\\s+(\\d+)`).exec(status)?.[1]) / 1_000);
-    },
-    /** Processor time of the node since its start. */
-    cpuMs() {
-      const fields =
-        readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
-      return 10 * (Number(fields[11]) + Number(fields[12]));
-    },
-    async kill() {
-      if (child.exitCode !== null || child.signalCode !== null) return;
-      const ended = new Promise((resolve) => child.once('close', resolve));
-      child.kill('SIGKILL');
-      await ended;
-    },
-  };
+  return startNode('--dir', join(dir, 'data'), '--address', address, ...memory, ...more);
 }
 
 function report() {
-  const machine = `${cpus().length} x ${cpus()[0]?.model.trim() ?? arch()}, Linux ${release()}, Node ${process.version}, load ${loadavg()[0]?.toFixed(1)}`;
+  const machine = computer();
   console.log(`${machine}\n`);
   for (const [name, value] of Object.entries(figures)) console.log(name.padEnd(60), value);
   mkdirSync(values.out, { recursive: true });
@@ -163,12 +127,4 @@ function report() {
   const path = join(values.out, `many-databases-${COUNT}.json`);
   writeFileSync(path, `${JSON.stringify({ date, machine, ...figures }, undefined, 2)}\n`);
   console.log(`\n${path}`);
-}
-
-async function freePort() {
-  const server = createServer();
-  await new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(undefined)));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(() => resolve(undefined)));
-  return port;
 }
