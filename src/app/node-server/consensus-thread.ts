@@ -1,7 +1,6 @@
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { type LogIndex, must, withResolvers } from '../../common/base/index.ts';
 import type { NodeReport } from '../../common/metrics/index.ts';
-import { collectWhenIdle } from '../../common/platform/index.ts';
 import type {
   LogPiece,
   NodeEvent,
@@ -96,7 +95,6 @@ async function start(data: ConsensusThreadData): Promise<Functions> {
   });
   const server = await Promise.race([starting, death.promise]);
   const { node, id, address } = server;
-  collectWhenIdle();
   keepCurrent(new SharedFreshness(freshness), node);
   return {
     identity: () => ({ id, address }),

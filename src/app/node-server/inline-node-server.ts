@@ -21,7 +21,7 @@ import { NodePages } from '../in-process/pages.ts';
 import { keepCurrent, SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
 import type { LogSink } from '../options.ts';
-import { pageMemory } from '../threads/page-memory.ts';
+import { pageMemory, SHARE } from '../threads/page-memory.ts';
 import { localPipe } from '../threads/pipe.ts';
 import type { SqlSide } from '../threads/sql-threads.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
@@ -61,13 +61,15 @@ export async function startInline(
     const writer = new Machine({
       ...shared,
       port: machineEnd,
+      cacheBytes: pageMemory(memoryBytes) * SHARE.writerCaches,
       // The data of a temporary node is in memory anyway, so its pages have no separate limit.
       arena: new SlotArena(temporary ? {} : { memoryBytes: pageMemory(memoryBytes) }),
       readPlace: pageFile.read,
     });
     machine = writer;
     const { directory } = writer;
-    const reader = new Reader({ ...shared, port: readerEnd, directory });
+    const cacheBytes = pageMemory(memoryBytes) * SHARE.readerCaches;
+    const reader = new Reader({ ...shared, port: readerEnd, directory, cacheBytes });
     return {
       machine: machinePort,
       readers: [readerPort],

@@ -14,3 +14,6 @@ export function pageMemory(wanted: number | undefined): number {
   const quarter = Math.floor(Math.min(bound, totalmem()) / 4);
   return wanted ?? Math.max(PAGE_MEMORY_MIN, quarter);
 }
+
+/** What each thread may take beside the memory for pages, as parts of that memory. */
+export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 8 } as const;

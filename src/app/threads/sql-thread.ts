@@ -1,6 +1,6 @@
 import { workerData } from 'node:worker_threads';
 import {
-  collectWhenIdle,
+  limitGarbage,
   openTemporaryFile,
   PageFileReader,
   SystemRandom,
@@ -17,6 +17,7 @@ import {
   unpackRequest,
 } from '../../core/machine/index.ts';
 import { SlotArena } from '../../core/pages/index.ts';
+import { SHARE } from './page-memory.ts';
 import type { SqlThreadData } from './sql-threads.ts';
 
 // The SQL thread: the only thread that changes page stores.
@@ -26,6 +27,7 @@ new Machine({
     pack: packAnswer,
     unpack: unpackRequest,
     gives: givenAnswer,
+    used: limitGarbage(memoryBytes * SHARE.garbage),
   }),
   readers: directoryPorts.map((reader) => new ThreadPort<DirectoryMessage, never>(reader)),
   module,
@@ -33,8 +35,7 @@ new Machine({
   random: new SystemRandom(),
   limits,
   arena: new SlotArena({ memoryBytes }),
+  cacheBytes: memoryBytes * SHARE.writerCaches,
   temporaryFile: () => openTemporaryFile(files),
   readPlace: new PageFileReader(files).read,
 });
-// Statements with large values arrive in buffers of this thread, which must be collected.
-collectWhenIdle();

@@ -7,7 +7,7 @@ export * from './encrypted-disk.ts';
 export { sizeOfContent } from './encrypted-file.ts';
 export * from './file-cipher.ts';
 export * from './file-keys.ts';
-export * from './idle-collection.ts';
+export * from './garbage.ts';
 export * from './memory-disk.ts';
 export * from './page-file-reader.ts';
 export * from './program-name.ts';

@@ -12,6 +12,8 @@ export interface Packing<Out, In> {
   unpack?(row: readonly unknown[]): In;
   /** Returns buffers that this thread no longer needs. They are moved, since copying long ones blocks both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
+  /** Called when messages have come or gone. */
+  readonly used?: () => void;
 }
 
 /**
@@ -81,10 +83,12 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
       // Several messages may share a buffer, which can be moved only once.
       this.#port.postMessage(batch, [...new Set(transfer)]);
     }
+    this.#packing.used?.();
   };
 
   #receive(batch: readonly In[]): void {
-    const { unpack } = this.#packing;
+    const { unpack, used } = this.#packing;
+    used?.();
     for (const message of batch) {
       this.#inbox.push(unpack && Array.isArray(message) ? unpack(message) : message);
     }

@@ -14,6 +14,11 @@ export interface EngineOptions {
    * Creates files for what `TemporaryFiles` does not keep in memory. Default: all of it is in memory.
    */
   readonly temporaryFile?: (() => TemporaryFile) | undefined;
+  /**
+   * Memory in bytes at which SQLite's caches stop growing: those of databases, sorts and temporary tables. Default: only
+   * each cache has a limit, which is 16 MiB for a temporary table.
+   */
+  readonly cacheBytes?: number | undefined;
   /** Number of compiled statements that each connection keeps; default 64. */
   readonly cachedStatements?: number;
 }

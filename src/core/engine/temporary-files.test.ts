@@ -49,9 +49,9 @@ const CHANGES = [
   'delete from t where a % 2 = 0',
 ];
 
-function large(): { k: EnginePair; disk: TemporaryDisk } {
+function large(options: { cacheBytes?: number } = {}): { k: EnginePair; disk: TemporaryDisk } {
   const disk = new TemporaryDisk();
-  const k = new EnginePair({ temporaryFile: () => disk.file() }, { cachePages: 16 });
+  const k = new EnginePair({ ...options, temporaryFile: () => disk.file() }, { cachePages: 16 });
   k.write('create table t(a integer primary key, b)');
   k.write(`with recursive c(x) as (select 1 union all select x + 1 from c where x < ${ROWS})
     insert into t select x, randomblob(1000) from c`);
@@ -93,4 +93,15 @@ test('a full disk takes back the statement, and in a transaction only that', () 
   }
   expect(disk.open).toBe(0);
   expect(k.end()).toBe(0);
+});
+
+test.each([
+  'select count(distinct b) from t',
+  'select max(n) from (select b, count(*) over (order by b rows unbounded preceding) as n from t)',
+])('tables that a query makes for itself keep to the memory for caches: %s', (sql) => {
+  const { k, disk } = large({ cacheBytes: 2 ** 21 });
+  const before = k.engine.memory.buffer.byteLength;
+  expect(one(k.writer, sql)).toBe(ROWS);
+  expect(k.engine.memory.buffer.byteLength - before).toBeLessThan(2 ** 21);
+  expect(disk.open).toBe(0);
 });
