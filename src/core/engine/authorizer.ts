@@ -65,19 +65,6 @@ export function isAlwaysAllowed(action: number): boolean {
   return action === ACTION.READ || action === ACTION.SELECT;
 }
 
-/** Whether a statement uses a function. Its name is `second`. */
-export function usesFunction(action: number): boolean {
-  return action === ACTION.FUNCTION;
-}
-
-/** Functions whose results depend on the connection (M11). */
-const COUNTER_FUNCTIONS = new Set(['last_insert_rowid', 'changes', 'total_changes']);
-
-/** Whether a function returns what earlier statements of its connection have changed. */
-export function isCounterFunction(name: string): boolean {
-  return COUNTER_FUNCTIONS.has(name);
-}
-
 function isReserved(name: string | undefined): boolean {
   return name?.toLowerCase().startsWith(RESERVED_PREFIX) === true && !COORDINATION.test(name);
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { randomBelow, SeededRandom } from '../../common/base/index.ts';
-import { ByteSearch } from './byte-search.ts';
+import { byteSearch } from './byte-search.ts';
 
 const random = new SeededRandom(1);
 
@@ -11,8 +11,7 @@ function firstPlaces(find: (from: number) => number): number[] {
   return places;
 }
 
-// Few different bytes, so that nearly everything nearly matches: short needles near and far, the platform's plain
-// search, and rolling sums.
+// Few different bytes, so that nearly everything nearly matches: with the platform's search, and with ours.
 test.each([
   [200, 1, 100],
   [200, 12, 100],
@@ -20,6 +19,7 @@ test.each([
   [300_000, 16, 1],
   [300_000, 17, 1],
   [300_000, 5_000, 1],
+  [3_000, 1_500, 20],
 ])('in %i bytes a needle of %i is found wherever it stands', (length, needleLength, runs) => {
   for (let run = 0; run < runs; run++) {
     const rare = 1 + randomBelow(random, 3 * needleLength);
@@ -29,8 +29,7 @@ test.each([
     const from = randomBelow(random, length - needleLength);
     const needle = Buffer.from(haystack.subarray(from, from + needleLength));
     haystack.copy(haystack, randomBelow(random, length - needleLength), from, from + needleLength);
-    const search = new ByteSearch(needle, random);
-    expect(firstPlaces((at) => search.find(haystack, at))).toEqual(
+    expect(firstPlaces(byteSearch(haystack, needle))).toEqual(
       firstPlaces((at) => haystack.indexOf(needle, at)),
     );
   }

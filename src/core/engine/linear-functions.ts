@@ -1,16 +1,10 @@
-import { LIMITS, type Random } from '../../common/base/index.ts';
-import { ByteSearch } from './byte-search.ts';
-import type { Pointer } from './sqlite-exports.ts';
+import { COLUMN_TYPE, LIMITS } from '../../common/base/index.ts';
+import { byteSearch } from './byte-search.ts';
+import { FUNCTION } from './sqlite-exports.ts';
 import type { SqlFunction, SqliteLibrary } from './sqlite-library.ts';
 
-/** SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS: as SQLite's own, allowed in indexes and schemas. */
-const FLAGS = 1 | 0x800 | 0x200000;
-const TYPE_BLOB = 4;
-const TYPE_NULL = 5;
-const TRANSIENT = -1;
 /** Maximum length of a UTF-8 character, in bytes. */
 const CHARACTER_BYTES_MAX = 4;
-
 const SHORT_PIECE_BYTES = 32;
 
 /** Soundex digits for the letters A to Z; 0 for letters that only separate others. */
@@ -18,152 +12,102 @@ const DIGITS = '01230120022455012623010202';
 const SOUNDEX_LENGTH = 4;
 const LETTER_A = 97;
 
+/** The bytes of an argument, as a view of the heap; undefined = NULL. */
+type Argument = Buffer | undefined;
+/** An integer, the bytes of a text outside of the heap, or undefined for NULL. */
+type Result = number | Buffer | 'too long' | undefined;
+
 /**
  * Replaces SQLite's instr, replace and trim, whose time grows with the product of two lengths. Two texts of some
  * megabytes would block the thread for days, and nothing can interrupt a function. These functions take time in
  * proportion to their input, with the same results. Adds soundex, which the build of SQLite lacks.
  */
-export class LinearFunctions {
-  readonly #library: SqliteLibrary;
-  readonly #random: Random;
-  readonly functions: readonly SqlFunction[];
+export function linearFunctions(library: SqliteLibrary): SqlFunction[] {
+  const { exports } = library;
+  const define = (
+    name: string,
+    arity: number,
+    compute: (values: readonly Argument[], areBlobs: boolean) => Result,
+  ): SqlFunction =>
+    library.sqlFunction(name, arity, FUNCTION.pure, (context, first) => {
+      let areBlobs = true;
+      // Converting a value to a text may move the heap, so the views are made afterwards.
+      const places: ([start: number, end: number] | undefined)[] = [];
+      for (let i = 0; i < arity; i++) {
+        const value = library.words[first + i];
+        const type = exports.sqlite3_value_type(value);
+        const isBlob = type === COLUMN_TYPE.blob;
+        const start = isBlob
+          ? exports.sqlite3_value_blob(value)
+          : exports.sqlite3_value_text(value);
+        const end = start + exports.sqlite3_value_bytes(value);
+        places.push(type === COLUMN_TYPE.null ? undefined : [start, end]);
+        areBlobs &&= isBlob;
+      }
+      const values = places.map((place) => place && library.buffer.subarray(place[0], place[1]));
+      const result = compute(values, areBlobs);
+      if (result === 'too long') exports.sqlite3_result_error_toobig(context);
+      else if (typeof result === 'number') exports.sqlite3_result_int(context, result);
+      else if (result !== undefined) library.answer(context, 'text', result);
+    });
+  return [
+    define(
+      'instr',
+      2,
+      ([text, wanted], areBlobs) => text && wanted && instr(text, wanted, areBlobs),
+    ),
+    define('replace', 3, ([text, wanted, by]) => text && wanted && replace(text, wanted, by)),
+    define('trim', 2, ([text, unwanted]) => text && unwanted && trim(text, unwanted, 'both')),
+    define('ltrim', 2, ([text, unwanted]) => text && unwanted && trim(text, unwanted, 'left')),
+    define('rtrim', 2, ([text, unwanted]) => text && unwanted && trim(text, unwanted, 'right')),
+    define('soundex', 1, ([text]) => Buffer.from(soundex(text ?? new Uint8Array(0)))),
+  ];
+}
 
-  constructor(library: SqliteLibrary, random: Random) {
-    this.#library = library;
-    this.#random = random;
-    const define = (
-      name: string,
-      arity: number,
-      answer: (context: Pointer, values: number) => void,
-    ): SqlFunction => library.sqlFunction(name, arity, FLAGS, answer);
-    this.functions = [
-      define('instr', 2, this.#instr.bind(this)),
-      define('replace', 3, this.#replace.bind(this)),
-      define('trim', 2, (context, values) => this.#trim(context, values, true, true)),
-      define('ltrim', 2, (context, values) => this.#trim(context, values, true, false)),
-      define('rtrim', 2, (context, values) => this.#trim(context, values, false, true)),
-      define('soundex', 1, this.#soundex.bind(this)),
-    ];
+function instr(bytes: Buffer, wanted: Buffer, areBlobs: boolean): number {
+  if (wanted.length === 0) return 1;
+  // In texts a match must begin at the start of a character. A needle that begins within a character can match only at
+  // the start of the text.
+  if (!areBlobs && isContinuation(wanted[0])) {
+    return bytes.subarray(0, wanted.length).equals(wanted) ? 1 : 0;
   }
+  const at = byteSearch(bytes, wanted)(0);
+  return 1 + (areBlobs || at < 0 ? at : charactersBefore(bytes, at));
+}
 
-  /** Returns the position of a value's bytes; undefined = NULL. The conversion may move the heap. */
-  #locate(value: Pointer): { readonly start: number; readonly end: number } | undefined {
-    const { exports } = this.#library;
-    const type = exports.sqlite3_value_type(value);
-    if (type === TYPE_NULL) return undefined;
-    const start =
-      type === TYPE_BLOB ? exports.sqlite3_value_blob(value) : exports.sqlite3_value_text(value);
-    return { start, end: start + exports.sqlite3_value_bytes(value) };
+function replace(bytes: Buffer, wanted: Buffer, inserted: Argument): Result {
+  // SQLite reads the replacement only if there is a pattern. A pattern that begins with NUL counts as empty.
+  if (wanted.length === 0 || wanted[0] === 0) return Buffer.from(bytes);
+  if (inserted === undefined) return undefined;
+  const next = byteSearch(bytes, wanted);
+  // The text is searched twice, since a list of all positions could be many times as long as the text.
+  let count = 0;
+  for (let at = next(0); at >= 0; at = next(at + wanted.length)) count++;
+  const length = bytes.length + count * (inserted.length - wanted.length);
+  if (length > LIMITS.valueBytes) return 'too long';
+  const result = Buffer.allocUnsafe(length);
+  let from = 0;
+  let to = 0;
+  for (let at = next(0); at >= 0; at = next(from)) {
+    to += copyTo(result, to, bytes, from, at);
+    to += copyTo(result, to, inserted, 0, inserted.length);
+    from = at + wanted.length;
   }
+  copyTo(result, to, bytes, from, bytes.length);
+  return result;
+}
 
-  #bytes(place: { readonly start: number; readonly end: number }): Buffer {
-    return this.#library.buffer.subarray(place.start, place.end);
+function trim(bytes: Buffer, unwanted: Buffer, side: 'left' | 'right' | 'both'): Buffer {
+  const characters = charactersOf(unwanted);
+  let start = 0;
+  let end = bytes.length;
+  for (let length = 1; side !== 'right' && length > 0; start += length) {
+    length = matchingLength(bytes, start, end, characters, false);
   }
-
-  #instr(context: Pointer, values: number): void {
-    const { exports, words } = this.#library;
-    const haystack = words[values];
-    const needle = words[values + 1];
-    const where = this.#locate(haystack);
-    const what = this.#locate(needle);
-    if (where === undefined || what === undefined) return;
-    const bytes = this.#bytes(where);
-    const wanted = this.#bytes(what);
-    const areBlobs =
-      exports.sqlite3_value_type(haystack) === TYPE_BLOB &&
-      exports.sqlite3_value_type(needle) === TYPE_BLOB;
-    let position = 1;
-    if (wanted.length > 0) {
-      const at = this.#firstIn(bytes, wanted, areBlobs);
-      position = at < 0 ? 0 : areBlobs ? at + 1 : 1 + charactersBefore(bytes, at);
-    }
-    exports.sqlite3_result_int(context, position);
+  for (let length = 1; side !== 'left' && length > 0; end -= length) {
+    length = matchingLength(bytes, start, end, characters, true);
   }
-
-  /**
-   * In texts a match must begin at the start of a character. A needle that begins within a character can match only at
-   * the start of the text.
-   */
-  #firstIn(bytes: Buffer, wanted: Buffer, areBlobs: boolean): number {
-    if (areBlobs || !isContinuation(wanted[0])) {
-      return new ByteSearch(wanted, this.#random).find(bytes, 0);
-    }
-    return bytes.subarray(0, wanted.length).equals(wanted) ? 0 : -1;
-  }
-
-  #replace(context: Pointer, values: number): void {
-    const { exports } = this.#library;
-    const where = this.#locate(this.#library.words[values]);
-    const what = this.#locate(this.#library.words[values + 1]);
-    const by = this.#locate(this.#library.words[values + 2]);
-    if (where === undefined || what === undefined) return;
-    // SQLite reads the replacement only if there is a pattern. A pattern that begins with NUL counts as empty.
-    const wanted = this.#bytes(what);
-    if (wanted.length === 0 || wanted[0] === 0) {
-      this.#answerText(context, Buffer.from(this.#bytes(where)));
-      return;
-    }
-    if (by === undefined) return;
-    const bytes = this.#bytes(where);
-    const inserted = this.#bytes(by);
-    const search = new ByteSearch(wanted, this.#random);
-    const next = (from: number): number => search.find(bytes, from);
-    // The text is searched twice, since a list of all positions could be many times as long as the text.
-    let count = 0;
-    for (let at = next(0); at >= 0; at = next(at + wanted.length)) count++;
-    const length = bytes.length + count * (inserted.length - wanted.length);
-    if (length > LIMITS.valueBytes) {
-      exports.sqlite3_result_error_toobig(context);
-      return;
-    }
-    const result = Buffer.allocUnsafe(length);
-    let from = 0;
-    let to = 0;
-    for (let at = next(0); at >= 0; at = next(from)) {
-      to += copyTo(result, to, bytes, from, at);
-      to += copyTo(result, to, inserted, 0, inserted.length);
-      from = at + wanted.length;
-    }
-    copyTo(result, to, bytes, from, bytes.length);
-    this.#answerText(context, result);
-  }
-
-  #trim(context: Pointer, values: number, left: boolean, right: boolean): void {
-    const where = this.#locate(this.#library.words[values]);
-    const what = this.#locate(this.#library.words[values + 1]);
-    if (where === undefined || what === undefined) return;
-    const bytes = this.#bytes(where);
-    const characters = charactersOf(this.#bytes(what));
-    let start = 0;
-    let end = bytes.length;
-    for (let length = 1; left && length > 0; start += length) {
-      length = matchingLength(bytes, start, end, characters, false);
-    }
-    for (let length = 1; right && length > 0; end -= length) {
-      length = matchingLength(bytes, start, end, characters, true);
-    }
-    this.#answerText(context, Buffer.from(bytes.subarray(start, end)));
-  }
-
-  #soundex(context: Pointer, values: number): void {
-    const where = this.#locate(this.#library.words[values]);
-    const bytes = where === undefined ? new Uint8Array(0) : this.#bytes(where);
-    const end = bytes.indexOf(0);
-    this.#answerText(context, Buffer.from(soundex(end < 0 ? bytes : bytes.subarray(0, end))));
-  }
-
-  /** The text must not be in the heap, which the allocation may move. */
-  #answerText(context: Pointer, text: Buffer): void {
-    const { exports } = this.#library;
-    const at = exports.sqlite3_malloc(Math.max(1, text.length));
-    if (at === 0) {
-      exports.sqlite3_result_error_nomem(context);
-      return;
-    }
-    this.#library.bytes.set(text, at);
-    exports.sqlite3_result_text(context, at, text.length, TRANSIENT);
-    exports.sqlite3_free(at);
-  }
+  return Buffer.from(bytes.subarray(start, end));
 }
 
 /**
@@ -228,7 +172,7 @@ function matchingLength(
 function soundex(text: Uint8Array): string {
   let code = '';
   let before = '';
-  for (let at = 0; at < text.length && code.length < SOUNDEX_LENGTH; at++) {
+  for (let at = 0; at < text.length && text[at] !== 0 && code.length < SOUNDEX_LENGTH; at++) {
     // Upper-case and lower-case letters differ in one bit.
     const digit = DIGITS[(text[at] | 32) - LETTER_A];
     if (code === '') {

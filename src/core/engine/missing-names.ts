@@ -45,16 +45,11 @@ function missingName(error: QuorateError, name: string, offset: number): Quorate
 /** Compiles a statement without running it, and returns its error. */
 function compileExactly(execution: Execution, sql: string): QuorateError | undefined {
   const { library, file, db } = execution;
-  const { exports, out } = library;
   const bytes = utf8(sql);
   exactNames(bytes);
-  const at = library.allocateText(fromUtf8(bytes));
-  file.configuring = true;
-  const code = exports.sqlite3_prepare_v3(db, at, -1, 0, out, 0);
-  file.configuring = false;
-  exports.sqlite3_free(at);
+  const code = file.unchecked(() => library.prepare(db, fromUtf8(bytes)));
   if (code === SQLITE.OK) {
-    exports.sqlite3_finalize(library.words[out >> 2]);
+    library.exports.sqlite3_finalize(library.words[library.out >> 2]);
     return undefined;
   }
   const error = execution.errorOf(code);

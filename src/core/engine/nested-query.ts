@@ -1,8 +1,6 @@
-import { COLUMN_TYPE, SQLITE, utf8 } from '../../common/base/index.ts';
-import type { Pointer } from './sqlite-exports.ts';
+import { COLUMN_TYPE, SQLITE } from '../../common/base/index.ts';
+import { type Pointer, TRANSIENT } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
-
-const TRANSIENT = -1;
 
 /** A failure inside a function or virtual table, which SQLite reports. */
 export class SqlError extends Error {
@@ -24,12 +22,9 @@ export class NestedQuery {
   constructor(library: SqliteLibrary, db: Pointer, sql: string) {
     this.#library = library;
     this.#db = db;
-    const { exports, out } = library;
-    const text = library.allocateText(sql);
-    const code = exports.sqlite3_prepare_v3(db, text, -1, 0, out, 0);
-    exports.sqlite3_free(text);
+    const code = library.prepare(db, sql);
     if (code !== SQLITE.OK) throw this.#error(code);
-    this.#at = library.words[out >> 2];
+    this.#at = library.words[library.out >> 2];
   }
 
   #error(code: number): SqlError {
@@ -39,15 +34,8 @@ export class NestedQuery {
 
   /** Binds the first parameters. */
   bind(...values: readonly (string | Uint8Array)[]): this {
-    const { exports } = this.#library;
     for (const [i, value] of values.entries()) {
-      const bytes = typeof value === 'string' ? utf8(value) : value;
-      const copy = this.#library.allocate(bytes.length);
-      this.#library.bytes.set(bytes, copy);
-      const bind =
-        typeof value === 'string' ? exports.sqlite3_bind_text : exports.sqlite3_bind_blob;
-      const code = bind(this.#at, i + 1, copy, bytes.length, TRANSIENT);
-      exports.sqlite3_free(copy);
+      const code = this.#library.bindCopy(this.#at, i + 1, value);
       if (code === SQLITE.OK) continue;
       const error = this.#error(code);
       this.end();

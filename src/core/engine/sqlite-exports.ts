@@ -1,6 +1,19 @@
 /** An address in the WASM heap. */
 export type Pointer = number;
 
+/** SQLITE_TRANSIENT: SQLite copies a text or blob at once. */
+export const TRANSIENT = -1;
+
+/** Flags of SQL functions, each with SQLITE_UTF8. */
+export const FUNCTION = {
+  /** SQLITE_INNOCUOUS: allowed in triggers and views, although the schema is not trusted. */
+  innocuous: 0x200001,
+  /** SQLITE_DETERMINISTIC too: also allowed in indexes and checks. */
+  pure: 0x200801,
+  /** SQLITE_DIRECTONLY: forbidden in triggers and views, which are stored for all connections. */
+  directOnly: 0x80001,
+} as const;
+
 /** Functions of sqlite3.wasm that this room calls. 64-bit integers are BigInt. */
 export interface SqliteExports {
   readonly __indirect_function_table: WebAssembly.Table;

@@ -1,8 +1,8 @@
-import { assert, QuorateError } from '../../common/base/index.ts';
+import { assert, QuorateError, SQLITE } from '../../common/base/index.ts';
+import { adapters, type NumberFunction, type TypedFunction } from './adapters.ts';
 import type { EngineOptions } from './options.ts';
-import type { Pointer, SqliteExports } from './sqlite-exports.ts';
+import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
 import { sqliteImports } from './sqlite-imports.ts';
-import { doubleExports, type NumberFunction, TableFunctions } from './table-functions.ts';
 
 const SQLITE_NOMEM = 7;
 const CONFIG_PAGECACHE = 7;
@@ -10,7 +10,6 @@ const CONFIG_LOOKASIDE = 13;
 /** Memory that each connection reserves for short allocations. SQLite's default of 47 KB makes nothing faster. */
 const LOOKASIDE_BYTES = 512;
 const LOOKASIDE_COUNT = 8;
-const SQLITE_IOERR = 10;
 /** Size of the buffer for short texts and blobs. */
 export const SCRATCH_BYTES = 65536;
 const UNKNOWN = -1;
@@ -46,7 +45,8 @@ export class SqliteLibrary {
   words: Int32Array = new Int32Array(0);
   /** Error that a callback threw during the last call, until it is taken. */
   failure: unknown;
-  readonly #functions: TableFunctions;
+  /** Functions with places at the end of SQLite's table, which are still empty. */
+  readonly #unlinked: TypedFunction[] = [];
   readonly #constants = new Map<string, Pointer>();
 
   constructor(module: WebAssembly.Module, options: EngineOptions) {
@@ -63,15 +63,14 @@ export class SqliteLibrary {
     this.exports.sqlite3__wasm_config_ii(CONFIG_LOOKASIDE, LOOKASIDE_BYTES, LOOKASIDE_COUNT);
     const code = this.exports.sqlite3_initialize();
     if (code !== 0) throw new QuorateError('SQLITE_ERROR', `SQLite does not start: ${code}`);
-    this.#functions = new TableFunctions(this.exports.__indirect_function_table);
-    const [bind, column, rowid] = doubleExports([
-      { signature: 'iiik', call: instance.exports.sqlite3_bind_int64 },
-      { signature: 'kii', call: instance.exports.sqlite3_column_int64 },
-      { signature: 'ki', call: instance.exports.sqlite3_last_insert_rowid },
-    ]);
-    this.bindSafeInteger = bind;
-    this.columnDoubleOfInteger = column;
-    this.lastInsertRowid = rowid;
+    [this.bindSafeInteger, this.columnDoubleOfInteger, this.lastInsertRowid] = adapters(
+      'javascript',
+      [
+        ['iiik', instance.exports.sqlite3_bind_int64],
+        ['kii', instance.exports.sqlite3_column_int64],
+        ['ki', instance.exports.sqlite3_last_insert_rowid],
+      ],
+    );
     this.scratch = this.allocate(SCRATCH_BYTES);
     this.out = this.allocate(16);
   }
@@ -110,6 +109,41 @@ export class SqliteLibrary {
     return at;
   }
 
+  /** Binds a copy of a text or blob to a statement. Returns SQLite's result code. */
+  bindCopy(statement: Pointer, index: number, value: string | Uint8Array): number {
+    const { exports } = this;
+    const isText = typeof value === 'string';
+    const bytes = Buffer.byteLength(value);
+    const copy = this.allocate(bytes);
+    if (isText) this.buffer.write(value, copy, 'utf8');
+    else this.bytes.set(value, copy);
+    const bind = isText ? exports.sqlite3_bind_text : exports.sqlite3_bind_blob;
+    const code = bind(statement, index, copy, bytes, TRANSIENT);
+    exports.sqlite3_free(copy);
+    return code;
+  }
+
+  /** Makes a copy of `value` the result of an SQL function. `value` must not be in the heap, which may move. */
+  answer(context: Pointer, type: 'text' | 'blob', value: Uint8Array): void {
+    const { exports } = this;
+    const at = exports.sqlite3_malloc(Math.max(1, value.length));
+    if (at === 0) {
+      exports.sqlite3_result_error_nomem(context);
+      return;
+    }
+    this.bytes.set(value, at);
+    exports[`sqlite3_result_${type}`](context, at, value.length, TRANSIENT);
+    exports.sqlite3_free(at);
+  }
+
+  /** Compiles a statement of the engine itself. Returns SQLite's result code; the statement is at `out`. */
+  prepare(db: Pointer, sql: string): number {
+    const text = this.allocateText(sql);
+    const code = this.exports.sqlite3_prepare_v3(db, text, -1, 0, this.out, 0);
+    this.exports.sqlite3_free(text);
+    return code;
+  }
+
   /** Creates a C struct of 32-bit fields that lives as long as the instance. */
   allocateStruct(fields: readonly number[]): Pointer {
     const at = this.allocate(fields.length * 4);
@@ -126,12 +160,16 @@ export class SqliteLibrary {
 
   /** Returns a C function pointer for a JavaScript function that must not throw. It can be called only after `link`. */
   tableFunction(signature: string, call: (...args: number[]) => number): number {
-    return this.#functions.add(signature, call);
+    const table = this.exports.__indirect_function_table;
+    this.#unlinked.push([signature, call]);
+    return table.grow(1);
   }
 
   /** Makes the C function pointers returned so far callable. */
   link(): void {
-    this.#functions.link();
+    const table = this.exports.__indirect_function_table;
+    const linked = adapters('wasm', this.#unlinked.splice(0));
+    for (const [i, call] of linked.entries()) table.set(table.length - linked.length + i, call);
   }
 
   /**
@@ -141,7 +179,7 @@ export class SqliteLibrary {
   guardedFunction(
     signature: string,
     call: (...args: number[]) => number,
-    failureResult = SQLITE_IOERR,
+    failureResult: number = SQLITE.IOERR,
   ): number {
     return this.tableFunction(signature, (...args) => {
       try {

@@ -10,11 +10,9 @@ import { type DoubleQuotes, writtenNames } from './exact-names.ts';
 import type { Execution } from './execution.ts';
 import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts';
 import { RowTriggers } from './row-triggers.ts';
-import type { Pointer, SqliteExports } from './sqlite-exports.ts';
+import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
 import { SCRATCH_BYTES, type SqliteLibrary } from './sqlite-library.ts';
 
-/** SQLITE_TRANSIENT: SQLite copies the bytes at once. */
-const TRANSIENT = -1;
 /** Maximum number of UTF-8 bytes for one UTF-16 code unit. */
 const BYTES_PER_UNIT = 3;
 /** Below this length, a loop is faster than the call that decodes a text. */
@@ -188,18 +186,11 @@ export class Statement {
 
   #bindText(at: Pointer, index: number, value: string): number {
     const library = this.#library;
-    if (value.length * BYTES_PER_UNIT <= SCRATCH_BYTES) {
-      const bytes = this.#asciiToScratch(value)
-        ? value.length
-        : library.buffer.write(value, library.scratch, 'utf8');
-      return this.#exports.sqlite3_bind_text(at, index, library.scratch, bytes, TRANSIENT);
-    }
-    const bytes = Buffer.byteLength(value);
-    const copy = library.allocate(bytes);
-    library.buffer.write(value, copy, 'utf8');
-    const code = this.#exports.sqlite3_bind_text(at, index, copy, bytes, TRANSIENT);
-    this.#exports.sqlite3_free(copy);
-    return code;
+    if (value.length * BYTES_PER_UNIT > SCRATCH_BYTES) return library.bindCopy(at, index, value);
+    const bytes = this.#asciiToScratch(value)
+      ? value.length
+      : library.buffer.write(value, library.scratch, 'utf8');
+    return this.#exports.sqlite3_bind_text(at, index, library.scratch, bytes, TRANSIENT);
   }
 
   /** Copies a short text if it is ASCII. The call that copies any text takes longer. */
@@ -217,16 +208,10 @@ export class Statement {
 
   #bindBlob(at: Pointer, index: number, value: Uint8Array): number {
     const library = this.#library;
-    if (value.length <= SCRATCH_BYTES) {
-      library.bytes.set(value, library.scratch);
-      // The pointer is not null, so an empty blob stays a blob.
-      return this.#exports.sqlite3_bind_blob(at, index, library.scratch, value.length, TRANSIENT);
-    }
-    const copy = library.allocate(value.length);
-    library.bytes.set(value, copy);
-    const code = this.#exports.sqlite3_bind_blob(at, index, copy, value.length, TRANSIENT);
-    this.#exports.sqlite3_free(copy);
-    return code;
+    if (value.length > SCRATCH_BYTES) return library.bindCopy(at, index, value);
+    library.bytes.set(value, library.scratch);
+    // The pointer is not null, so an empty blob stays a blob.
+    return this.#exports.sqlite3_bind_blob(at, index, library.scratch, value.length, TRANSIENT);
   }
 
   clearBindings(): void {

@@ -1,13 +1,10 @@
-import { COLUMN_TYPE } from '../../common/base/index.ts';
+import { COLUMN_TYPE, utf8 } from '../../common/base/index.ts';
 import type { Connection } from './connection.ts';
 import { SqlError } from './nested-query.ts';
-import type { Pointer } from './sqlite-exports.ts';
+import { FUNCTION, type Pointer } from './sqlite-exports.ts';
 import type { SqlFunction, SqliteLibrary } from './sqlite-library.ts';
 import { indexedDimensions } from './vector-index.ts';
 
-/** SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS: allowed in indexes, checks and views. */
-const FLAGS = 1 | 0x800 | 0x200000;
-const TRANSIENT = -1;
 const DIMENSIONS_MAX = 65536;
 /** Names of SQLite's types by number, as in libSQL's messages. */
 const TYPES = ['', 'INTEGER', 'FLOAT', 'TEXT', 'BLOB', 'NULL'];
@@ -33,7 +30,7 @@ export class Vectors {
     this.#library = library;
     const { exports } = library;
     const define = (name: string, arity: number, answer: Answer): SqlFunction =>
-      library.sqlFunction(name, arity, FLAGS, (context, values) => {
+      library.sqlFunction(name, arity, FUNCTION.pure, (context, values) => {
         try {
           answer(context, [library.words[values], library.words[values + 1]]);
         } catch (error) {
@@ -44,13 +41,7 @@ export class Vectors {
           exports.sqlite3_free(message);
         }
       });
-    const vector: Answer = (context, [value]) => {
-      const bytes = this.bytes(value);
-      const at = library.allocate(bytes.length);
-      library.bytes.set(bytes, at);
-      exports.sqlite3_result_blob(context, at, bytes.length, TRANSIENT);
-      exports.sqlite3_free(at);
-    };
+    const vector: Answer = (context, [value]) => library.answer(context, 'blob', this.bytes(value));
     const distance =
       (between: Distance): Answer =>
       (context, [first, second]) => {
@@ -68,9 +59,8 @@ export class Vectors {
       define('vector', 1, vector),
       define('vector32', 1, vector),
       define('vector_extract', 1, (context, [value]) => {
-        const text = library.allocateText(`[${Array.from(this.#read(value), formatted).join()}]`);
-        exports.sqlite3_result_text(context, text, -1, TRANSIENT);
-        exports.sqlite3_free(text);
+        const numbers = Array.from(this.#read(value), formatted);
+        library.answer(context, 'text', utf8(`[${numbers.join()}]`));
       }),
       define('vector_distance_cos', 2, distance(cosineDistance)),
       define('vector_distance_l2', 2, distance(euclideanDistance)),
