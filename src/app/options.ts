@@ -118,7 +118,7 @@ export interface NodeOptions {
    * its beginning or never. Default: no encryption.
    */
   readonly encryptionKey?: string | undefined;
-  /** Number of reader threads, 1 to 16. Default 2. */
+  /** Number of reader threads, 1 to 16. Default 2, or 1 with less than 128 MiB of memory for pages. */
   readonly readers?: number | undefined;
   /**
    * Consistency of reads by clients with dqlite's own protocol, such as go-dqlite and the C client, which cannot choose

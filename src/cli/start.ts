@@ -70,7 +70,7 @@ export const startCommand: Command = {
     '--snapshot-threshold N': 'log entries between snapshots; default by size',
     '--snapshot-trailing N': 'log entries kept behind a snapshot',
     '--threads on|off': 'default on; off runs everything on one thread',
-    '--readers N': 'reader threads; default 2',
+    '--readers N': 'reader threads; default 2, or 1 with less --memory than 128MiB',
     '--memory SIZE':
       'memory for pages of databases, such as 512MiB; default: a quarter of that of the machine',
     '--dqlite-reads LEVEL':

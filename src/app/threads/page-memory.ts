@@ -17,3 +17,8 @@ export function pageMemory(wanted: number | undefined): number {
 
 /** What each thread may take beside the memory for pages, as parts of that memory. */
 export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 8 } as const;
+
+/** Returns the default number of reader threads. Each takes about 35 MB while it works. */
+export function readersFor(memoryBytes: number): number {
+  return memoryBytes < 4 * PAGE_MEMORY_MIN ? 1 : 2;
+}
