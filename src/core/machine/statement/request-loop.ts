@@ -24,7 +24,8 @@ import { Job, resultOf } from './job.ts';
 import type { StatementRun } from './run.ts';
 import type { Session } from './session.ts';
 
-export interface LoopOptions extends Pick<EngineOptions, 'random' | 'temporaryFile'> {
+export interface LoopOptions
+  extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'cacheBytes'> {
   /** SQLite, compiled by `compileSqlite`. */
   readonly module: WebAssembly.Module;
   readonly clock: Clock;
