@@ -20,7 +20,6 @@ const LONG_TESTS = [
 ];
 const SHORT_TESTS = ['src/**/*.test.ts', 'bench/**/*.test.ts', 'test/{doors,fuzz}/*.test.ts'];
 
-// In one file, since vitest keeps compiled modules for runs with the same configuration only.
 const isLong = process.env.LONG_TESTS !== undefined;
 
 export default defineConfig({
@@ -37,7 +36,9 @@ export default defineConfig({
     isolate: false,
     // Nearly all that tests allocate is garbage at once. With V8's usual young generation a fifth of their time goes into moving it.
     execArgv: ['--max-semi-space-size=64'],
-    // A module is compiled once, whichever run needs it.
-    experimental: { fsModuleCache: true },
+    // Node loads the modules itself. In Vitest's module runner each use of an imported name calls a chain of getters.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ['test/support/load-typescript.js', 'test/support/compare-bytes.ts'],
+    sequence: { setupFiles: 'list' },
   },
 });

@@ -1,10 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { useDirectory } from './used-directories.ts';
 
 test('a directory used by a node of this process is refused, even to code that was loaded again', async () => {
   const leave = useDirectory('/data/1');
-  vi.resetModules();
-  const reloaded = await import('./used-directories.ts');
+  const again = new URL('used-directories.ts?again', import.meta.url).href;
+  const reloaded: typeof import('./used-directories.ts') = await import(again);
   expect(reloaded.useDirectory).not.toBe(useDirectory);
   expect(() => reloaded.useDirectory('/data/1')).toThrow(
     expect.objectContaining({
