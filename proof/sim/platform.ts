@@ -9,6 +9,7 @@ import {
   FileCipher,
   HEADER_BYTES,
   parseFileKeys,
+  SEALED_BYTES,
   sizeOfContent,
 } from '../../src/common/platform/index.ts';
 import { compileSqlite } from '../../src/core/engine/index.ts';
@@ -50,10 +51,21 @@ export function encryptedDisk(seed = 1): DiskView {
     fillRandom(random, secret);
     return new FileCipher(secret);
   };
+  // Tests read a file page by page, and unwrapping its key takes longer than decrypting a page.
+  let sealed: Uint8Array = new Uint8Array(0);
+  let opened: FileCipher | undefined;
+  const cipherOf = (file: Uint8Array): FileCipher | undefined => {
+    const header = file.subarray(0, SEALED_BYTES);
+    if (Buffer.compare(header, sealed) !== 0) {
+      sealed = Uint8Array.from(header);
+      opened = FileCipher.open(file, KEYS);
+    }
+    return opened;
+  };
   return {
     mount: (disk) => new EncryptedDisk(disk, KEYS, makeCipher),
     content: (file, offset, end) => {
-      const cipher = FileCipher.open(file, KEYS);
+      const cipher = cipherOf(file);
       if (cipher === undefined) return new Uint8Array(0);
       const length = Math.min(end, sizeOfContent(file.length)) - offset;
       const from = HEADER_BYTES + offset;
