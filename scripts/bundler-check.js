@@ -28,6 +28,7 @@ export function checkBundlers(project) {
   writeFileSync(file, PROGRAM);
   const tools = ['esbuild', 'webpack', 'webpack-cli', '@vercel/nft'];
   run('npm', ['install', '--silent', '--no-audit', '--no-fund', ...tools]);
+  const tool = (name) => join(project, 'node_modules', '.bin', name);
   const data = (name) => join(project, `data-${name}`);
   for (const [bundle, ...options] of [
     ['whole.cjs', '--format=cjs'],
@@ -35,17 +36,17 @@ export function checkBundlers(project) {
     ['external.mjs', '--format=esm', '--external:quorate'],
   ]) {
     const all = ['--bundle', '--platform=node', `--outfile=${bundle}`, ...options];
-    run('npx', ['esbuild', file, '--log-level=error', ...all]);
+    run(tool('esbuild'), [file, '--log-level=error', ...all]);
     run(process.execPath, [bundle, data(bundle)]);
   }
   // This tool finds out by itself how a module loads those of Node.
   const packed = ['--output-path', project, '--output-filename', 'packed.cjs'];
-  run('npx', ['webpack', '--mode=none', '--target=node20', `--entry=${file}`, ...packed]);
+  run(tool('webpack'), ['--mode=none', '--target=node20', `--entry=${file}`, ...packed]);
   run(process.execPath, ['packed.cjs', data('packed')]);
   // The program runs elsewhere, where only the files exist that the tool has copied to `dist`.
   const copy = mkdtempSync(join(tmpdir(), 'quorate-traced-'));
   try {
-    run('npx', ['nft', 'build', 'served.js']);
+    run(tool('nft'), ['build', 'served.js']);
     renameSync(join(project, 'dist'), join(copy, 'dist'));
     runProgram(process.execPath, [join('dist', 'served.js'), data('traced')], copy);
   } finally {

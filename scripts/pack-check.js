@@ -49,6 +49,8 @@ const OPTIONS = {
   module: 'nodenext',
   strict: true,
   skipLibCheck: false,
+  // The compiler's own declarations are not ours to check, and would take most of the time.
+  skipDefaultLibCheck: true,
   noEmit: true,
   typeRoots: [join(root, 'node_modules', '@types')],
 };

@@ -8,5 +8,7 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     hookTimeout: 60_000,
     maxWorkers: 1,
+    // Vitest would transform the hundreds of modules of the build.
+    server: { deps: { external: [/\/dist\//] } },
   },
 });
