@@ -313,7 +313,7 @@ export const node = [
     rule: 'M20',
     patches: [
       [
-        'core/node/requests/leader-link.ts',
+        'core/node/peers/leader-link.ts',
         'response.nodeId !== this.#leader.id',
         'response.nodeId === 0n',
       ],

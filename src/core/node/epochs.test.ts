@@ -2,8 +2,9 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { assert, type LogIndex, logIndex, type Port, term } from '../../common/base/index.ts';
 import type { Answer, FromMachine, Observed, ToMachine } from '../machine/index.ts';
 import { Epochs } from './epochs.ts';
+import { OutcomeTracker } from './outcomes.ts';
 import { Gate, GatedRequest } from './requests/answer-gate.ts';
-import { type Loss, OutcomeTracker, SealTracker } from './requests/seal-tracker.ts';
+import { type Loss, SealTracker } from './requests/seal-tracker.ts';
 
 let posted: string[] = [];
 let proposed: { readonly tag: number; readonly name: string }[] = [];

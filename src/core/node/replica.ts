@@ -2,7 +2,7 @@ import { type Entry, type LogIndex, logIndex } from '../../common/base/index.ts'
 import type { Work, WorkTracker } from '../../common/metrics/index.ts';
 import type { Raft, SnapshotInfo } from '../raft/index.ts';
 import { ApplyQueue, type ApplyQueueOptions } from './apply-queue.ts';
-import { OutcomeTracker } from './requests/seal-tracker.ts';
+import { OutcomeTracker } from './outcomes.ts';
 
 /** A replica this many entries behind counts as catching up. Under load, a replica is a few dozen behind. */
 const BEHIND = 100;

@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type LogIndex, logIndex, term } from '../../../common/base/index.ts';
 import type { Answer, Observed, RequestEnd } from '../../machine/index.ts';
+import { OutcomeTracker } from '../outcomes.ts';
 import { Gate, GatedRequest } from './answer-gate.ts';
-import { type Loss, OutcomeTracker, SealTracker } from './seal-tracker.ts';
+import { type Loss, SealTracker } from './seal-tracker.ts';
 
 const DONE: RequestEnd = { kind: 'done', results: [] };
 const FAILED: RequestEnd = {

@@ -5,12 +5,13 @@ import { NodeRecorder } from '../../../common/metrics/index.ts';
 import type { Answer, SessionMessage, ShortAnswer, StatementResult } from '../../machine/index.ts';
 import { ManualClock } from '../../machine/testing/world.ts';
 import type { NodeRequest, RequestResult, RunningRequest } from '../contract.ts';
+import { OutcomeTracker } from '../outcomes.ts';
 import { IndexWaiters } from '../replica.ts';
 import { request } from '../testing/cluster.ts';
 import { Gate } from './answer-gate.ts';
 import type { RequestNode } from './request-context.ts';
 import { RequestRouter } from './router.ts';
-import { OutcomeTracker, SealTracker } from './seal-tracker.ts';
+import { SealTracker } from './seal-tracker.ts';
 
 const WRITE = 'insert into t values(1)';
 

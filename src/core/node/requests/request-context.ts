@@ -10,9 +10,9 @@ import {
 import type { Answer, Installation, ReaderDirectory, SessionMessage } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { NodeRequest, RequestFailure, RunningRequest } from '../contract.ts';
+import type { IndexAsker } from '../read-rounds.ts';
 import type { Gate } from './answer-gate.ts';
 import * as failures from './failures.ts';
-import type { IndexAsker } from './read-rounds.ts';
 import type { SealTracker } from './seal-tracker.ts';
 import { Gathering, ShortReads } from './short-reads.ts';
 

@@ -1,16 +1,17 @@
 import { assert, type LogIndex, type Term } from '../../../common/base/index.ts';
 import type { Observed } from '../../machine/index.ts';
+import {
+  DROPPED,
+  type Fate,
+  type OutcomeQuery,
+  type OutcomeTracker,
+  UNKNOWN,
+} from '../outcomes.ts';
 
 /** Number of published seals of a database whose index is remembered exactly. */
 const REMEMBERED = 4096;
 /** Number of ended epochs that are remembered, since their answers may still be on the way from the SQL thread. */
 const EPOCHS = 4;
-
-/** Outcome of a version, and of the write that made it (M1). */
-export type Fate =
-  | { readonly state: 'published'; readonly index: LogIndex }
-  | { readonly state: 'dropped' }
-  | { readonly state: 'unknown' };
 
 /** Outcome after the end of the epoch. An appended entry may still be committed later. */
 export type Loss = Fate | { readonly state: 'undecided'; readonly query: OutcomeQuery };
@@ -19,103 +20,6 @@ export type Loss = Fate | { readonly state: 'undecided'; readonly query: Outcome
 export type Verdict = { readonly state: 'pending' } | Loss;
 
 const PENDING: Verdict = { state: 'pending' };
-const DROPPED: Fate = { state: 'dropped' };
-const UNKNOWN: Fate = { state: 'unknown' };
-
-/** The question for the outcome of the entry (index, term). It is answered at most once, for all who ask. */
-export class OutcomeQuery {
-  readonly index: LogIndex;
-  readonly term: Term;
-  /** Only `settle` changes it. */
-  fate: Fate | undefined;
-  #seen: Fate | undefined;
-  #askers: ((fate: Fate) => void)[] = [];
-
-  constructor(index: LogIndex, term: Term) {
-    this.index = index;
-    this.term = term;
-  }
-
-  /** Calls `answer` once the outcome is known. */
-  ask(answer: (fate: Fate) => void): void {
-    if (this.fate === undefined) this.#askers.push(answer);
-    else answer(this.fate);
-  }
-
-  /** An entry with this term was committed at `index`. This is not trusted yet (see `OutcomeTracker.commit`). */
-  see(term: Term): void {
-    const fate: Fate = term === this.term ? { state: 'published', index: this.index } : DROPPED;
-    assert(
-      this.#seen === undefined || this.#seen.state === fate.state,
-      () => `two different entries were committed at ${this.index}`,
-    );
-    this.#seen = fate;
-  }
-
-  /** The recorded commits can be trusted now. Returns true if that answers the question. */
-  trust(): boolean {
-    if (this.#seen === undefined) return false;
-    this.settle(this.#seen);
-    return true;
-  }
-
-  settle(fate: Fate): void {
-    if (this.fate !== undefined) return;
-    this.fate = fate;
-    const askers = this.#askers;
-    this.#askers = [];
-    for (const answer of askers) answer(fate);
-  }
-}
-
-/**
- * Entries proposed here whose leadership ended before they were committed. Only the commit index tells their outcome,
- * not a truncation of the local log (M1, N5).
- */
-export class OutcomeTracker {
-  #watches: OutcomeQuery[] = [];
-
-  query(index: LogIndex, term: Term): OutcomeQuery {
-    const query = new OutcomeQuery(index, term);
-    this.#watches.push(query);
-    return query;
-  }
-
-  /**
-   * An entry was committed while this node was in `currentTerm`. An outcome counts only after an entry of the
-   * committing leader's own term is committed at or above it: leaders without a barrier (dqlite 1.11) count entries of
-   * older terms as committed although they may still be lost (M18, N3).
-   */
-  commit(index: LogIndex, term: Term, currentTerm: Term): void {
-    if (this.#watches.length === 0) return;
-    assert(term <= currentTerm, () => `entry ${index} of term ${term} in term ${currentTerm}`);
-    for (const query of this.#watches) if (query.index === index) query.see(term);
-    if (term !== currentTerm) return;
-    this.#watches = this.#watches.filter((query) => query.index > index || !query.trust());
-  }
-
-  /** A snapshot was installed that contains everything up to `index`, whose last entry has `term`. */
-  snapshot(index: LogIndex, term: Term): void {
-    this.#watches = this.#watches.filter((query) => {
-      if (query.index > index) return true;
-      if (!query.trust()) query.settle(outcomeBySnapshot(query, term));
-      return false;
-    });
-  }
-
-  /** Nothing more can be learned, for example because the node stops. */
-  abandon(): void {
-    const watches = this.#watches;
-    this.#watches = [];
-    for (const query of watches) query.settle(UNKNOWN);
-  }
-}
-
-/** Terms never fall along the log, and equal (index, term) means an equal prefix. */
-function outcomeBySnapshot(query: OutcomeQuery, snapshotTerm: Term): Fate {
-  if (snapshotTerm === query.term) return { state: 'published', index: query.index };
-  return snapshotTerm < query.term ? DROPPED : UNKNOWN;
-}
 
 export interface LiveSeal {
   readonly epoch: number;

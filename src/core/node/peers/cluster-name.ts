@@ -1,9 +1,9 @@
-import { ByteWriter, hexadecimal, type NodeId, randomId } from '../../common/base/index.ts';
-import { CLUSTER_NAMES, type WhoAnswer } from '../../common/wire/index.ts';
-import { storeClusterName } from '../log/index.ts';
-import type { NodeContext } from './context.ts';
-import type { LeaderHint } from './contract.ts';
-import type { OtherMembers } from './peers/other-members.ts';
+import { ByteWriter, hexadecimal, type NodeId, randomId } from '../../../common/base/index.ts';
+import { CLUSTER_NAMES, type WhoAnswer } from '../../../common/wire/index.ts';
+import { storeClusterName } from '../../log/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { LeaderHint } from '../contract.ts';
+import type { OtherMembers } from './other-members.ts';
 
 /** Length of a barrier without a name, as C writes it. */
 const PLAIN_BYTES = 8;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { logIndex, term } from '../../../common/base/index.ts';
-import { type Fate, OutcomeTracker } from './seal-tracker.ts';
+import { logIndex, term } from '../../common/base/index.ts';
+import { type Fate, OutcomeTracker } from './outcomes.ts';
 
 function outcomeOf(tracker: OutcomeTracker, index: number, entryTerm: number, then: () => void) {
   const query = tracker.query(logIndex(index), term(entryTerm));

@@ -1,4 +1,4 @@
-import { type Clock, IdTable, type LogIndex } from '../../../common/base/index.ts';
+import { type Clock, IdTable, type LogIndex } from '../../common/base/index.ts';
 
 /** Gets the index up to which everything acknowledged before the question is committed; undefined = no answer. */
 export type IndexAsker = (index: LogIndex | undefined) => void;

@@ -16,7 +16,7 @@ import {
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderHint } from '../contract.ts';
-import type { IndexAsker } from './read-rounds.ts';
+import type { IndexAsker } from '../read-rounds.ts';
 
 const MESSAGE_BYTES = 1024 * 1024;
 
