@@ -77,6 +77,7 @@ export async function askNode<T>(
           }
         } catch {
           settle('closed');
+          connection.destroy();
         }
       },
       close: () => settle('closed'),

@@ -8,6 +8,7 @@ import {
   type NodeId,
   Notice,
   term,
+  utf8,
 } from '../../../common/base/index.ts';
 import {
   encodeClientResponse,
@@ -259,6 +260,21 @@ describe('a connection carries messages', () => {
     await clock.advance(30);
     expect(slow).toEqual({ connects: 1, bytes: BYTES });
   });
+});
+
+test('a connection is closed if a program that is no node answers at the address', async () => {
+  let open = 0;
+  network.serve('n2:1', (connection) => {
+    open++;
+    connection.start({
+      data: () => connection.write(utf8('SSH-2.0-OpenSSH_9.6\r\n')),
+      close: () => open--,
+    });
+  });
+  send(2n);
+  await clock.advance(20);
+  expect([unreachable, open]).toEqual([[2n], 0]);
+  transport.stop();
 });
 
 test('what waits for a member is dropped where an older program has taken its place', async () => {
