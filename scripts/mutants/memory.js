@@ -37,8 +37,8 @@ export const memory = [
     patches: [
       [
         'core/node/node.ts',
-        'const past = { starts, remembered, cluster };',
-        'const past = { starts, remembered: new Map(), cluster };',
+        'const past = { recovered, starts, remembered, cluster };',
+        'const past = { recovered, starts, remembered: new Map(), cluster };',
       ],
     ],
     directed: [file, 'it waits until the member answers that alone has what it acknowledged'],

@@ -38,9 +38,9 @@ export const node = [
     rule: 'N1',
     patches: [
       [
-        'core/node/node-parts.ts',
-        'applied.when(this.raft.log.lastIndex, () => {\n      if (applyQueue.flush()) run(applied.index);',
-        'applied.when(logIndex(0), () => {\n      if (applyQueue.flush() || applied.index > 0) run(applied.index);',
+        'core/node/epochs.ts',
+        'applied.when(raft.log.lastIndex, () => {\n      if (!replica.applyQueue.flush()) {',
+        'applied.when(0 as LogIndex, () => {\n      if (!replica.applyQueue.flush() && replica.applied.index === 0) {',
       ],
     ],
   },
@@ -79,7 +79,7 @@ export const node = [
       [
         'core/node/requests/seal-tracker.ts',
         "const PENDING: Verdict = { state: 'pending' };",
-        "const PENDING: Verdict = { state: 'published', index: logIndex(0) };",
+        "const PENDING: Verdict = { state: 'published', index: 0 as LogIndex };",
       ],
     ],
   },
@@ -255,12 +255,12 @@ export const node = [
     patches: [
       [
         'core/node/peers/incoming-streams.ts',
-        'stream.start(alreadyRead, !isKnown)',
-        'stream.start(alreadyRead, false)',
+        'const isKnown = this.#isKnown();',
+        'const isKnown = true;',
       ],
       [
         'core/node/peers/incoming-streams.ts',
-        'if (!stream.isVouched) stream.destroy();\n    return stream.isVouched;',
+        'if (!this.#isVouched) this.destroy();\n    return this.#isVouched;',
         'return true;',
       ],
     ],
@@ -273,7 +273,7 @@ export const node = [
       [
         'core/node/peers/incoming-streams.ts',
         "if (role === 'none') {",
-        "if (role === 'none' && raft.lastIndex > 0) {",
+        "if (role === 'none' && raft.log.lastIndex > 0) {",
       ],
     ],
     fallback: ['core/node/two-clusters.test.ts', 'when a node waits there to join another one'],
@@ -285,7 +285,7 @@ export const node = [
       [
         'core/node/peers/incoming-streams.ts',
         'if (this.#node.raft.knowsAllLeaders) {',
-        "if (this.#options.raft.knowsAllLeaders && sender.address === '') {",
+        "if (this.#node.raft.knowsAllLeaders && this.from.address === '') {",
       ],
     ],
     directed: [

@@ -1,16 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
-import { type Entry, logIndex, type Port, term } from '../../common/base/index.ts';
+import { type Entry, logIndex, term } from '../../common/base/index.ts';
 import type { DurableLog } from '../log/index.ts';
-import type { FromMachine, ToMachine } from '../machine/index.ts';
-import { ApplyQueue } from './apply-queue.ts';
+import type { ToMachine } from '../machine/index.ts';
+import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';
 
 class World {
   readonly clock = new TestClock();
   readonly posted: number[] = [];
-  isAwaited = false;
-  isShortOfMemory = false;
+  readonly node: { isAwaited: boolean };
   readonly applyQueue: ApplyQueue;
   /** The log by index; the first `stored` entries are on disk. */
   readonly log: Entry[] = [];
@@ -21,23 +20,18 @@ class World {
   gone = 0;
 
   constructor(memoryBytes = 1e9, readMs = 1) {
-    const port: Partial<Port<ToMachine, FromMachine>> = {
-      post: (message) => {
-        if (message.kind === 'apply') this.posted.push(message.index);
-      },
+    const post = (message: ToMachine): void => {
+      if (message.kind === 'apply') this.posted.push(message.index);
     };
-    this.applyQueue = new ApplyQueue(
-      {
-        port: port as Port<ToMachine, FromMachine>,
-        clock: this.clock,
-        memoryBytes,
-        log: this.#durableLog(readMs),
-        isAwaited: () => this.isAwaited,
-        isShortOfMemory: () => this.isShortOfMemory,
-        fatal: (error) => this.failures.push(error),
-      },
-      logIndex(0),
-    );
+    this.node = {
+      options: { clock: this.clock },
+      limits: { logMemoryBytes: 4 * memoryBytes },
+      calls: { post },
+      log: this.#durableLog(readMs),
+      isAwaited: false,
+      fatal: (error: unknown) => this.failures.push(error),
+    } as unknown as ApplyingNode;
+    this.applyQueue = new ApplyQueue(this.node as ApplyingNode, logIndex(0));
   }
 
   #durableLog(readMs: number): Pick<DurableLog, 'lastIndex' | 'readEntries' | 'applied'> {
@@ -84,10 +78,10 @@ test('entries that somebody waits for, and long ones, do not wait', () => {
   const world = new World();
   world.commit();
   world.commit();
-  world.isAwaited = true;
+  world.node.isAwaited = true;
   world.commit();
   expect(world.posted).toEqual([1, 2, 3]);
-  world.isAwaited = false;
+  world.node.isAwaited = false;
   world.commit(1024 * 1024);
   expect(world.posted).toEqual([1, 2, 3, 4]);
   world.commit();
@@ -97,7 +91,7 @@ test('entries that somebody waits for, and long ones, do not wait', () => {
 
 test('what memory is too small for is read from the log when its turn has come', async () => {
   const world = new World(24);
-  world.isAwaited = true;
+  world.node.isAwaited = true;
   for (let i = 0; i < 10; i++) world.commit();
   expect([world.posted, world.reads]).toEqual([[1, 2, 3], []]);
   world.applyQueue.applied(logIndex(2));
@@ -114,7 +108,7 @@ test('what memory is too small for is read from the log when its turn has come',
 
 test('a committed entry that the log has lost stops the node', async () => {
   const world = new World(8);
-  world.isAwaited = true;
+  world.node.isAwaited = true;
   for (let i = 0; i < 5; i++) world.commit();
   world.gone = 3;
   world.applyQueue.applied(logIndex(1));
@@ -127,14 +121,14 @@ test('a committed entry that the log has lost stops the node', async () => {
 
 test('while a checkpoint frees memory only entries that need none go', () => {
   const world = new World();
-  world.isShortOfMemory = true;
-  world.isAwaited = true;
+  world.applyQueue.isMemoryFull = true;
+  world.node.isAwaited = true;
   const barrier: Entry = { term: term(1), type: 'barrier', data: new Uint8Array(8) };
   world.applyQueue.push(logIndex(world.log.push(barrier)), barrier, false);
   expect(world.applyQueue.empty).toBe(true);
   world.commit();
   expect([world.posted, world.applyQueue.empty]).toEqual([[], false]);
-  world.isShortOfMemory = false;
+  world.applyQueue.isMemoryFull = false;
   world.applyQueue.flush();
   expect(world.posted).toEqual([2]);
 });
@@ -200,10 +194,10 @@ test('the machine gets every entry once and in order, whatever happens', async (
           applyQueue.pause();
         } else if (each === 'resume' && isPaused) resume();
         else if (each === 'install' && isPaused) resume(log.length + (i % 3));
-        else if (each === 'awaited') world.isAwaited = !world.isAwaited;
+        else if (each === 'awaited') world.node.isAwaited = !world.node.isAwaited;
         else if (each === 'short') {
-          world.isShortOfMemory = !world.isShortOfMemory;
-          if (!world.isShortOfMemory) applyQueue.flush();
+          world.applyQueue.isMemoryFull = !world.applyQueue.isMemoryFull;
+          if (!world.applyQueue.isMemoryFull) applyQueue.flush();
         } else if (each === 'hold') world.stored = log.length;
         else if (each === 'store') {
           world.stored = Number.POSITIVE_INFINITY;
@@ -211,7 +205,7 @@ test('the machine gets every entry once and in order, whatever happens', async (
         }
         expect(posted).toEqual(expected().slice(0, posted.length));
       }
-      world.isShortOfMemory = false;
+      world.applyQueue.isMemoryFull = false;
       world.stored = Number.POSITIVE_INFINITY;
       applyQueue.readOn();
       if (isPaused) resume();

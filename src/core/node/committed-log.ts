@@ -1,7 +1,8 @@
 import { logIndex } from '../../common/base/index.ts';
 import { encodeRun, RUN_ENTRIES_MAX } from '../log/index.ts';
+import type { NodeContext } from './context.ts';
 import type { LogPiece } from './contract.ts';
-import type { NodeParts } from './node-parts.ts';
+import type { Replica } from './replica.ts';
 
 /** Length of a piece, in bytes of data. A single entry may be longer. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -35,43 +36,36 @@ export class LogMarks {
   }
 }
 
-/** Reads the committed log for a copy beside a backup. */
-export class CommittedLog {
-  readonly #parts: NodeParts;
-  readonly #marks = new LogMarks();
+type MarkingNode = NodeContext & { readonly replica: Replica; readonly marks: LogMarks };
 
-  constructor(parts: NodeParts) {
-    this.#parts = parts;
-    const { clock } = parts.options;
-    parts.housekeeping.push(() => this.#marks.note(parts.replica.applied.index, clock.wallMs()));
+/**
+ * Reads the committed log for a copy beside a backup. Returns the first of the applied entries after `after`;
+ * undefined = a snapshot has replaced them. Without `after`, returns an empty piece with which a log can begin: no
+ * transaction is partly committed there, and later copies of databases are not older.
+ */
+export async function readCommittedLog(
+  node: MarkingNode,
+  after: number | undefined,
+): Promise<LogPiece | undefined> {
+  const { calls, raft, replica, log, marks, options } = node;
+  const now = options.clock.wallMs();
+  if (after === undefined) {
+    const { id, index } = await calls.cut(calls.nextId());
+    calls.releaseCut(id);
+    return { last: index, time: now, isAll: false, bytes: new Uint8Array(0) };
   }
-
-  /**
-   * Returns the first of the applied entries after `after`; undefined = a snapshot has replaced them. Without `after`,
-   * returns an empty piece with which a log can begin: no transaction is partly committed there, and later copies of
-   * databases are not older.
-   */
-  async read(after: number | undefined): Promise<LogPiece | undefined> {
-    const { calls, raft, replica, log, options } = this.#parts;
-    const now = options.clock.wallMs();
-    if (after === undefined) {
-      const { id, index } = await calls.cut(calls.nextId());
-      calls.releaseCut(id);
-      return { last: index, time: now, isAll: false, bytes: new Uint8Array(0) };
-    }
-    const applied = replica.applied.index;
-    if (applied <= after) return { last: after, time: now, isAll: true, bytes: new Uint8Array(0) };
-    const { last: marked, time } = this.#marks.behind(after) ?? { last: applied, time: now };
-    const first = logIndex(after + 1);
-    const last = logIndex(Math.min(marked, applied, after + RUN_ENTRIES_MAX));
-    const previousTerm = raft.log.termOf(logIndex(after)) ?? 0;
-    const entries =
-      first >= raft.log.hotIndex
-        ? raft.entries(first, last, PIECE_BYTES)
-        : await log.readEntries(first, Math.min(last, raft.durability.stored), PIECE_BYTES);
-    if (entries.length === 0) return undefined;
-    const end = after + entries.length;
-    const bytes = encodeRun({ first, previousTerm, time, entries });
-    return { last: end, time, isAll: end === applied, bytes };
-  }
+  const applied = replica.applied.index;
+  if (applied <= after) return { last: after, time: now, isAll: true, bytes: new Uint8Array(0) };
+  const { last: marked, time } = marks.behind(after) ?? { last: applied, time: now };
+  const first = logIndex(after + 1);
+  const last = logIndex(Math.min(marked, applied, after + RUN_ENTRIES_MAX));
+  const previousTerm = raft.log.termOf(logIndex(after)) ?? 0;
+  const entries =
+    first >= raft.log.hotIndex
+      ? raft.entries(first, last, PIECE_BYTES)
+      : await log.readEntries(first, Math.min(last, raft.durability.stored), PIECE_BYTES);
+  if (entries.length === 0) return undefined;
+  const end = after + entries.length;
+  const bytes = encodeRun({ first, previousTerm, time, entries });
+  return { last: end, time, isAll: end === applied, bytes };
 }

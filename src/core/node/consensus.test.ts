@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
 import {
+  type Clock,
   encodeConfiguration,
   logIndex,
   type NodeId,
@@ -11,7 +12,7 @@ import {
 import { NodeRecorder } from '../../common/metrics/index.ts';
 import type { DurableLog } from '../log/index.ts';
 import { Raft } from '../raft/index.ts';
-import { Consensus, type ConsensusEvents } from './consensus.ts';
+import { Consensus, type ConsensusNode } from './consensus.ts';
 
 const ELECTION_MS = 100;
 
@@ -39,18 +40,25 @@ function voter(now: number): Raft {
   });
 }
 
-const EVENTS: ConsensusEvents = {
-  transport: { send: nothing },
-  effect: nothing,
-  stored: nothing,
-  malformed: nothing,
-  diskFull: nothing,
-  stillFull: nothing,
-  diskRecovered: nothing,
-  fatal: (error) => {
-    throw error;
-  },
-};
+function consensusOf(
+  raft: Raft,
+  log: Partial<DurableLog>,
+  clock: Clock,
+  send: ConsensusNode['transport']['send'] = nothing,
+): Consensus {
+  const node = {
+    options: { clock, recorder: new NodeRecorder(clock) },
+    raft,
+    log,
+    transport: { send },
+    effect: nothing,
+    stored: nothing,
+    fatal: (error: unknown) => {
+      throw error;
+    },
+  };
+  return new Consensus(node as unknown as ConsensusNode);
+}
 
 /** Asks a voter on a slow disk for its vote. `meanwhile` runs before the vote is durable. Returns the votes sent. */
 async function votesGranted(
@@ -62,20 +70,10 @@ async function votesGranted(
     persist: () => new Promise<void>((resolve) => writes.push(resolve)),
   };
   const votes: NodeId[] = [];
-  const events: ConsensusEvents = {
-    ...EVENTS,
-    transport: {
-      send: (envelopes) => {
-        for (const { to, message } of envelopes) {
-          if (message.type === 'request-vote-result' && message.granted) votes.push(to);
-        }
-      },
-    },
-  };
-  const recorder = new NodeRecorder(clock);
-  const consensus = new Consensus(voter(clock.now()), log as DurableLog, events, {
-    clock,
-    recorder,
+  const consensus = consensusOf(voter(clock.now()), log, clock, (envelopes) => {
+    for (const { to, message } of envelopes) {
+      if (message.type === 'request-vote-result' && message.granted) votes.push(to);
+    }
   });
   const message = {
     type: 'request-vote',
@@ -134,10 +132,7 @@ test.each([
   const raft = voter(now);
   const log: Partial<DurableLog> = { persist: () => new Promise<void>(nothing) };
   const clock = { now: () => now, wallMs: () => now, after };
-  const consensus = new Consensus(raft, log as DurableLog, EVENTS, {
-    clock,
-    recorder: new NodeRecorder(clock),
-  });
+  const consensus = consensusOf(raft, log, clock);
   const heartbeat = (): void =>
     consensus.step({
       kind: 'receive',

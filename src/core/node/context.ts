@@ -1,23 +1,37 @@
-import type { Member, Notice } from '../../common/base/index.ts';
-import type { Raft } from '../raft/index.ts';
-import type { Consensus } from './consensus.ts';
-import type { LeaderHint, NodeEvent } from './contract.ts';
+import type { Limits, Member, NodeId, Notice } from '../../common/base/index.ts';
+import type { DurableLog } from '../log/index.ts';
+import type { Raft, RaftEvent } from '../raft/index.ts';
+import type { LeaderHint, NodeEvent, NodeStatus } from './contract.ts';
+import type { MachineCalls } from './machine-calls.ts';
 import type { NodeOptions, Timers } from './options.ts';
 
-/** What the parts of a node share. Each part also names the other parts that it needs. */
+/** What the parts of a node share. Each part gets the node, and names the other parts that it needs. */
 export interface NodeContext {
   readonly options: NodeOptions;
   readonly timers: Timers;
+  readonly limits: Limits;
   /** Logs each message once in a while only. */
   readonly notice: Notice;
+  /** The counters of the status, except for those that the log keeps. */
+  readonly counters: Record<
+    Exclude<keyof NodeStatus['counters'], 'syncs' | 'entriesWritten'>,
+    number
+  >;
   readonly raft: Raft;
-  readonly consensus: Pick<Consensus, 'step' | 'busy'>;
+  readonly log: DurableLog;
+  readonly calls: MachineCalls;
+  readonly consensus: {
+    readonly busy: boolean;
+    readonly isDiskFull: boolean;
+    step(event: RaftEvent): void;
+  };
   readonly members: readonly Member[];
   /** The leader as the core knows it. */
   readonly leader: LeaderHint | undefined;
   /** Whether this node leads, and does not hand leadership over. */
   readonly isLeader: boolean;
   readonly stopping: boolean;
+  isMember(id: NodeId): boolean;
   emit(event: NodeEvent): void;
   /** Stops the node, because an invariant is broken or the disk has failed. */
   fatal(error: unknown): void;

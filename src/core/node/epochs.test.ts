@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { assert, type LogIndex, logIndex, type Port, term } from '../../common/base/index.ts';
-import type { Answer, FromMachine, Observed, ToMachine } from '../machine/index.ts';
-import { Epochs } from './epochs.ts';
+import { assert, type LogIndex, logIndex, term } from '../../common/base/index.ts';
+import type { Answer, Observed, ToMachine } from '../machine/index.ts';
+import type { RaftEvent } from '../raft/index.ts';
+import { type EpochNode, Epochs } from './epochs.ts';
 import { OutcomeTracker } from './outcomes.ts';
 import { Gate, GatedRequest } from './requests/answer-gate.ts';
 import { type Loss, SealTracker } from './requests/seal-tracker.ts';
@@ -10,37 +11,51 @@ let posted: string[] = [];
 let proposed: { readonly tag: number; readonly name: string }[] = [];
 let last = logIndex(10);
 let maySpan = true;
-let waiting: { readonly index: LogIndex; readonly begin: (applied: LogIndex) => void }[] = [];
+let waiting: { readonly index: LogIndex; readonly begin: () => void }[] = [];
+const waiters = {
+  index: logIndex(0),
+  when: (index: LogIndex, begin: () => void) => waiting.push({ index, begin }),
+};
 let gate: Gate;
 let epochs = create();
 
 function create(): Epochs {
-  const port: Port<ToMachine, FromMachine> = {
-    post: (message) => {
-      posted.push('epoch' in message ? `${message.kind} ${message.epoch}` : message.kind);
-    },
-    onMessage: () => undefined,
-    drain: () => undefined,
-    close: () => undefined,
-  };
   const seals = new SealTracker(new OutcomeTracker());
   gate = new Gate(seals, 10_000, () => undefined);
-  return new Epochs(port, seals, gate, {
-    consensus: {
-      step: ({ tag, data }) => proposed.push({ tag, name: new TextDecoder().decode(data) }),
+  const nothing = (): void => undefined;
+  const post = (message: ToMachine): void => {
+    posted.push('epoch' in message ? `${message.kind} ${message.epoch}` : message.kind);
+  };
+  const step = ({ tag, data }: Extract<RaftEvent, { kind: 'propose' }>): void => {
+    proposed.push({ tag, name: new TextDecoder().decode(data) });
+  };
+  const node = {
+    calls: { post },
+    seals,
+    gate,
+    consensus: { step },
+    raft: {
+      log: {
+        get lastIndex() {
+          return last;
+        },
+      },
     },
-    whenApplied: (begin) => waiting.push({ index: last, begin }),
-    led: () => undefined,
-    ended: () => undefined,
-    maySpan: () => maySpan,
-  });
+    replica: { applied: waiters, applyQueue: { flush: () => true } },
+    counters: { entriesProposed: 0, transactionsProposed: 0 },
+    router: { led: nothing, ended: nothing },
+    handover: { look: nothing },
+    otherMembers: { allCan: () => maySpan },
+  };
+  return new Epochs(node as unknown as EpochNode);
 }
 
 /** The machine has applied the log up to `index`. */
 function applied(index: LogIndex): void {
   const due = waiting.filter((one) => one.index <= index);
   waiting = waiting.filter((one) => one.index > index);
-  for (const { begin } of due) begin(index);
+  waiters.index = index;
+  for (const { begin } of due) begin();
 }
 
 function seal(epoch: number, database: string, sequence: number, isLast = true): void {

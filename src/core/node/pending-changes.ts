@@ -1,18 +1,29 @@
-import { IdTable, QuorateError } from '../../common/base/index.ts';
-import type { ChangeError } from '../raft/index.ts';
+import {
+  failure,
+  IdTable,
+  type NodeId,
+  QuorateError,
+  type RequestFailure,
+} from '../../common/base/index.ts';
+import type { ChangeError, MembershipChange } from '../raft/index.ts';
+import type { NodeContext } from './context.ts';
+import type { LeaderHint } from './contract.ts';
 
-function failure(code: string, message: string, retryable = false) {
-  return { code, message, retryable };
-}
+/** After a request to transfer leadership, open transactions may go on for this long, in ms (S1). */
+const TRANSFER_GRACE_MS = 100;
+
+const RETRYABLE = { retryable: true };
 
 /** Codes and texts of client-protocol.md §10.3. */
-const ERRORS: Readonly<Record<ChangeError, ReturnType<typeof failure>>> = {
-  'not-leader': failure('NOT_LEADER', 'server is not the leader', true),
-  'leadership-lost': failure('LEADERSHIP_LOST', 'server has lost leadership'),
+const ERRORS: Readonly<Record<ChangeError, RequestFailure>> = {
+  'not-leader': failure('NOT_LEADER', 'server is not the leader', RETRYABLE),
+  'leadership-lost': failure('LEADERSHIP_LOST', 'server has lost leadership', {
+    outcome: 'unknown',
+  }),
   'cannot-change': failure(
     'CHANGE_IN_PROGRESS',
     'a configuration change is already in progress',
-    true,
+    RETRYABLE,
   ),
   'bad-id': failure('MEMBER_NOT_FOUND', 'server ID is not valid'),
   'not-found': failure('MEMBER_NOT_FOUND', 'Resource not found'),
@@ -21,46 +32,84 @@ const ERRORS: Readonly<Record<ChangeError, ReturnType<typeof failure>>> = {
   'no-majority': failure(
     'NO_MAJORITY',
     'a majority of the voters that would be left does not answer: start them, or first remove those that are gone',
-    true,
+    RETRYABLE,
   ),
   'bad-address': failure('ADDRESS_TOO_LONG', 'server address is too long'),
   'too-many-members': failure('TOO_MANY_MEMBERS', 'the cluster has as many members as it can have'),
   'duplicate-id': failure('DUPLICATE_ID', 'server ID already in use'),
   'duplicate-address': failure('DUPLICATE_ADDRESS', 'server address already in use'),
-  'no-connection': failure('NO_CONNECTION', 'no connection to remote server available', true),
-  'transfer-failed': failure('TRANSFER_FAILED', 'leadership transfer failed', true),
+  'no-connection': failure('NO_CONNECTION', 'no connection to remote server available', RETRYABLE),
+  'transfer-failed': failure('TRANSFER_FAILED', 'leadership transfer failed', RETRYABLE),
 };
 
 export function changeError(error: ChangeError, leader: string | undefined): QuorateError {
-  const { code, message, retryable } = ERRORS[error];
-  const outcome = error === 'leadership-lost' ? 'unknown' : undefined;
+  const { code, message, retryable, outcome } = ERRORS[error];
   return new QuorateError(code, message, { retryable, leader, outcome });
 }
 
-interface Pending {
-  resolve(): void;
-  reject(error: QuorateError): void;
+interface ChangingNode extends NodeContext {
+  readonly epochs: { readonly led: boolean };
+  readonly leaderHint: LeaderHint | undefined;
 }
 
-/** Membership changes and transfers that wait for the core's answer. */
-export class Changes {
-  readonly #pending = new IdTable<Pending>();
+/** Membership changes and transfers of leadership, as promises that wait for the core's answer. */
+export class PendingChanges {
+  readonly #node: ChangingNode;
+  readonly #pending = new IdTable<{ resolve(): void; reject(error: QuorateError): void }>();
+  /** True during all of `transfer`. */
+  #isHandingOver = false;
+  /** True while the core hands leadership over. */
+  isTransferring = false;
+
+  constructor(node: ChangingNode) {
+    this.#node = node;
+  }
+
+  change(change: MembershipChange): Promise<void> {
+    return this.#run((tag) => this.#node.consensus.step({ kind: 'change', change, tag }));
+  }
+
+  /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = the core chooses one (S1). */
+  async transfer(target: NodeId): Promise<void> {
+    if (!this.#node.isLeader) throw changeError('not-leader', this.#node.leader?.address);
+    if (this.#isHandingOver) throw changeError('cannot-change', undefined);
+    this.#isHandingOver = true;
+    await this.#transfer(target).finally(() => {
+      this.#isHandingOver = false;
+    });
+  }
+
+  async #transfer(target: NodeId): Promise<void> {
+    const { calls, consensus, epochs } = this.#node;
+    const id = calls.nextId();
+    const isDrained = epochs.led;
+    // When this resolves, no transaction is open and everything is sealed, until `resume`.
+    if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs: TRANSFER_GRACE_MS });
+    this.isTransferring = true;
+    try {
+      await this.#run((tag) => consensus.step({ kind: 'transfer', target, tag }));
+    } finally {
+      this.isTransferring = false;
+      // Listeners were told that there is no leader. If this node goes on leading, nothing else corrects that.
+      this.#node.emit({ kind: 'leader', leader: this.#node.leaderHint });
+      if (isDrained) calls.post({ kind: 'resume', id });
+    }
+  }
 
   /** Calls `begin` with a new tag. Resolves or rejects when `finish` is called with the same tag. */
-  run(begin: (tag: number) => void): Promise<void> {
+  #run(begin: (tag: number) => void): Promise<void> {
     return new Promise((resolve, reject) => begin(this.#pending.add({ resolve, reject })));
   }
 
-  finish(tag: number, error: ChangeError | undefined, leader: string | undefined): void {
+  finish(tag: number, error: ChangeError | undefined): void {
     const pending = this.#pending.take(tag);
     if (error === undefined) pending?.resolve();
-    else pending?.reject(changeError(error, leader));
+    else pending?.reject(changeError(error, this.#node.leader?.address));
   }
 
   abandon(): void {
-    const pending = this.#pending.values();
-    this.#pending.clear();
     const error = new QuorateError('NODE_STOPPED', 'the node is stopping', { outcome: 'unknown' });
-    for (const one of pending) one.reject(error);
+    for (const { reject } of this.#pending.values()) reject(error);
+    this.#pending.clear();
   }
 }

@@ -1,4 +1,5 @@
-import { type Clock, IdTable, type LogIndex } from '../../common/base/index.ts';
+import { IdTable, type LogIndex } from '../../common/base/index.ts';
+import type { NodeContext } from './context.ts';
 
 /** Gets the index up to which everything acknowledged before the question is committed; undefined = no answer. */
 export type IndexAsker = (index: LogIndex | undefined) => void;
@@ -13,19 +14,14 @@ const APART_MS = 1;
 
 /** Collects reads into rounds. A round serves every read that arrived before it began (M6). */
 export class ReadRounds {
-  readonly #clock: Pick<Clock, 'now' | 'after'>;
-  readonly #begin: (tag: number) => void;
+  readonly #node: NodeContext;
   readonly #running = new IdTable<readonly IndexAsker[]>();
   #waiting: IndexAsker[] = [];
   #isGathering = false;
-  #tag = 0;
-  count = 0;
   #begunAt = Number.NEGATIVE_INFINITY;
 
-  /** `begin` passes a `read` with this tag to the core. */
-  constructor(clock: Pick<Clock, 'now' | 'after'>, begin: (tag: number) => void) {
-    this.#clock = clock;
-    this.#begin = begin;
+  constructor(node: NodeContext) {
+    this.#node = node;
   }
 
   ask(asker: IndexAsker): void {
@@ -35,8 +31,7 @@ export class ReadRounds {
 
   /** The round is over. `index` undefined = leadership was not confirmed. */
   ended(tag: number, index: LogIndex | undefined): void {
-    const askers = this.#running.get(tag) ?? [];
-    this.#running.delete(tag);
+    const askers = this.#running.take(tag) ?? [];
     // Clients that get an answer now usually ask again at once. Their requests share the round of those that wait.
     if (this.#waiting.length > 0) this.#gather(2);
     for (const asker of askers) asker(index);
@@ -46,7 +41,7 @@ export class ReadRounds {
   #gather(times: number): void {
     if (this.#isGathering) return;
     this.#isGathering = true;
-    this.#clock.after(0, () => {
+    this.#node.options.clock.after(0, () => {
       this.#isGathering = false;
       if (times > 1) this.#gather(times - 1);
       else this.#next();
@@ -55,13 +50,12 @@ export class ReadRounds {
 
   #next(): void {
     if (this.#waiting.length === 0 || this.#running.size >= ROUNDS) return;
-    const now = this.#clock.now();
+    const now = this.#node.options.clock.now();
     if (this.#running.size > 0 && now - this.#begunAt < APART_MS) return;
-    const tag = ++this.#tag;
+    const tag = this.#running.add(this.#waiting);
     this.#begunAt = now;
-    this.#running.set(tag, this.#waiting);
     this.#waiting = [];
-    this.count++;
-    this.#begin(tag);
+    this.#node.counters.readRounds++;
+    this.#node.consensus.step({ kind: 'read', tag });
   }
 }

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
-import { logIndex, silent } from '../../common/base/index.ts';
+import { LIMITS, logIndex, silent } from '../../common/base/index.ts';
 import { type WorkProgress, WorkTracker } from '../../common/metrics/index.ts';
-import { IndexWaiters, Replica, type ReplicaOptions } from './replica.ts';
+import type { ApplyingNode } from './apply-queue.ts';
+import { IndexWaiters, Replica } from './replica.ts';
 
 test('each waits for its own index, in order, unless it was cancelled', () => {
   const ran: string[] = [];
@@ -28,8 +29,9 @@ test('each waits for its own index, in order, unless it was cancelled', () => {
 test('catching up ends, though new entries come all the time', () => {
   const work = new WorkTracker(new TestClock(), silent, () => undefined);
   const raft = { commit: 1_010, term: 1 };
-  const options = { raft, work, log: {}, clock: new TestClock(), port: { post: () => undefined } };
-  const replica = new Replica(undefined, options as unknown as ReplicaOptions);
+  const options = { clock: new TestClock(), recorder: { work } };
+  const node = { options, limits: LIMITS, raft, log: {} };
+  const replica = new Replica(node as unknown as ApplyingNode, undefined);
   const applied = (index: number): readonly WorkProgress[] => {
     replica.advance(logIndex(index));
     return work.list();

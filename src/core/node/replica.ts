@@ -1,7 +1,7 @@
 import { type Entry, type LogIndex, logIndex } from '../../common/base/index.ts';
-import type { Work, WorkTracker } from '../../common/metrics/index.ts';
-import type { Raft, SnapshotInfo } from '../raft/index.ts';
-import { ApplyQueue, type ApplyQueueOptions } from './apply-queue.ts';
+import type { Work } from '../../common/metrics/index.ts';
+import type { SnapshotInfo } from '../raft/index.ts';
+import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';
 import { OutcomeTracker } from './outcomes.ts';
 
 /** A replica this many entries behind counts as catching up. Under load, a replica is a few dozen behind. */
@@ -9,8 +9,8 @@ const BEHIND = 100;
 
 interface Waiter {
   readonly index: LogIndex;
-  readonly run: () => void;
-  cancelled: boolean;
+  /** undefined = cancelled. */
+  run: (() => void) | undefined;
 }
 
 /** Callbacks that wait until a growing index (of applied entries) has reached a value (AGE). */
@@ -36,21 +36,20 @@ export class IndexWaiters {
       run();
       return () => undefined;
     }
-    const waiter: Waiter = { index, run, cancelled: false };
+    const waiter: Waiter = { index, run };
     let at = this.#waiters.length;
     while (at > 0 && this.#waiters[at - 1].index > index) at--;
     this.#waiters.splice(at, 0, waiter);
     this.#onWait();
     return () => {
-      waiter.cancelled = true;
+      waiter.run = undefined;
     };
   }
 
   advance(index: LogIndex): void {
     if (index > this.index) this.index = index;
     while (this.#waiters.length > 0 && this.#waiters[0].index <= this.index) {
-      const waiter = this.#waiters.shift();
-      if (waiter !== undefined && !waiter.cancelled) waiter.run();
+      this.#waiters.shift()?.run?.();
     }
   }
 }
@@ -86,11 +85,6 @@ export interface Staleness {
   readonly lag: number;
 }
 
-export interface ReplicaOptions extends ApplyQueueOptions {
-  readonly raft: Pick<Raft, 'commit' | 'term'>;
-  readonly work: WorkTracker;
-}
-
 export class Replica {
   readonly outcomes = new OutcomeTracker();
   readonly applyQueue: ApplyQueue;
@@ -99,31 +93,31 @@ export class Replica {
   readonly #freshness = new Freshness();
   /** Age of the data, only from answers to this node's questions, or from read rounds. */
   readonly #proof = new Freshness();
-  readonly #options: ReplicaOptions;
+  readonly #node: ApplyingNode;
   /** Highest commit index that a leader has sent. */
   #leaderCommit = 0;
   /** Progress of a replica that is far behind its cluster, after a start or an absence. */
   #catchUp: Work | undefined;
 
   /** `state` is the machine's first state. */
-  constructor(state: SnapshotInfo | undefined, options: ReplicaOptions) {
+  constructor(node: ApplyingNode, state: SnapshotInfo | undefined) {
     const index = state?.index ?? logIndex(0);
-    const isAwaited = (): boolean => !this.applied.isEmpty || options.isAwaited();
-    this.applyQueue = new ApplyQueue({ ...options, isAwaited }, index);
+    this.applyQueue = new ApplyQueue(node, index);
     this.applied = new IndexWaiters(index, () => this.applyQueue.flush());
-    this.#options = options;
+    this.#node = node;
   }
 
   /** `published` = the entry is a seal of this leader, whose pages the machine already has. */
   commit(index: LogIndex, entry: Entry, published: boolean): void {
-    this.outcomes.commit(index, entry.term, this.#options.raft.term);
+    this.outcomes.commit(index, entry.term, this.#node.raft.term);
     this.applyQueue.push(index, entry, published);
   }
 
   /** Called when the leader has sent its commit index. `isCurrent` = nothing else was committed before. */
   heard(commit: LogIndex, isCurrent: boolean): void {
     if (commit > this.#leaderCommit) this.#leaderCommit = commit;
-    if (isCurrent) this.#freshness.heard(commit, this.applied.index, this.#options.clock.now());
+    if (isCurrent)
+      this.#freshness.heard(commit, this.applied.index, this.#node.options.clock.now());
   }
 
   /** The leader, perhaps this node, was asked at `at`. Everything committed then is at or below its answer `index`. */
@@ -141,10 +135,11 @@ export class Replica {
       this.#catchUp.end();
       this.#catchUp = undefined;
     }
-    const committed = Math.max(this.#options.raft.commit, this.#leaderCommit);
+    const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     if (committed - index < BEHIND) return;
+    const { work } = this.#node.options.recorder;
     // Entries that are committed later do not count, since they never end.
-    this.#catchUp ??= this.#options.work.begin('applying the log', 'entries', committed - index);
+    this.#catchUp ??= work.begin('applying the log', 'entries', committed - index);
   }
 
   /** Called when machine and disk have adopted a snapshot of the leader. */
@@ -160,8 +155,8 @@ export class Replica {
    */
   staleness(): Staleness {
     const applied = this.applied.index;
-    const committed = Math.max(this.#options.raft.commit, this.#leaderCommit);
-    const ageMs = this.#options.clock.now() - this.#freshness.at(applied);
+    const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
+    const ageMs = this.#node.options.clock.now() - this.#freshness.at(applied);
     return { applied, ageMs, lag: Math.max(0, committed - applied) };
   }
 
@@ -169,6 +164,6 @@ export class Replica {
    * Maximum age in ms by answers to this node's questions. The leader's own messages may have been delayed for long.
    */
   provenAgeMs(): number {
-    return this.#options.clock.now() - this.#proof.at(this.applied.index);
+    return this.#node.options.clock.now() - this.#proof.at(this.applied.index);
   }
 }

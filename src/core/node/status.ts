@@ -10,7 +10,7 @@ export function nodeStatus(
   program: ProgramReport,
   profile: NodeProfile | undefined,
 ): NodeStatus {
-  const { raft, options, reads } = parts;
+  const { raft, options } = parts;
   const { recorder, clock } = options;
   const log = parts.log.statistics();
   const { members } = raft.configurations.current;
@@ -22,7 +22,7 @@ export function nodeStatus(
     memberRole: parts.isSpare ? 'spare' : role,
     term: raft.term,
     // Stand-bys name the leader to our own clients too; in plain dqlite only voters do.
-    leader: parts.transferring ? undefined : parts.leader,
+    leader: parts.changes.isTransferring ? undefined : parts.leader,
     members,
     lastIndex: raft.log.lastIndex,
     stored: raft.durability.stored,
@@ -31,16 +31,8 @@ export function nodeStatus(
     snapshotIndex: logIndex(log.snapshotIndex),
     databases: [...parts.databases],
     quarantined: raft.quarantined,
-    diskFull: parts.router.context.diskFull,
-    counters: {
-      ...parts.epochs.counters,
-      ...parts.snapshots.counters,
-      syncs: log.syncs,
-      entriesWritten: log.entriesWritten,
-      readRounds: reads.rounds.count,
-      leasedReads: reads.leasedReads,
-      elections: parts.elections,
-    },
+    diskFull: parts.consensus.isDiskFull,
+    counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,
     work: recorder.work.list(),
     followers: followersOf(raft, clock.now() - parts.timers.electionTimeoutMs),

@@ -11,7 +11,7 @@ const PLAIN = new Uint8Array(PLAIN_BYTES);
 const NAMED_BYTES = PLAIN_BYTES + 16;
 
 interface NamedNode extends NodeContext {
-  readonly otherMembers: Pick<OtherMembers, 'last' | 'isC' | 'ask'>;
+  readonly otherMembers: OtherMembers;
 }
 
 /**

@@ -1,19 +1,12 @@
 import type { Connection, NodeId } from '../../../common/base/index.ts';
-import {
-  encodeClientRequest,
-  encodeRaftConnect,
-  type WhoQuestion,
-} from '../../../common/wire/index.ts';
-import type { NodeContext } from '../context.ts';
-import { askedAt, greet, type PeerAnswer } from './probe.ts';
+import { encodeClientRequest, encodeRaftConnect } from '../../../common/wire/index.ts';
+import type { ClusterName } from './cluster-name.ts';
+import type { AskingNode, OtherMembers } from './other-members.ts';
+import { askedAt, greet } from './probe.ts';
 
-export interface DiallingNode extends NodeContext {
-  readonly oldCopyCheck: { readonly question: WhoQuestion };
-  readonly cluster: { differs(name: string): boolean };
-  readonly otherMembers: {
-    /** A connection to `address` has begun with this answer. True = waiting messages must not be sent there. */
-    met(address: string, answer: PeerAnswer): boolean;
-  };
+export interface DiallingNode extends AskingNode {
+  readonly cluster: ClusterName;
+  readonly otherMembers: OtherMembers;
 }
 
 /**
@@ -29,10 +22,6 @@ export class PeerDialler {
     this.#node = node;
   }
 
-  isMember(id: NodeId): boolean {
-    return this.#node.members.some((member) => member.id === id);
-  }
-
   /**
    * Opens a connection to the node `id`. If another node has its address, those of the other members are tried, since
    * two may have been exchanged. Rejects if the node is not found (M20).
@@ -44,7 +33,7 @@ export class PeerDialler {
       connection.destroy();
       return this.#openUnasked(address);
     }
-    const isMember = this.isMember(id);
+    const isMember = this.#node.isMember(id);
     const elsewhere = isMember ? await this.#search(id, address) : undefined;
     if (elsewhere === undefined && isMember && this.#warn(id, address, found)) {
       // The node there asks who considers it a member, and also warns.
@@ -64,7 +53,6 @@ export class PeerDialler {
     // A node that does not answer soon counts as a C node, unless it has answered earlier.
     const answerMs = this.greeted.has(id) ? asked.answerMs : timers.heartbeatMs;
     const { answer, connection } = await greet({ ...asked, answerMs }, oldCopyCheck.question);
-    if (answer.kind === 'unreachable') throw new Error(`${address} ended the connection`);
     const isOlder = otherMembers.met(address, answer);
     const who = answer.kind === 'quorate' ? answer.who : undefined;
     // A node with another id gets a warning that a member is expected at its address.

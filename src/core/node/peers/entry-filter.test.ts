@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type Entry, logIndex, type NodeId, term } from '../../../common/base/index.ts';
 import { encodeFrames, type FramesPart } from '../../../common/wire/index.ts';
-import type { Envelope } from '../../raft/index.ts';
+import type { Envelope, RaftEvent } from '../../raft/index.ts';
 import { isReadable, type SendingNode } from './transport.ts';
 
 const NEW = 2n;
@@ -26,15 +26,14 @@ function append(to: NodeId, entries: readonly Entry[]): Envelope {
 
 describe('entries of large transactions', () => {
   const events: string[] = [];
-  const node: SendingNode = {
-    otherMembers: { can: (id) => id === NEW, isKnown: (id) => id !== UNKNOWN },
-    snapshots: { replaceEntries: (index) => events.push(`snapshot to ${index}`) },
+  const node = {
+    otherMembers: { can: (id: NodeId) => id === NEW, isKnown: (id: NodeId) => id !== UNKNOWN },
+    snapshots: { replaceEntries: (index: number) => events.push(`snapshot to ${index}`) },
     consensus: {
-      busy: false,
-      step: (event) =>
+      step: (event: RaftEvent) =>
         events.push(event.kind === 'unreachable' ? `withheld from ${event.peer}` : ''),
     },
-  };
+  } as unknown as SendingNode;
   const parts = [
     entry(),
     entry({ before: 0, isLast: false }),

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { hangUp, type NodeId } from '../../../common/base/index.ts';
-import type { NodeContext } from '../context.ts';
+import type { RaftEvent } from '../../raft/index.ts';
 import { Cluster } from '../testing/cluster.ts';
-import { GoneLeader } from './transport.ts';
+import { type SendingNode, Transport } from './transport.ts';
 
 const LEADER = '10.0.0.1:9000';
 const SELF = '10.0.0.2:9000';
@@ -12,16 +12,16 @@ async function told(happens: (cluster: Cluster) => void, peer: NodeId = 1n): Pro
   const cluster = new Cluster();
   const gone: NodeId[] = [];
   await cluster.until(cluster.network.at(LEADER).listen(LEADER, hangUp));
-  const leader = new GoneLeader({
+  const transport = new Transport({
     options: { network: cluster.network.at(SELF), clock: cluster.scheduler },
     timers: { electionTimeoutMs: 100 },
     leader: { id: 1n, address: LEADER },
-    consensus: { step: ({ peer }: { readonly peer: NodeId }) => gone.push(peer) },
-  } as unknown as NodeContext);
+    consensus: { step: (event: RaftEvent) => event.kind === 'gone' && gone.push(event.peer) },
+  } as unknown as SendingNode);
   happens(cluster);
-  const done = leader.broke(peer);
-  void leader.broke(peer);
-  await cluster.until(done);
+  transport.unreachable(peer);
+  transport.unreachable(peer);
+  await cluster.run(1_000);
   return gone;
 }
 

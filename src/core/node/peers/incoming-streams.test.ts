@@ -8,7 +8,8 @@ import {
   term,
 } from '../../../common/base/index.ts';
 import { encodeRaftMessage } from '../../../common/wire/index.ts';
-import { IncomingStream, IncomingStreams } from './incoming-streams.ts';
+import type { RaftEvent } from '../../raft/index.ts';
+import { IncomingStreams } from './incoming-streams.ts';
 
 function connection(told: Partial<Pick<Connection, 'start' | 'destroy'>>): Connection {
   return {
@@ -31,17 +32,26 @@ interface OpenedStream {
   close(): void;
 }
 
-/** Opens streams of members 1 to 3, and of strangers. */
-function openStreams(): (id: bigint) => OpenedStream {
+/** The streams of a node with the members 1 to 3, which hears every sender. `step` is its core. */
+function streamsOf(step: (event: RaftEvent) => void = () => undefined): IncomingStreams {
+  let now = 0;
   const node = {
-    options: { logger: silent },
-    members: [1n, 2n, 3n].map((id) => ({ id })),
+    // Each reading of the clock takes an election timeout.
+    options: { logger: silent, clock: { now: () => (now += 100) } },
+    timers: { electionTimeoutMs: 100 },
+    isMember: (id: bigint) => id <= 3n,
     cluster: { isForeign: () => false },
     raft: { knows: () => true },
+    transport: { heard: () => undefined },
+    consensus: { step },
+    pulse: () => undefined,
   };
-  const streams = new IncomingStreams(
-    node as unknown as ConstructorParameters<typeof IncomingStreams>[0],
-  );
+  return new IncomingStreams(node as unknown as ConstructorParameters<typeof IncomingStreams>[0]);
+}
+
+/** Opens streams of members, and of strangers. */
+function openStreams(): (id: bigint) => OpenedStream {
+  const streams = streamsOf();
   return (id) => {
     const stream: OpenedStream = { isOpen: true, close: () => undefined };
     const start = (events: ConnectionEvents): void => {
@@ -96,19 +106,11 @@ test('a long message is told of while it arrives, and no more when it is there',
   const start = (given: ConnectionEvents): void => {
     events = given;
   };
-  const stream = new IncomingStream(
-    connection({ start }),
-    2n,
-    'peer:1',
-    {
-      message: (_, { type }) => told.push(type),
-      arriving: (_, message) => told.push(message.term),
-      offered: () => undefined,
-      ended: () => undefined,
-    },
-    silent,
-  );
-  stream.start(new Uint8Array(0), false);
+  const streams = streamsOf((event) => {
+    if (event.kind === 'arriving') told.push(event.term);
+    if (event.kind === 'receive') told.push(event.message.type);
+  });
+  streams.accept(connection({ start }), 2n, 'peer:1', new Uint8Array(0));
   for (let at = 0; at < bytes.length; at += 1_000_000) {
     events?.data(bytes.subarray(at, at + 1_000_000));
   }

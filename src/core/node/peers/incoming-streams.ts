@@ -4,18 +4,15 @@ import {
   type Connection,
   type ConnectionEvents,
   type DecodeError,
-  type InstallSnapshot,
-  type Logger,
   type NodeId,
   type RaftMessage,
   REPLACEMENT_ADVICE,
 } from '../../../common/base/index.ts';
 import { RaftDecoder, type RaftDecoderEvents } from '../../../common/wire/index.ts';
-import type { PlainMessage } from '../../raft/index.ts';
+import type { Peer } from '../../raft/index.ts';
 import type { Replica } from '../replica.ts';
-import type { OtherMembers } from './other-members.ts';
-import { askRole, type QuestioningNode } from './role-question.ts';
-import type { Transport } from './transport.ts';
+import { askRole } from './role-question.ts';
+import type { SendingNode } from './transport.ts';
 
 const NOT_HEARD =
   'a node that is no member of this cluster sends raft messages, which are ignored: it was removed, or it belongs to another cluster, in which ' +
@@ -40,20 +37,13 @@ export interface SnapshotReceiver {
   readonly isInstalled: Promise<boolean>;
 }
 
-interface HearingNode extends QuestioningNode {
+interface HearingNode extends Omit<SendingNode, 'snapshots'> {
   readonly replica: Replica;
   readonly snapshots: { takeReceiver(): SnapshotReceiver | undefined };
-  readonly transport: Transport;
-  readonly otherMembers: Pick<OtherMembers, 'ask' | 'isC'>;
-  readonly cluster: QuestioningNode['cluster'] & { isForeign(id: NodeId): boolean };
   pulse(): void;
 }
 
-/**
- * All raft streams that peers opened to this node. Its address may have belonged to a member of another cluster, whose
- * nodes still send to it. So a sender that is neither the leader nor a member is first asked for its members. A
- * rightful leader whose configuration has not arrived here lists this node.
- */
+/** All raft streams that peers opened to this node. */
 export class IncomingStreams {
   readonly #node: HearingNode;
   /** Oldest first. */
@@ -63,43 +53,31 @@ export class IncomingStreams {
     this.#node = node;
   }
 
-  #isMember(id: NodeId): boolean {
-    return this.#node.members.some((member) => member.id === id);
-  }
-
   accept(connection: Connection, id: NodeId, address: string, alreadyRead: Uint8Array): void {
-    const stream = new IncomingStream(connection, id, address, this, this.#node.options.logger);
+    const ended = (): unknown => this.#streams.delete(stream);
+    const stream = new IncomingStream(this.#node, connection, { id, address }, ended);
     this.#streams.add(stream);
     this.#endSurplus(id);
-    const isKnown = this.#knows(id, address);
-    stream.start(alreadyRead, !isKnown);
-    if (!isKnown) void this.#ask(stream);
+    stream.start(alreadyRead);
   }
 
   /** Limits the number of streams, whatever ids are claimed: the oldest one ends for that of `id`, which is new. */
   #endSurplus(id: NodeId): void {
     const own = this.#of(id);
-    const nonMembers = [...this.#streams].filter((stream) => !this.#isMember(stream.id));
-    const isCrowd = !this.#isMember(id) && nonMembers.length > NON_MEMBERS;
-    const [oldest] = own.length > STREAMS_PER_PEER ? own : isCrowd ? nonMembers : [];
-    if (oldest === undefined) return;
+    const nonMembers = [...this.#streams].filter(({ from }) => !this.#node.isMember(from.id));
+    const isCrowd = !this.#node.isMember(id) && nonMembers.length > NON_MEMBERS;
+    if (own.length <= STREAMS_PER_PEER && !isCrowd) return;
+    const [oldest] = own.length > STREAMS_PER_PEER ? own : nonMembers;
     this.#streams.delete(oldest);
     oldest.destroy();
   }
 
   #of(peer: NodeId): IncomingStream[] {
-    return [...this.#streams].filter(({ id }) => id === peer);
+    return [...this.#streams].filter(({ from }) => from.id === peer);
   }
 
-  ended(stream: IncomingStream): void {
-    this.#streams.delete(stream);
-  }
-
-  refuse(peer: NodeId, error: DecodeError): void {
-    this.#node.options.logger('warn', 'a raft message was refused', {
-      peer,
-      reason: error.message,
-    });
+  refuse(peer: NodeId, { message: reason }: DecodeError): void {
+    this.#node.options.logger('warn', 'a raft message was refused', { peer, reason });
     this.end(peer);
   }
 
@@ -111,16 +89,69 @@ export class IncomingStreams {
   stop(): void {
     for (const stream of [...this.#streams]) stream.destroy();
   }
+}
+
+/**
+ * One raft stream that a peer opened to this node. The peer only sends (raft-rpc.md §1).
+ *
+ * This node's address may have belonged to a member of another cluster, whose nodes still send to it. So a sender that
+ * is neither the leader nor a member is first asked for its members. A rightful leader whose configuration has not
+ * arrived here lists this node.
+ */
+class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
+  readonly from: Peer;
+  readonly #node: HearingNode;
+  readonly #connection: Connection;
+  readonly #ended: () => void;
+  readonly #decoder = new RaftDecoder(this);
+  /** Data that arrives while the peer is being asked; undefined = data is read at once. */
+  #held: Uint8Array[] | undefined;
+  /** True if the peer was unknown, and has said that this node is a member of its cluster. */
+  #isVouched = false;
+  /** Time when a part of a long message last counted as a sign of life. */
+  #arrivingAt = 0;
+  #receiver: SnapshotReceiver | undefined;
+  /** Content not passed on yet, and its length. */
+  #chunk: Uint8Array<ArrayBuffer> | undefined;
+  #chunkBytes = 0;
+  #writing = 0;
+  #closed = false;
+
+  constructor(node: HearingNode, connection: Connection, from: Peer, ended: () => void) {
+    this.#node = node;
+    this.#connection = connection;
+    this.from = from;
+    this.#ended = ended;
+  }
+
+  start(alreadyRead: Uint8Array): void {
+    const isKnown = this.#isKnown();
+    if (!isKnown) {
+      this.#held = [];
+      this.#connection.pause();
+    }
+    this.data(alreadyRead);
+    this.#connection.start(this);
+    if (!isKnown) void this.#ask();
+  }
+
+  // — whether the peer is heard —
+
+  #isKnown(): boolean {
+    const { raft, transport, cluster } = this.#node;
+    const { id, address } = this.from;
+    return !cluster.isForeign(id) && (raft.knows(id, address) || transport.mayBeAt(id, address));
+  }
 
   /** Asks whether to listen to a non-member. The answer yes is valid for the connection, no for an election timeout. */
-  async #ask(stream: IncomingStream): Promise<void> {
+  async #ask(): Promise<void> {
     const { raft, options, timers, consensus } = this.#node;
-    const role = await askRole(this.#node, stream.id, stream.address);
+    const role = await askRole(this.#node, this.from);
     if (role === 'none') {
-      this.#warn(stream);
+      this.#warn();
       // The sender connects again, and is asked again.
-      options.clock.after(timers.electionTimeoutMs, () => stream.destroy());
-    } else if (role === undefined) stream.destroy();
+      options.clock.after(timers.electionTimeoutMs, () => this.destroy());
+    } else if (role === undefined) this.destroy();
     else {
       // A member becomes a voter only after it has caught up. So a voter without a log has lost it, together with
       // acknowledged entries and its votes (M15). The options of the start do not show that, since `--start wait` is
@@ -129,144 +160,33 @@ export class IncomingStreams {
         options.logger('error', AMNESIA, { id: raft.id });
         consensus.step({ kind: 'quarantine' });
       }
-      stream.isVouched = true;
-      stream.release();
+      this.#isVouched = true;
+      const held = this.#held ?? [];
+      this.#held = undefined;
+      for (const bytes of held) this.data(bytes);
+      if (this.#writing === 0 && !this.#closed) this.#connection.resume();
     }
-  }
-
-  #knows(id: NodeId, address: string): boolean {
-    const { raft, transport, cluster } = this.#node;
-    return !cluster.isForeign(id) && (raft.knows(id, address) || transport.mayBeAt(id, address));
   }
 
   /** Messages of members reach raft, those of others only if their cluster has this node as a member (M20). */
-  #hears(stream: IncomingStream): boolean {
-    if (this.#knows(stream.id, stream.address)) return true;
+  #isHeard(): boolean {
+    if (this.#isKnown()) return true;
     if (this.#node.raft.knowsAllLeaders) {
-      this.#warn(stream);
+      this.#warn();
       return false;
     }
     // The sender was known when it connected. It is asked when it connects again.
-    if (!stream.isVouched) stream.destroy();
-    return stream.isVouched;
+    if (!this.#isVouched) this.destroy();
+    return this.#isVouched;
   }
 
-  #warn({ id, address }: IncomingStream): void {
+  #warn(): void {
     // A node that waits to join also gets messages for the member that had its address before. They must not stop it.
-    if (!this.#isMember(this.#node.options.id)) return;
-    this.#node.notice.say(NOT_HEARD, { peer: id, address });
+    if (!this.#node.isMember(this.#node.options.id)) return;
+    this.#node.notice.say(NOT_HEARD, { peer: this.from.id, address: this.from.address });
   }
 
-  message(stream: IncomingStream, message: PlainMessage): void {
-    if (!this.#hears(stream)) return;
-    const { consensus, raft, replica, transport } = this.#node;
-    const { id, address } = stream;
-    transport.heard(id);
-    consensus.step({ kind: 'receive', from: { id, address }, message });
-    if (message.type !== 'append-entries') return;
-    // If a leader does not know this node's log, the commit index in its message is at most the message's last entry.
-    // The real one may be higher.
-    const { previousIndex, entries, commit } = message;
-    if (entries.length > 0 && commit === previousIndex + entries.length) return;
-    if (raft.leader === id && message.term === raft.term) {
-      // A leader knows all committed entries once an entry of its own term is committed. More of them may be on their
-      // way to this node.
-      const known = commit < raft.log.lastIndex ? commit : raft.log.lastIndex;
-      const isCurrent = raft.log.termOf(known) === message.term || this.#isIdleC(id, message);
-      replica.heard(commit, isCurrent);
-    }
-    this.#node.pulse();
-  }
-
-  /** A C leader may append no entry of its own. It then knows all committed entries once its whole log is committed. */
-  #isIdleC(from: NodeId, { term, previousIndex, entries, commit }: AppendEntries): boolean {
-    const { raft, otherMembers } = this.#node;
-    const hasAppended = entries.length > 0 || raft.log.termOf(raft.log.lastIndex) === term;
-    return otherMembers.isC(from) && !hasAppended && commit === previousIndex;
-  }
-
-  /** Heartbeats wait behind a long AppendEntries, so its parts count as heartbeats, as often as those would come. */
-  arriving(stream: IncomingStream, { term, previousIndex }: AppendEntries): void {
-    const { consensus, options, transport, timers } = this.#node;
-    const now = options.clock.now();
-    const apartMs = timers.electionTimeoutMs / ARRIVING_PER_TIMEOUT;
-    if (now - stream.arrivingAt < apartMs || !this.#hears(stream)) return;
-    stream.arrivingAt = now;
-    const { id, address } = stream;
-    transport.heard(id);
-    consensus.step({ kind: 'arriving', from: { id, address }, term, previousIndex });
-  }
-
-  /** undefined = skip the payload. */
-  offered(stream: IncomingStream, message: InstallSnapshot): SnapshotReceiver | undefined {
-    if (!this.#hears(stream)) return undefined;
-    const { consensus, snapshots } = this.#node;
-    const { id, address } = stream;
-    // The core must say at once whether it wants the payload, which is already arriving.
-    assert(!consensus.busy, 'a snapshot is offered inside a step');
-    consensus.step({ kind: 'install-offered', from: { id, address }, message });
-    return snapshots.takeReceiver();
-  }
-}
-
-export type StreamListener = Pick<IncomingStreams, 'message' | 'arriving' | 'offered' | 'ended'>;
-
-/** One raft stream that a peer opened to this node. The peer only sends (raft-rpc.md §1). */
-export class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
-  readonly id: NodeId;
-  readonly address: string;
-  /** True if the peer was unknown, and has said that this node is a member of its cluster. */
-  isVouched = false;
-  /** Time when a part of a long message last counted as a sign of life. */
-  arrivingAt = 0;
-  readonly #connection: Connection;
-  readonly #streams: StreamListener;
-  readonly #logger: Logger;
-  readonly #decoder = new RaftDecoder(this);
-  #receiver: SnapshotReceiver | undefined;
-  /** Content not passed on yet, and its length. */
-  #chunk: Uint8Array<ArrayBuffer> | undefined;
-  #chunkBytes = 0;
-  #writing = 0;
-  #closed = false;
-  /** Data that arrived while it is unknown whether this peer is accepted; undefined = it is. */
-  #held: Uint8Array[] | undefined;
-
-  constructor(
-    connection: Connection,
-    id: NodeId,
-    address: string,
-    streams: StreamListener,
-    logger: Logger,
-  ) {
-    this.#connection = connection;
-    this.id = id;
-    this.address = address;
-    this.#streams = streams;
-    this.#logger = logger;
-  }
-
-  /** With `hold`, nothing is read before `release`. */
-  start(alreadyRead: Uint8Array, hold: boolean): void {
-    if (hold) {
-      this.#held = [];
-      this.#connection.pause();
-    }
-    this.data(alreadyRead);
-    this.#connection.start(this);
-  }
-
-  release(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const bytes of held) this.data(bytes);
-    if (this.#writing === 0 && !this.#closed) this.#connection.resume();
-  }
-
-  destroy(): void {
-    this.#end();
-    this.#connection.destroy();
-  }
+  // — what arrives —
 
   data(bytes: Uint8Array): void {
     if (this.#closed || bytes.length === 0) return;
@@ -277,23 +197,66 @@ export class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     try {
       this.#decoder.write(bytes);
       const { arriving } = this.#decoder;
-      if (arriving !== undefined) this.#streams.arriving(this, arriving);
+      if (arriving !== undefined) this.#arriving(arriving);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#logger('warn', 'a raft stream is malformed', { peer: this.id, reason });
+      this.#node.options.logger('warn', 'a raft stream is malformed', {
+        peer: this.from.id,
+        reason,
+      });
       this.destroy();
     }
   }
 
-  close(): void {
-    this.#end();
-    this.#streams.ended(this);
+  message(message: RaftMessage): void {
+    if (this.#closed || !this.#isHeard()) return;
+    const { consensus, transport, snapshots } = this.#node;
+    const { from } = this;
+    if (message.type === 'install-snapshot') {
+      // The core must say at once whether it wants the payload, which is already arriving.
+      assert(!consensus.busy, 'a snapshot is offered inside a step');
+      consensus.step({ kind: 'install-offered', from, message });
+      this.#receiver = snapshots.takeReceiver();
+      return;
+    }
+    transport.heard(from.id);
+    consensus.step({ kind: 'receive', from, message });
+    if (message.type === 'append-entries') this.#heardCommit(message);
   }
 
-  message(message: RaftMessage): void {
-    if (this.#closed) return;
-    if (message.type !== 'install-snapshot') this.#streams.message(this, message);
-    else this.#receiver = this.#streams.offered(this, message);
+  /** Tells the replica how old it is. */
+  #heardCommit(message: AppendEntries): void {
+    const { raft, replica } = this.#node;
+    // If a leader does not know this node's log, the commit index in its message is at most the message's last entry.
+    // The real one may be higher.
+    const { previousIndex, entries, commit } = message;
+    if (entries.length > 0 && commit === previousIndex + entries.length) return;
+    if (raft.leader === this.from.id && message.term === raft.term) {
+      // A leader knows all committed entries once an entry of its own term is committed. More of them may be on their
+      // way to this node.
+      const known = commit < raft.log.lastIndex ? commit : raft.log.lastIndex;
+      const isCurrent = raft.log.termOf(known) === message.term || this.#isIdleC(message);
+      replica.heard(commit, isCurrent);
+    }
+    this.#node.pulse();
+  }
+
+  /** A C leader may append no entry of its own. It then knows all committed entries once its whole log is committed. */
+  #isIdleC({ term, previousIndex, entries, commit }: AppendEntries): boolean {
+    const { raft, otherMembers } = this.#node;
+    const hasAppended = entries.length > 0 || raft.log.termOf(raft.log.lastIndex) === term;
+    return otherMembers.isC(this.from.id) && !hasAppended && commit === previousIndex;
+  }
+
+  /** Heartbeats wait behind a long AppendEntries, so its parts count as heartbeats, as often as those would come. */
+  #arriving({ term, previousIndex }: AppendEntries): void {
+    const { consensus, options, transport, timers } = this.#node;
+    const now = options.clock.now();
+    const apartMs = timers.electionTimeoutMs / ARRIVING_PER_TIMEOUT;
+    if (now - this.#arrivingAt < apartMs || !this.#isHeard()) return;
+    this.#arrivingAt = now;
+    transport.heard(this.from.id);
+    consensus.step({ kind: 'arriving', from: this.from, term, previousIndex });
   }
 
   payload(bytes: Uint8Array, last: boolean): void {
@@ -333,12 +296,22 @@ export class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     if (--this.#writing === 0 && !this.#closed) this.#connection.resume();
   }
 
+  // — the end —
+
+  destroy(): void {
+    this.#end();
+    this.#connection.destroy();
+  }
+
+  close(): void {
+    this.#end();
+    this.#ended();
+  }
+
   #end(): void {
-    if (this.#closed) return;
     this.#closed = true;
-    const receiver = this.#receiver;
-    this.#receiver = undefined;
     const reason = new Error('the connection broke before the end of the snapshot');
-    receiver?.content.abort(reason).catch(() => undefined);
+    this.#receiver?.content.abort(reason).catch(() => undefined);
+    this.#receiver = undefined;
   }
 }

@@ -60,9 +60,15 @@ export class MemberMemory {
     this.#grown = true;
   }
 
-  /** Forgets all other members: they are no longer in the committed configuration, so their promises do not matter. */
-  retain(ids: ReadonlySet<NodeId>): void {
-    const gone = [...this.#remembered.keys()].filter((id) => !ids.has(id));
+  /** Records what the members have acknowledged to this leader so far. */
+  refresh(): void {
+    const { commit, followers } = this.#node.raft;
+    for (const { id, match } of followers) this.acknowledged(id, match < commit ? match : commit);
+  }
+
+  /** Call this when the configuration is committed. The promises of nodes outside it do not matter. */
+  forgetRemoved(): void {
+    const gone = [...this.#remembered.keys()].filter((id) => !this.#node.isMember(id));
     for (const id of gone) this.#remembered.delete(id);
     if (gone.length > 0) this.#write(true);
   }

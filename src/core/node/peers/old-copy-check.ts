@@ -1,5 +1,4 @@
 import {
-  type LogIndex,
   type Member,
   must,
   type NodeId,
@@ -8,9 +7,8 @@ import {
 } from '../../../common/base/index.ts';
 import { ABILITIES, type WhoAnswer, type WhoQuestion } from '../../../common/wire/index.ts';
 import type { Debt } from '../../raft/index.ts';
-import type { NodeContext } from '../context.ts';
 import { FIRST_RESTORED_INDEX } from '../founded-directory.ts';
-import type { MemberMemory } from './member-memory.ts';
+import type { DiallingNode } from './dialler.ts';
 import type { OwnStarts } from './own-starts.ts';
 
 /** Interval at which a node in doubt asks the others, and logs whom it waits for, in ms. */
@@ -25,13 +23,11 @@ const ALONE =
   'this node is quarantined: its directory dates from when it was the only voter of its cluster, so it may have served alone since. What was written to it ' +
   `then is in this directory only. To take part again, ${JOIN_ANEW}`;
 
-interface CheckedNode extends NodeContext {
-  readonly memory: MemberMemory;
-  readonly cluster: { readonly name: string };
+interface CheckedNode extends DiallingNode {
+  readonly isDamaged: boolean;
+  readonly hasFollowed: boolean;
   readonly transport: { drop(): void };
   readonly streams: { end(peer: NodeId): void };
-  /** Asks who is at an address; the answer comes to `answered`. */
-  readonly otherMembers: { look(address: string): void };
 }
 
 /**
@@ -42,8 +38,6 @@ interface CheckedNode extends NodeContext {
 export class OldCopyCheck {
   readonly #node: CheckedNode;
   readonly #starts: OwnStarts;
-  /** True if the log is damaged or missing. This node can then never take part again under its id. */
-  readonly #isDamaged: boolean;
   /** Marks of the processes that members run now, as far as they are known. */
   readonly #marks = new Map<NodeId, bigint>();
   /**
@@ -60,12 +54,10 @@ export class OldCopyCheck {
   #leftOutside: string | undefined;
   #settling = false;
   #timer: Timer | undefined;
-  #stopped = false;
 
-  constructor(node: CheckedNode, starts: OwnStarts, isDamaged: boolean) {
+  constructor(node: CheckedNode, starts: OwnStarts) {
     this.#node = node;
     this.#starts = starts;
-    this.#isDamaged = isDamaged;
   }
 
   get question(): WhoQuestion {
@@ -75,8 +67,8 @@ export class OldCopyCheck {
 
   /** Call this when the configuration is known or has changed. */
   start(): void {
-    if (this.#isInDoubt || this.#stopped) return;
-    if (this.#starts.contradictedBy !== 0n && !this.#isDamaged) this.#enterDoubt();
+    if (this.#isInDoubt || this.#node.stopping) return;
+    if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#enterDoubt();
   }
 
   /** Whether a node has asked this process who it is. Only then would it notice an older copy of this directory. */
@@ -85,7 +77,6 @@ export class OldCopyCheck {
   }
 
   stop(): void {
-    this.#stopped = true;
     this.#timer?.cancel();
   }
 
@@ -93,7 +84,7 @@ export class OldCopyCheck {
     const { raft, memory } = this.#node;
     const { term, configurations } = raft;
     const { lastIndex } = raft.log;
-    this.refresh();
+    memory.refresh();
     const member = this.#members.find(({ id }) => id === question.id);
     const remembered = memory.recall(question.id);
     this.#askedBy(question, member);
@@ -112,7 +103,7 @@ export class OldCopyCheck {
 
   answered(answer: WhoAnswer, address: string): void {
     const { options, raft } = this.#node;
-    if (this.#stopped || answer.id === options.id) return;
+    if (this.#node.stopping || answer.id === options.id) return;
     const isMember = raft.configurations.current.members.some(
       (member) => member.id === answer.id && member.address === address,
     );
@@ -130,17 +121,11 @@ export class OldCopyCheck {
 
   /**
    * Whether an operator has made a new cluster from a member's data, without this node. The nodes left out may be a
-   * majority of the old cluster, which must not come back beside the new one (M20). `isForeign`: the names of the
-   * clusters differ; a starting node may not know its own. `isServing`: this node has followed a leader since it
-   * started, so the old cluster never ended.
+   * majority of the old cluster, which must not come back beside the new one (M20). If this node has followed a leader
+   * since it started, the old cluster never ended.
    */
-  leavesOutside(
-    answer: WhoAnswer,
-    address: string,
-    isForeign: boolean,
-    isServing: boolean,
-  ): boolean {
-    const { raft, notice } = this.#node;
+  leavesOutside(answer: WhoAnswer, address: string): boolean {
+    const { raft, notice, cluster, hasFollowed, stopping } = this.#node;
     const { id } = this.#node.options;
     const { current, index } = raft.configurations;
     const wasMember = current.members.some(
@@ -148,31 +133,16 @@ export class OldCopyCheck {
     );
     const { members } = answer.configuration;
     const isOutside = members.length > 0 && members.every((member) => member.id !== id);
-    const isLater = isForeign || answer.configurationIndex > index;
+    // A starting node may not know the name of its own cluster.
+    const isLater = cluster.differs(answer.cluster) || answer.configurationIndex > index;
     const isRecovered = answer.lastIndex >= FIRST_RESTORED_INDEX && isLater;
-    if (!wasMember || !isOutside || !isRecovered || isServing || this.#stopped) return false;
+    if (!wasMember || !isOutside || !isRecovered || hasFollowed || stopping) return false;
     this.#leftOutside =
       `${address} goes on without this node: the cluster was recovered after the loss of a majority, restored from a backup, or has removed this node. It is ` +
       `quarantined, so that the old cluster does not come back beside the new one. To take part, ${JOIN_ANEW}`;
     notice.say(this.#leftOutside, { id }, 'error');
     if (!this.#isInDoubt && !raft.quarantined) this.#quarantineFor(answer);
     return true;
-  }
-
-  acknowledged(indexes: ReadonlyMap<NodeId, LogIndex>): void {
-    const { memory } = this.#node;
-    for (const [id, index] of indexes) memory.acknowledged(id, index);
-    memory.keep();
-  }
-
-  /** Records what the members have acknowledged to this leader so far. */
-  refresh(): void {
-    const { raft, memory } = this.#node;
-    if (raft.role !== 'leader') return;
-    const { commit } = raft;
-    for (const { id, match } of raft.followers) {
-      memory.acknowledged(id, match < commit ? match : commit);
-    }
   }
 
   #askedBy({ id, start }: WhoQuestion, member: Member | undefined): void {
@@ -194,12 +164,11 @@ export class OldCopyCheck {
   #met(answer: WhoAnswer): void {
     const { id, start } = answer;
     if (start === undefined) return;
-    const { memory } = this.#node;
+    const { memory, raft, streams, consensus } = this.#node;
     const mark = this.#marks.get(id) ?? memory.recall(id)?.start.mark;
     this.#marks.set(id, start.mark);
-    this.refresh();
+    memory.refresh();
     this.#remember(answer);
-    const { raft, streams, consensus } = this.#node;
     if (mark === undefined || mark === start.mark || raft.role !== 'leader') return;
     streams.end(id);
     consensus.step({ kind: 'restarted', peer: id });
@@ -222,12 +191,12 @@ export class OldCopyCheck {
 
   /** Members of the newest configuration in the log and in the answers: a node in doubt may have forgotten it. */
   get #members(): readonly Member[] {
-    let { current: configuration, index: configurationIndex } = this.#node.raft.configurations;
+    const { current, index } = this.#node.raft.configurations;
+    let newest = { configuration: current, configurationIndex: index };
     for (const answer of this.#answers.values()) {
-      if (answer.configurationIndex <= configurationIndex) continue;
-      ({ configuration, configurationIndex } = answer);
+      if (answer.configurationIndex > newest.configurationIndex) newest = answer;
     }
-    return configuration.members;
+    return newest.configuration.members;
   }
 
   get #others(): readonly Member[] {
@@ -268,17 +237,14 @@ export class OldCopyCheck {
     this.#answers.set(witness.id, witness);
   }
 
+  /** Asks all others now and at intervals, until the doubt is settled. */
   #enterDoubt(): void {
     this.#isInDoubt = true;
-    this.#askOn();
-  }
-
-  #askOn(): void {
     this.#askAll();
     this.#timer = this.#node.options.clock.after(ASK_MS, () => {
       if (!this.#isInDoubt) return;
       this.#sayMissing();
-      this.#askOn();
+      this.#enterDoubt();
     });
   }
 
@@ -294,6 +260,7 @@ export class OldCopyCheck {
     return own === undefined || sameAddress(own.address, address) ? undefined : own.address;
   }
 
+  /** Logs why the quarantine lasts. */
   #sayMissing(): void {
     const { options, raft, notice } = this.#node;
     const { id } = options;
@@ -305,12 +272,11 @@ export class OldCopyCheck {
     if (!this.#members.some((member) => member.id === id)) return;
     const names = this.#missing.map(({ address }) => address);
     const listed = this.#otherAddress;
-    const text = raft.isOnlyVoter
-      ? ALONE
-      : listed !== undefined
-        ? `this node is quarantined, since its cluster looks for it at ${listed}: it may be a copy of the member there. Start it there, or rename its directory and start it with --join`
-        : `this node is quarantined and waits for ${names.join(', ')}. ${WAY_OUT}`;
-    notice.say(text, { id });
+    const text =
+      listed === undefined
+        ? `this node is quarantined and waits for ${names.join(', ')}. ${WAY_OUT}`
+        : `this node is quarantined, since its cluster looks for it at ${listed}: it may be a copy of the member there. Start it there, or rename its directory and start it with --join`;
+    notice.say(raft.isOnlyVoter ? ALONE : text, { id });
   }
 
   /** Ends the doubt once all others have answered. The debt is the highest term, and the newest log of a voter. */
@@ -333,7 +299,7 @@ export class OldCopyCheck {
     const remembered = told.flatMap((answer) => answer.remembered ?? []);
     const settled = this.#starts.settle(remembered, debt).then((isStored) => {
       this.#settling = false;
-      if (!isStored || this.#stopped) return;
+      if (!isStored || this.#node.stopping) return;
       this.#isInDoubt = false;
       this.#answers.clear();
       this.#timer?.cancel();

@@ -11,8 +11,7 @@ import {
 } from '../../../common/base/index.ts';
 import { encodeClientResponse, encodeExtensionResponse } from '../../../common/wire/index.ts';
 import type { KnownNode } from '../../log/index.ts';
-import type { NodeOptions } from '../options.ts';
-import { OtherMembers } from './other-members.ts';
+import { type AskingNode, OtherMembers } from './other-members.ts';
 import type { PeerAnswer } from './probe.ts';
 
 const FAULTS = { ...CALM_NETWORK, latencyMs: 0.3, jitterMs: 0.2 };
@@ -46,6 +45,7 @@ class World {
   readonly log: string[] = [];
   readonly messages: string[] = [];
   changes = 0;
+  readonly #node: { stopping: boolean };
   readonly otherMembers: OtherMembers;
   readonly forgotten: bigint[] = [];
   readonly doubted: bigint[] = [];
@@ -58,24 +58,31 @@ class World {
     };
     const network = this.network.at('10.0.0.1:9000');
     const clock = new ProcessClock(this.scheduler);
-    this.otherMembers = new OtherMembers({
-      options: { id: 1n, network, clock, logger } as unknown as NodeOptions,
+    this.#node = {
+      stopping: false,
+      options: { id: 1n, network, clock, logger },
       timers: { electionTimeoutMs, heartbeatMs: electionTimeoutMs / 4 },
       oldCopyCheck: {
         wasAskedBy: () => true,
         question: { id: 1n, address: '10.0.0.1:9000', start: undefined },
       },
       memory: {
-        recall: (id) => remembered.get(id),
-        doubt: (id) => this.doubted.push(id),
-        forget: (id) => this.forgotten.push(id),
+        recall: (id: bigint) => remembered.get(id),
+        doubt: (id: bigint) => this.doubted.push(id),
+        forget: (id: bigint) => this.forgotten.push(id),
       },
       answered: () => undefined,
       tellMembers: () => {
         this.changes++;
         this.heard.push(this.otherMembers.allQuorate);
       },
-    });
+    } as unknown as AskingNode;
+    this.otherMembers = new OtherMembers(this.#node as AskingNode);
+  }
+
+  stop(): void {
+    this.#node.stopping = true;
+    this.otherMembers.stop();
   }
 
   /** A node that gives this answer to every request; undefined = it stays silent. */
@@ -140,7 +147,7 @@ describe('the abilities of the members', () => {
     second = [hello(2n), who(2n, 3n)];
     await world.run(65_000);
     expect([world.otherMembers.allCan(2n), world.otherMembers.allCan(6n)]).toEqual([true, false]);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it.each([
@@ -153,7 +160,7 @@ describe('the abilities of the members', () => {
     world.otherMembers.follow(1n);
     await world.run(5_000);
     expect(world.otherMembers.allCan(1n)).toBe(false);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it.each<[string, PeerAnswer]>([
@@ -183,7 +190,7 @@ describe('the abilities of the members', () => {
     expect(world.otherMembers.met(address, older)).toBe(true);
     await world.run(1_000);
     expect(world.otherMembers.can(2n, 6n)).toBe(true);
-    world.otherMembers.stop();
+    world.stop();
   });
 });
 
@@ -205,7 +212,7 @@ describe('the kinds of the members', () => {
     await world.run(15_000);
     expect(world.otherMembers.programs[1]).toMatchObject({ make: 'c', largeTransactions: false });
     expect(world.forgotten).toContain(2n);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it.each(['leader', 'follower'])(
@@ -236,7 +243,7 @@ describe('the kinds of the members', () => {
       await world.run(75_000);
       expect(world.otherMembers.can(2n, 3n)).toBe(true);
       expect(world.forgotten).toEqual([]);
-      world.otherMembers.stop();
+      world.stop();
     },
   );
 
@@ -254,7 +261,7 @@ describe('the kinds of the members', () => {
     expect(world.otherMembers.isC(2n)).toBe(false);
     await world.run(5_000);
     expect(world.otherMembers.isC(2n)).toBe(true);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it('are no more what they were before a restart when they had become silent', () => {
@@ -263,7 +270,7 @@ describe('the kinds of the members', () => {
     const world = new World(800, new Map([[2n, before]]));
     world.otherMembers.configured([member(1n), member(2n)]);
     expect(world.otherMembers.programs[1]?.make).toBe('unknown');
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it('are known to a follower as well, which may lead when a C node is off again', async () => {
@@ -285,7 +292,7 @@ describe('the kinds of the members', () => {
     for (const leader of [0n, 3n, 0n, 3n]) world.otherMembers.follow(leader);
     await world.run(10_000);
     expect(asked).toBe(1);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it('are taken for C until each has said that it is Quorate', async () => {
@@ -307,7 +314,7 @@ describe('the kinds of the members', () => {
       { ...member(3n), address: '10.0.0.4:9000' },
     ]);
     expect(world.otherMembers.allQuorate).toBe(false);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it.each([
@@ -321,7 +328,7 @@ describe('the kinds of the members', () => {
     await world.run(200_000);
     expect(world.otherMembers.allQuorate).toBe(false);
     expect(world.log).toEqual(['info', 'warn']);
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it('are asked again soon after silence, which may have been a node that hung', async () => {
@@ -338,7 +345,7 @@ describe('the kinds of the members', () => {
     expect(world.otherMembers.allQuorate).toBe(true);
     expect(world.messages.at(-1)).toBe('a member that was silent before is a Quorate node');
     expect(world.messages).not.toContainEqual(expect.stringMatching(/is a C node/));
-    world.otherMembers.stop();
+    world.stop();
   });
 
   it('cause no warning when this node is patient enough', async () => {
@@ -348,6 +355,6 @@ describe('the kinds of the members', () => {
     world.otherMembers.follow(1n);
     await world.run(5_000);
     expect(world.log).toEqual(['info']);
-    world.otherMembers.stop();
+    world.stop();
   });
 });

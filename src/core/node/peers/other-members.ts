@@ -30,9 +30,9 @@ interface KnownMember {
   readonly silences: number;
 }
 
-interface AskingNode extends Pick<NodeContext, 'options' | 'timers'> {
+export interface AskingNode extends NodeContext {
   /** Knowledge from before this node was restarted. */
-  readonly memory: Pick<MemberMemory, 'recall' | 'doubt' | 'forget'>;
+  readonly memory: MemberMemory;
   readonly oldCopyCheck: {
     readonly question: WhoQuestion;
     /** Whether a member knows of this node's newest start, because it has asked who this node is. */
@@ -64,7 +64,6 @@ export class OtherMembers {
   #leader: NodeId = 0n;
   #told = '';
   #timer: Timer | undefined;
-  #stopped = false;
 
   constructor(node: AskingNode) {
     this.#node = node;
@@ -144,13 +143,13 @@ export class OtherMembers {
     this.#underWay.add(address);
     const answer = await probePeer(askedAt(this.#node, address), this.#node.oldCopyCheck.question);
     this.#underWay.delete(address);
-    if (!this.#stopped) this.#heard(address, answer);
+    if (!this.#node.stopping) this.#heard(address, answer);
     return answer;
   }
 
   /** Does the same, unless such a question is in progress. */
   look(address: string): void {
-    if (!this.#stopped && !this.#underWay.has(address)) void this.ask(address);
+    if (!this.#node.stopping && !this.#underWay.has(address)) void this.ask(address);
   }
 
   /**
@@ -170,7 +169,6 @@ export class OtherMembers {
   }
 
   stop(): void {
-    this.#stopped = true;
     this.#timer?.cancel();
   }
 
@@ -192,7 +190,7 @@ export class OtherMembers {
 
   #askDue(): void {
     this.#timer?.cancel();
-    if (this.#stopped || this.#others.length === 0) return;
+    if (this.#node.stopping || this.#others.length === 0) return;
     const { clock } = this.#node.options;
     const now = clock.now();
     for (const other of this.#others) {

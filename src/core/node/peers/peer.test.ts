@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
 import type { Connection, ConnectionEvents } from '../../../common/base/index.ts';
-import { Peer } from './transport.ts';
+import { Peer, type SendingNode } from './transport.ts';
 
 class FakeConnection implements Connection {
   readonly remoteAddress = 'peer:1';
@@ -36,17 +36,17 @@ beforeEach(() => {
   scheduler = new Scheduler();
   dials = [];
   unreachable = 0;
-  peer = new Peer({
-    id: 2n,
-    address: 'peer:1',
-    clock: scheduler,
-    silenceMs: 1_000,
-    open: () =>
-      new Promise((resolve, reject) => {
-        dials.push({ resolve, reject });
-      }),
-    unreachable: () => unreachable++,
-  });
+  const open = (): Promise<Connection> =>
+    new Promise((resolve, reject) => {
+      dials.push({ resolve, reject });
+    });
+  const node = {
+    options: { clock: scheduler },
+    // A connection counts as silent after a second.
+    timers: { electionTimeoutMs: 1_000 / 3 },
+    transport: { dialler: { open }, unreachable: () => unreachable++ },
+  };
+  peer = new Peer(node as unknown as SendingNode, 2n, 'peer:1');
 });
 
 const message = (tag: number): Uint8Array[] => [Uint8Array.of(tag)];

@@ -4,6 +4,7 @@ import {
   type Connection,
   type Network,
   type NodeId,
+  withResolvers,
 } from '../../../common/base/index.ts';
 import {
   decodeExtensionResponse,
@@ -30,61 +31,54 @@ export interface Asked {
   readonly answerMs: number;
 }
 
-export function askedAt(
-  { options, timers }: Pick<NodeContext, 'options' | 'timers'>,
-  address: string,
-): Asked {
+export function askedAt({ options, timers }: NodeContext, address: string): Asked {
   const { network, clock } = options;
   const { electionTimeoutMs } = timers;
   return { network, clock, address, dialMs: electionTimeoutMs, answerMs: electionTimeoutMs };
 }
 
-export interface Answer<T> {
-  /** 'silent' = nothing came in time; 'closed' = the connection ended, or the answer made no sense. */
-  readonly answer: T | 'silent' | 'closed';
-  /** The connection, for further use. Data that arrives before that is dropped. */
-  readonly connection: Connection;
+/**
+ * Begins the client protocol on a connection, and passes the answers to `read`. Calls `ended` when the connection has
+ * ended. It ends too if an answer makes no sense, or `read` throws.
+ */
+export function converse(
+  connection: Connection,
+  requests: readonly Uint8Array[],
+  read: (message: WireMessage) => void,
+  ended: () => void,
+): void {
+  const reader = new MessageReader(ANSWER_BYTES);
+  const data = (bytes: Uint8Array): void => {
+    try {
+      reader.push(bytes);
+      for (let message = reader.next(); message !== undefined; message = reader.next())
+        read(message);
+    } catch {
+      connection.destroy();
+    }
+  };
+  connection.start({ data, close: ended });
+  connection.writeAll([new ByteWriter(8).u64(PROTOCOL_VERSION).finish(), ...requests]);
 }
 
 /**
- * Asks with the client protocol. `read` gets the messages until it returns the answer. Rejects without a connection.
+ * Asks on a new connection, which stays open for further use. `read` gets the messages and returns the answer once it
+ * is complete; undefined = it was not in time. Rejects if there is no connection, or it ends first.
  */
 export async function askNode<T>(
   { network, clock, address, dialMs, answerMs }: Asked,
-  request: readonly Uint8Array[],
+  requests: readonly Uint8Array[],
   read: (message: WireMessage) => T | undefined,
-): Promise<Answer<T>> {
+): Promise<{ readonly answer: T | undefined; readonly connection: Connection }> {
   const connection = await network.dial(address, dialMs);
-  const reader = new MessageReader(ANSWER_BYTES);
-  const answer = await new Promise<Answer<T>['answer']>((resolve) => {
-    let settled = false;
-    const settle = (value: Answer<T>['answer']): void => {
-      settled = true;
-      silence.cancel();
-      resolve(value);
-    };
-    const silence = clock.after(answerMs, () => settle('silent'));
-    connection.start({
-      data: (bytes) => {
-        if (settled) return;
-        try {
-          reader.push(bytes);
-          while (!settled) {
-            const message = reader.next();
-            if (message === undefined) return;
-            const value = read(message);
-            if (value !== undefined) settle(value);
-          }
-        } catch {
-          settle('closed');
-          connection.destroy();
-        }
-      },
-      close: () => settle('closed'),
-    });
-    connection.writeAll([new ByteWriter(8).u64(PROTOCOL_VERSION).finish(), ...request]);
-  });
-  return { answer, connection };
+  const { promise, resolve, reject } = withResolvers<T | undefined>();
+  const silence = clock.after(answerMs, () => resolve(undefined));
+  const heard = (message: WireMessage): void => {
+    const answer = read(message);
+    if (answer !== undefined) resolve(answer);
+  };
+  converse(connection, requests, heard, () => reject(new Error(`${address} ended the connection`)));
+  return { answer: await promise.finally(() => silence.cancel()), connection };
 }
 
 /**
@@ -100,7 +94,7 @@ export type PeerAnswer =
     }
   | { readonly kind: 'c' | 'silent' | 'unreachable' };
 
-/** Asks a node who it is, on a connection for further use. Rejects if no connection is possible. */
+/** Asks a node who it is, on a connection for further use. Rejects if the node cannot be reached. */
 export async function greet(
   asked: Asked,
   question: WhoQuestion,
@@ -125,8 +119,7 @@ export async function greet(
       return undefined;
     },
   );
-  if (answer === 'silent') return { answer: known, connection };
-  return { answer: answer === 'closed' ? { kind: 'unreachable' } : answer, connection };
+  return { answer: answer ?? known, connection };
 }
 
 /** Never rejects. */

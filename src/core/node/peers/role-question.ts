@@ -1,37 +1,26 @@
-import { type Member, type NodeId, type Role, sameAddress } from '../../../common/base/index.ts';
+import { type Member, type Role, sameAddress } from '../../../common/base/index.ts';
 import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
-import type { NodeContext } from '../context.ts';
-import type { OtherMembers } from './other-members.ts';
+import type { Peer } from '../../raft/index.ts';
+import type { DiallingNode } from './dialler.ts';
 import { type Asked, askedAt, askNode } from './probe.ts';
-
-type Named = Pick<Member, 'id' | 'address'>;
-
-export interface QuestioningNode extends NodeContext {
-  readonly otherMembers: Pick<OtherMembers, 'ask'>;
-  readonly cluster: { differs(name: string): boolean };
-}
 
 /**
  * Asks the node `whom` for the role of this node in its cluster. 'none' = it has none, another node answers, or one that
  * cannot be the rightful leader; undefined = no answer. Never rejects (M20).
  */
-export async function askRole(
-  node: QuestioningNode,
-  whom: NodeId,
-  address: string,
-): Promise<Role | 'none' | undefined> {
+export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'none' | undefined> {
   const { otherMembers, cluster, raft, options } = node;
-  const answer = await otherMembers.ask(address);
+  const answer = await otherMembers.ask(whom.address);
   if (answer.kind === 'unreachable') return undefined;
   // C nodes and older releases at least list their members.
   if (answer.kind !== 'quorate' || answer.who === undefined) {
-    const members = await askMembers(askedAt(node, address));
+    const members = await askMembers(askedAt(node, whom.address));
     // A C node does not send its id. If another node has its address now, only the list of members shows that.
-    return isTaken(members, { id: whom, address }) ? 'none' : roleAmong(members, options);
+    return isTaken(members, whom) ? 'none' : roleAmong(members, options);
   }
   const { who } = answer;
   // The intended node was there before.
-  if (answer.id !== whom || cluster.differs(who.cluster)) return 'none';
+  if (answer.id !== whom.id || cluster.differs(who.cluster)) return 'none';
   if (who.configurationIndex < raft.configurations.committedIndex) return 'none';
   return roleAmong(who.configuration.members, options);
 }
@@ -45,20 +34,19 @@ async function askMembers(asked: Asked): Promise<readonly Member[]> {
       return response.type === 'servers' ? response.servers : [];
     });
     connection.destroy();
-    if (answer === 'silent' || answer === 'closed') return [];
-    return answer.map((member) => ({ ...member, role: member.role ?? 'spare' }));
+    return (answer ?? []).map((member) => ({ ...member, role: member.role ?? 'spare' }));
   } catch {
     return [];
   }
 }
 
 /** Returns undefined for an empty list: no leader has contacted that node yet. */
-function roleAmong(members: readonly Member[], own: Named): Role | 'none' | undefined {
+function roleAmong(members: readonly Member[], own: Peer): Role | 'none' | undefined {
   if (members.length === 0) return undefined;
   if (isTaken(members, own)) return 'none';
   return members.find(({ id }) => id === own.id)?.role ?? 'none';
 }
 
-function isTaken(members: readonly Member[], { id, address }: Named): boolean {
+function isTaken(members: readonly Member[], { id, address }: Peer): boolean {
   return members.some((member) => sameAddress(member.address, address) && member.id !== id);
 }

@@ -51,6 +51,7 @@ let transport: Transport;
 let unreachable: NodeId[] = [];
 /** Whether the node stops when it learns that a member accepts nothing. */
 let stops = false;
+let stopping = false;
 let warnings: string[] = [];
 /** Whether the next node had more abilities when it was asked last. */
 let abler = false;
@@ -116,6 +117,7 @@ beforeEach(() => {
   network = new TestNetwork(clock);
   unreachable = [];
   stops = false;
+  stopping = false;
   warnings = [];
   leader = undefined;
   const logger: Logger = (_level, message) => warnings.push(message);
@@ -144,6 +146,13 @@ beforeEach(() => {
     get members() {
       return members;
     },
+    isMember: (id: NodeId) => members.some((each) => each.id === id),
+    get stopping() {
+      return stopping;
+    },
+    get transport() {
+      return transport;
+    },
     get leader() {
       return leader;
     },
@@ -151,12 +160,17 @@ beforeEach(() => {
       step: (event: RaftEvent) => {
         if (event.kind !== 'unreachable') return;
         unreachable.push(event.peer);
-        if (stops) transport.stop();
+        if (stops) stop();
       },
     },
   } as unknown;
   transport = new Transport(node as ConstructorParameters<typeof Transport>[0]);
 });
+
+function stop(): void {
+  stopping = true;
+  transport.drop();
+}
 
 const send = (id: NodeId): void =>
   transport.send([{ to: id, address: member(id).address, message: answer }]);
@@ -171,7 +185,7 @@ test('answers to thousands of claimed ids are kept for a few of them; members ke
   await clock.advance(10);
   send(2n);
   expect(network.dialled.filter((address) => address === 'n2:1')).toHaveLength(1);
-  transport.stop();
+  stop();
 });
 
 test('the leader is answered, though the snapshot that it has sent is from before it was a member', async () => {
@@ -183,7 +197,7 @@ test('the leader is answered, though the snapshot that it has sent is from befor
   transport.configured();
   await clock.advance(10);
   expect([second.bytes, third.bytes]).toEqual([BYTES, 0]);
-  transport.stop();
+  stop();
 });
 
 describe('a connection carries messages', () => {
@@ -274,7 +288,7 @@ test('a connection is closed if a program that is no node answers at the address
   send(2n);
   await clock.advance(20);
   expect([unreachable, open]).toEqual([[2n], 0]);
-  transport.stop();
+  stop();
 });
 
 test('what waits for a member is dropped where an older program has taken its place', async () => {
@@ -288,7 +302,7 @@ test('what waits for a member is dropped where an older program has taken its pl
   send(2n);
   await clock.advance(10);
   expect(heard).toEqual({ connects: 1, bytes: BYTES });
-  transport.stop();
+  stop();
 });
 
 test('nobody is called any more once the node has stopped amid its messages', async () => {

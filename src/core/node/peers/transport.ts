@@ -1,5 +1,4 @@
 import {
-  type Clock,
   type Connection,
   hangUp,
   type LogIndex,
@@ -14,9 +13,7 @@ import {
   LARGE_TRANSACTIONS,
 } from '../../../common/wire/index.ts';
 import type { Envelope } from '../../raft/index.ts';
-import type { NodeContext } from '../context.ts';
 import { type DiallingNode, PeerDialler } from './dialler.ts';
-import type { OtherMembers } from './other-members.ts';
 
 /** First and longest pause between attempts to connect, in ms. */
 const BACKOFF_FIRST_MS = 50;
@@ -24,7 +21,7 @@ const BACKOFF_LAST_MS = 1000;
 /** Limit for data that waits for a connection, or is unsent in it, before messages are dropped. */
 const BUFFER_BYTES = 16 * 1024 * 1024;
 const BUFFER_MESSAGES = 4096;
-/** Shorter messages, such as heartbeats and votes, are always sent. A blocked connection ends after `silenceMs`. */
+/** Shorter messages, such as heartbeats and votes, are always sent. A blocked connection is replaced. */
 const SHORT_BYTES = 1024;
 /** A backlog smaller than this is sent sooner than another connection could be opened. */
 const BACKLOG_BYTES = 1024 * 1024;
@@ -36,34 +33,33 @@ const SILENCE_GROWTH_MAX = 8;
 const SILENT_TIMEOUTS = 3;
 /** Maximum number of connections to non-members, whose messages are also answered. */
 const NON_MEMBERS = 16;
-/** Times after a broken connection at which the leader's address is tried, in ms. Its port closes a little later. */
-const ASKED_AFTER_MS = [5, 50, 200];
+/** Pauses before the leader's address is tried after a broken connection, in ms. Its port closes a little later. */
+const GONE_PAUSES_MS = [5, 45, 150];
 
-export interface SendingNode extends Pick<NodeContext, 'consensus'> {
-  readonly otherMembers: Pick<OtherMembers, 'can' | 'isKnown'>;
+export interface SendingNode extends DiallingNode {
   readonly snapshots: { replaceEntries(index: LogIndex): void };
+  readonly transport: Transport;
 }
 
 /** Sends raft messages to peers, with one connection for each (raft-rpc.md §1). */
 export class Transport {
   readonly dialler: PeerDialler;
-  readonly #node: DiallingNode & SendingNode;
+  readonly #node: SendingNode;
   /** Peers in the order in which they were first needed. */
   readonly peers = new Map<NodeId, Peer>();
-  readonly #goneLeader: GoneLeader;
-  #stopped = false;
+  /** The leader whose address is being tried. */
+  #suspect: NodeId | undefined;
 
-  constructor(node: DiallingNode & SendingNode) {
+  constructor(node: SendingNode) {
     this.#node = node;
     this.dialler = new PeerDialler(node);
-    this.#goneLeader = new GoneLeader(node);
   }
 
   /** Sends the messages of the consensus core, except those that their receivers cannot read. */
   send(envelopes: readonly Envelope[]): void {
     for (const envelope of envelopes) {
       // The node may stop during this loop, when it learns that a member accepts nothing.
-      if (this.#stopped) return;
+      if (this.#node.stopping) return;
       const { to, address, message } = envelope;
       if (!isReadable(this.#node, envelope)) continue;
       const known = this.peers.get(to);
@@ -91,7 +87,7 @@ export class Transport {
    * it was found at its listed address, or is a C node, which does not send its address.
    */
   mayBeAt(id: NodeId, address: string): boolean {
-    if (!this.dialler.isMember(id) || this.peers.get(id)?.connected !== true) return false;
+    if (!this.#node.isMember(id) || this.peers.get(id)?.connected !== true) return false;
     const named = this.dialler.greeted.get(id);
     return named === undefined || sameAddress(named, address);
   }
@@ -100,31 +96,26 @@ export class Transport {
   configured(): void {
     const { leader } = this.#node;
     for (const [id, peer] of this.peers) {
-      if (!this.dialler.isMember(id) && id !== leader?.id) this.#drop(id, peer);
+      if (!this.#node.isMember(id) && id !== leader?.id) this.#drop(id, peer);
     }
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.drop();
+  /** Called when messages to a peer were dropped, or its connection broke. */
+  unreachable(peer: NodeId): void {
+    this.#node.consensus.step({ kind: 'unreachable', peer });
+    if (this.#suspect === peer || this.#node.leader?.id !== peer) return;
+    this.#suspect = peer;
+    void isLeaderGone(this.#node, peer).then((isGone) => {
+      if (isGone) this.#node.consensus.step({ kind: 'gone', peer });
+      this.#suspect = undefined;
+    });
   }
 
   #newPeer(id: NodeId, address: string): Peer {
-    const { options, timers, consensus } = this.#node;
     this.peers.get(id)?.close();
-    const peer = new Peer({
-      id,
-      address,
-      clock: options.clock,
-      silenceMs: SILENT_TIMEOUTS * timers.electionTimeoutMs,
-      open: () => this.dialler.open(id, address),
-      unreachable: (who) => {
-        consensus.step({ kind: 'unreachable', peer: who });
-        void this.#goneLeader.broke(who);
-      },
-    });
+    const peer = new Peer(this.#node, id, address);
     this.peers.set(id, peer);
-    if (!this.dialler.isMember(id)) this.#boundNonMembers();
+    if (!this.#node.isMember(id)) this.#boundNonMembers();
     return peer;
   }
 
@@ -136,7 +127,7 @@ export class Transport {
 
   /** Limits the memory for non-members, since any sender can claim any id and address. */
   #boundNonMembers(): void {
-    const nonMembers = [...this.peers].filter(([id]) => !this.dialler.isMember(id));
+    const nonMembers = [...this.peers].filter(([id]) => !this.#node.isMember(id));
     for (const [id, peer] of nonMembers.slice(0, -NON_MEMBERS)) this.#drop(id, peer);
   }
 }
@@ -162,65 +153,27 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
 }
 
 /**
- * Notices that the leader's process has ended, so that its followers need not wait for an election timeout. A machine
- * that is slow or cut off does not refuse the connection.
+ * Whether the leader's process has ended, so that its followers need not wait for an election timeout. A machine that
+ * is slow or cut off does not refuse the connection.
  */
-export class GoneLeader {
-  readonly #node: NodeContext;
-  #asked: NodeId | undefined;
-
-  constructor(node: NodeContext) {
-    this.#node = node;
-  }
-
-  async broke(peer: NodeId): Promise<void> {
-    if (this.#asked === peer || this.#node.leader?.id !== peer) return;
-    this.#asked = peer;
-    let since = 0;
-    for (const after of ASKED_AFTER_MS) {
-      await this.#wait(after - since);
-      since = after;
-      if (await this.#isRefused(peer)) {
-        this.#node.consensus.step({ kind: 'gone', peer });
-        break;
-      }
-    }
-    this.#asked = undefined;
-  }
-
-  #wait(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#node.options.clock.after(ms, resolve);
-    });
-  }
-
-  async #isRefused(peer: NodeId): Promise<boolean> {
-    const { options, timers, leader, stopping } = this.#node;
-    if (leader?.id !== peer || stopping) return false;
+async function isLeaderGone(node: SendingNode, peer: NodeId): Promise<boolean> {
+  const { clock, network } = node.options;
+  for (const pauseMs of GONE_PAUSES_MS) {
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    if (node.leader?.id !== peer || node.stopping) continue;
     try {
-      hangUp(await options.network.dial(leader.address, timers.electionTimeoutMs));
-      return false;
+      hangUp(await network.dial(node.leader.address, node.timers.electionTimeoutMs));
     } catch (error) {
-      return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';
+      if (error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED') return true;
     }
   }
-}
-
-export interface PeerOptions {
-  readonly id: NodeId;
-  readonly address: string;
-  readonly clock: Clock;
-  /** Time in ms after which a connection is replaced if messages were sent and nothing was heard from the peer. */
-  readonly silenceMs: number;
-  /** Opens a connection to exactly this peer, ready for messages. */
-  open(): Promise<Connection>;
-  /** Called when messages were dropped or the connection broke. */
-  unreachable(id: NodeId): void;
+  return false;
 }
 
 /** The one outgoing connection to a peer, opened when there is something to send. Its memory is limited (N8). */
 export class Peer {
-  readonly #options: PeerOptions;
+  readonly #node: SendingNode;
+  readonly #id: NodeId;
   readonly #waiting: (readonly Uint8Array[])[] = [];
   #waitingBytes = 0;
   #connection: Connection | undefined;
@@ -235,9 +188,10 @@ export class Peer {
   #timer: Timer | undefined;
   #closed = false;
 
-  constructor(options: PeerOptions) {
-    this.#options = options;
-    this.address = options.address;
+  constructor(node: SendingNode, id: NodeId, address: string) {
+    this.#node = node;
+    this.#id = id;
+    this.address = address;
   }
 
   get connected(): boolean {
@@ -248,12 +202,12 @@ export class Peer {
   send(chunks: readonly Uint8Array[]): void {
     if (this.#closed) return;
     if (this.unheard++ === 0) {
-      this.#unheardSince = this.#options.clock.now();
+      this.#unheardSince = this.#node.options.clock.now();
       this.#silenceGrowth = 1;
     } else if (this.unheard > SILENT_MESSAGES) this.#checkSilence();
     if (this.#connection !== undefined) {
       const isFull = this.#connection.bufferedBytes > BUFFER_BYTES;
-      if (isFull && lengthOf(chunks) > SHORT_BYTES) this.#options.unreachable(this.#options.id);
+      if (isFull && lengthOf(chunks) > SHORT_BYTES) this.#node.transport.unreachable(this.#id);
       else this.#connection.writeAll(chunks);
       return;
     }
@@ -265,10 +219,7 @@ export class Peer {
 
   /** Call this when this node no longer leads. Its votes must not wait behind entries, which are useless now. */
   shed(): void {
-    const connection = this.#connection;
-    if (connection === undefined || connection.bufferedBytes < BACKLOG_BYTES) return;
-    this.#connection = undefined;
-    connection.destroy();
+    if ((this.#connection?.bufferedBytes ?? 0) >= BACKLOG_BYTES) this.#hangUp();
   }
 
   /**
@@ -276,31 +227,29 @@ export class Peer {
    * must greet each new connection first, and would never get to the messages if they were given up too soon.
    */
   #checkSilence(): void {
-    const now = this.#options.clock.now();
-    if (now - this.#unheardSince < this.#options.silenceMs * this.#silenceGrowth) return;
+    const now = this.#node.options.clock.now();
+    const silenceMs = SILENT_TIMEOUTS * this.#node.timers.electionTimeoutMs;
+    if (now - this.#unheardSince < silenceMs * this.#silenceGrowth) return;
     // The message that is being sent counts as the first of the next ones.
     this.unheard = 1;
     this.#unheardSince = now;
-    const connection = this.#connection;
-    if (connection === undefined) return;
+    if (this.#connection === undefined) return;
     this.#silenceGrowth = Math.min(SILENCE_GROWTH_MAX, 2 * this.#silenceGrowth);
-    this.#connection = undefined;
-    connection.destroy();
-    this.#options.unreachable(this.#options.id);
+    this.#hangUp();
+    this.#node.transport.unreachable(this.#id);
   }
 
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
     this.#waiting.length = 0;
-    this.#connection?.destroy();
-    this.#connection = undefined;
+    this.#hangUp();
   }
 
   #connect(): void {
     if (this.#dialling || this.#timer !== undefined || this.#closed) return;
     this.#dialling = true;
-    this.#options.open().then(
+    this.#node.transport.dialler.open(this.#id, this.address).then(
       (connection) => this.#opened(connection),
       () => this.#failed(),
     );
@@ -313,11 +262,8 @@ export class Peer {
       return;
     }
     this.#connection = connection;
-    connection.start({
-      // The other side never sends on this connection (raft-rpc.md §1).
-      data: () => undefined,
-      close: () => this.#broke(connection),
-    });
+    // The other side never sends on this connection (raft-rpc.md §1).
+    connection.start({ data: () => undefined, close: () => this.#broke(connection) });
     this.#backoffMs = 0;
     const waiting = this.#waiting.splice(0).flat();
     this.#waitingBytes = 0;
@@ -327,15 +273,21 @@ export class Peer {
   #broke(connection: Connection): void {
     if (this.#connection !== connection) return;
     this.#connection = undefined;
-    if (!this.#closed) this.#options.unreachable(this.#options.id);
+    this.#node.transport.unreachable(this.#id);
+  }
+
+  /** Ends the connection without reporting it as broken. */
+  #hangUp(): void {
+    const connection = this.#connection;
+    this.#connection = undefined;
+    connection?.destroy();
   }
 
   #failed(): void {
     this.#dialling = false;
     if (this.#closed) return;
-    const { clock } = this.#options;
     this.#backoffMs = Math.min(BACKOFF_LAST_MS, Math.max(BACKOFF_FIRST_MS, 2 * this.#backoffMs));
-    this.#timer = clock.after(this.#backoffMs, () => {
+    this.#timer = this.#node.options.clock.after(this.#backoffMs, () => {
       this.#timer = undefined;
       if (this.#waiting.length > 0) this.#connect();
     });
@@ -345,7 +297,7 @@ export class Peer {
   #drop(): void {
     this.#waiting.length = 0;
     this.#waitingBytes = 0;
-    this.#options.unreachable(this.#options.id);
+    this.#node.transport.unreachable(this.#id);
   }
 }
 

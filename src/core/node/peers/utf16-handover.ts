@@ -5,8 +5,8 @@ import type { OtherMembers } from './other-members.ts';
 interface LeadingNode extends NodeContext {
   readonly epochs: { readonly led: boolean };
   readonly databases: ReadonlySet<string>;
-  readonly otherMembers: Pick<OtherMembers, 'isC'>;
-  transfer(to: NodeId): Promise<void>;
+  readonly otherMembers: OtherMembers;
+  readonly changes: { transfer(to: NodeId): Promise<void> };
 }
 
 /**
@@ -39,7 +39,7 @@ export class Utf16Handover {
     const { logger } = options;
     const { id: to } = heir;
     logger('info', 'leadership moves to a C node, which can read a UTF-16 database', { to });
-    this.#node.transfer(to).catch((error: unknown) => {
+    this.#node.changes.transfer(to).catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error);
       logger('warn', 'the C node did not take over leadership', { to, reason });
     });

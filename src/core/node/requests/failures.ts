@@ -62,6 +62,12 @@ export const DISK_FULL = failure(
   REPEATABLE,
 );
 
+export const TOO_MANY_WAITING = failure(
+  'OVERLOADED',
+  'too many requests wait for the leader to start',
+  REPEATABLE,
+);
+
 export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', { retryable: true });
 
 /** Both the SQL thread and the reader declined the statement. That is a bug, so it is not tried again. */
@@ -81,10 +87,6 @@ export function tooStale(ageMs: number, lag: number): RequestFailure {
 export function sessionAhead(seen: LogIndex, committed: LogIndex): RequestFailure {
   const message = `this session has seen entry ${seen}, but the cluster has committed only ${committed}: it belongs to another cluster, or is older than a recovery; begin a new session`;
   return failure('SESSION_AHEAD', message);
-}
-
-export function overloaded(message: string): RequestFailure {
-  return failure('OVERLOADED', message, REPEATABLE);
 }
 
 /**

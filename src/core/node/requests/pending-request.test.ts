@@ -23,6 +23,8 @@ class Hall {
   readonly seals = new SealTracker(new OutcomeTracker());
   readonly gate = new Gate(this.seals, 1 << 20, () => undefined);
   readonly posted: SessionMessage[] = [];
+  readonly consensus = { isDiskFull: false };
+  readonly node: { stopping: boolean };
   readonly router: RequestRouter;
 
   /** How often this thread was asked for an answer. */
@@ -54,6 +56,10 @@ class Hall {
       isLeader: true,
       leader: undefined,
       isSpare: false,
+      stopping: false,
+      consensus: this.consensus,
+      seals: this.seals,
+      gate: this.gate,
       raft: {
         log: { lastIndex: logIndex(1) },
         commit: logIndex(1),
@@ -69,7 +75,8 @@ class Hall {
         provenStaleness: () => ({ ageMs: 0, lag: 0 }),
       },
     };
-    this.router = new RequestRouter(node as unknown as RequestNode, this.seals, this.gate);
+    this.node = node;
+    this.router = new RequestRouter(node as unknown as RequestNode);
     this.seals.begin(1, logIndex(1));
   }
 
@@ -101,6 +108,11 @@ class Hall {
     const { request: number, session } = submit;
     const whole = { kind: 'answer', session, request: number, rows: [], state, ...answer } as const;
     this.router.answered(whole);
+  }
+
+  stop(): void {
+    this.node.stopping = true;
+    this.router.stop();
   }
 
   publish(): void {
@@ -185,7 +197,7 @@ test('a thread has one request less when that has failed and its session is clos
   session.submit(request(WRITE, {}), { rows: () => undefined, end: () => undefined });
   const { machine } = hall.router.context;
   expect(machine.load).toBe(1);
-  hall.router.stop();
+  hall.stop();
   session.close();
   expect(machine.load).toBe(0);
   hall.answer({ observed: WROTE, end: { kind: 'done', results: [ONE] } });
@@ -352,7 +364,7 @@ describe('a failed write tells its outcome', () => {
   test('a request that no thread had when its time was over or it was interrupted has done nothing', () => {
     const hall = new Hall();
     const outcome = hall.run({});
-    hall.router.stop();
+    hall.stop();
     expect(outcome.result).toMatchObject({ failure: { outcome: 'unknown' } });
     const after = hall.run({});
     expect(after.result).toMatchObject({
@@ -425,11 +437,11 @@ test('a transaction of this thread goes on at the SQL thread with what cannot ru
     session.submit(request(sql, { format: 'dqlite' }), { rows: () => undefined, end });
   };
   submit('begin');
-  hall.router.context.diskFull = true;
+  hall.consensus.isDiskFull = true;
   submit('select 1');
   expect(hall.posted).toEqual([]);
   expect(ends).toEqual(['done', 'DISK_FULL']);
-  hall.router.context.diskFull = false;
+  hall.consensus.isDiskFull = false;
   submit('select 1');
   expect(hall.posted).toMatchObject([{ kind: 'submit', begun: 0, transactionIdleMs: 50 }]);
 });

@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
 import { ProcessClock, Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
-import { DiskError, logIndex, SeededRandom } from '../../../common/base/index.ts';
+import { logIndex, SeededRandom } from '../../../common/base/index.ts';
 import { openLog } from '../../log/index.ts';
 import type { ToMachine } from '../../machine/index.ts';
 import { MachineCalls } from '../machine-calls.ts';
 import { Checkpointer } from './checkpointer.ts';
+import type { CuttingNode } from './cut-task.ts';
 
 /** A machine that has applied the first entry, and has no pages. */
 function machineCalls(): MachineCalls {
@@ -29,29 +30,32 @@ function machineCalls(): MachineCalls {
 
 it('begins before the log is on the disk, and fills a full disk again only after much more log', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
-  let stored = 0;
   const { log } = await openLog(disk.mount());
   const configuration = { members: [{ id: 1n, address: '10.0.0.1:9001', role: 'voter' }] } as const;
   const entry = await log.bootstrap(configuration);
   log.committed = { index: 1, entry };
   const failures: unknown[] = [];
   const queue = { appliedBytes: 0 };
-  const checkpointer = new Checkpointer({
+  const durability = { stored: 0 };
+  const node = {
+    options: { clock: new ProcessClock(new Scheduler()), snapshot: { checkpointBytes: 10 } },
     calls: machineCalls(),
     log,
-    clock: new ProcessClock(new Scheduler()),
-    stateAt: (index) => {
-      return { index, term: entry.term, configurationIndex: index, configuration };
+    raft: {
+      durability,
+      stateAt: (index: number) => {
+        return { index, term: entry.term, configurationIndex: index, configuration };
+      },
     },
-    dueBytes: 10,
-    storedIndex: () => logIndex(stored),
-    keep: async () => {
-      stored = 1;
+    cluster: {
+      store: async () => {
+        durability.stored = 1;
+      },
     },
-    queue,
-    isUrgent: () => false,
-    failed: (error) => failures.push(error),
-  });
+    replica: { applyQueue: queue },
+    notice: { say: (_: string, { reason }: { reason: string }) => failures.push(reason) },
+  };
+  const checkpointer = new Checkpointer(node as unknown as CuttingNode);
   const commit = async (times: number): Promise<void> => {
     for (let i = 0; i < times; i++) {
       queue.appliedBytes += 10;
@@ -62,7 +66,7 @@ it('begins before the log is on the disk, and fills a full disk again only after
   };
   disk.setCapacity(0);
   await commit(20);
-  expect(failures).toEqual([expect.any(DiskError)]);
+  expect(failures).toEqual([expect.stringContaining('space')]);
   disk.setCapacity(Number.POSITIVE_INFINITY);
   await commit(60);
   expect(failures).toHaveLength(1);

@@ -10,7 +10,8 @@ import {
   term,
 } from '../../../common/base/index.ts';
 import { NodeRecorder } from '../../../common/metrics/index.ts';
-import { openLog } from '../../log/index.ts';
+import { type DurableLog, openLog } from '../../log/index.ts';
+import type { SendingNode } from '../peers/transport.ts';
 import { sendSnapshot } from './sender.ts';
 
 const CONFIGURATION: Configuration = {
@@ -25,8 +26,23 @@ const CLOCK: Clock = {
     return { cancel: () => undefined };
   },
 };
-const begin = () => new NodeRecorder(CLOCK).work.begin('', 'bytes', 0);
 const CONTENT = Uint8Array.of(1, ...new Uint8Array(15));
+
+/** Sends the snapshot of `log` as the leader of term 1. */
+function sendFrom(
+  log: Pick<DurableLog, 'readSnapshot'>,
+  open: () => Promise<Connection>,
+  isC = false,
+): Promise<void> {
+  const node = {
+    options: { clock: CLOCK, recorder: new NodeRecorder(CLOCK) },
+    raft: { role: 'leader', term: term(1) },
+    log,
+    otherMembers: { can: () => true, isC: () => isC },
+    transport: { dialler: { open } },
+  };
+  return sendSnapshot(node as unknown as SendingNode, 2n, '10.0.0.2:9001');
+}
 
 it('a follower that does not answer costs no open file: the snapshot is removed when newer ones are there', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
@@ -43,16 +59,7 @@ it('a follower that does not answer costs no open file: the snapshot is removed 
     await writer.finish();
   };
   await snapshot(2);
-  const dial = () => Promise.reject(new Error('refused'));
-  const sending = sendSnapshot({
-    log,
-    term: term(1),
-    clock: CLOCK,
-    isC: false,
-    begin,
-    dial,
-    wanted: () => true,
-  });
+  const sending = sendFrom(log, () => Promise.reject(new Error('refused')));
   await expect(sending).rejects.toThrow('refused');
   await snapshot(3);
   await snapshot(4);
@@ -117,15 +124,7 @@ describe('a snapshot above 500 MiB', () => {
   const readSnapshot = () => Promise.resolve({ contentBytes, chunks: chunks(), close });
   const log = { snapshot: info, readSnapshot };
   const send = (follower: Follower, isC = false, from = log): Promise<void> =>
-    sendSnapshot({
-      log: from,
-      term: term(1),
-      clock: CLOCK,
-      isC,
-      begin,
-      dial: () => Promise.resolve(follower),
-      wanted: () => true,
-    });
+    sendFrom(from, () => Promise.resolve(follower), isC);
 
   it('is sent: a larger cluster can replace its members, too', async () => {
     const follower = new Follower();

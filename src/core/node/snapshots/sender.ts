@@ -1,32 +1,18 @@
-import {
-  type Clock,
-  type Connection,
-  LIMITS,
-  QuorateError,
-  type Term,
-} from '../../../common/base/index.ts';
-import type { Work } from '../../../common/metrics/index.ts';
-import { encodeRaftMessage } from '../../../common/wire/index.ts';
-import type { DurableLog, SnapshotContent } from '../../log/index.ts';
-import type { SnapshotInfo } from '../../raft/index.ts';
+import { type Connection, LIMITS, type NodeId, QuorateError } from '../../../common/base/index.ts';
+import { encodeRaftMessage, LARGE_DATABASES } from '../../../common/wire/index.ts';
+import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';
-
-export interface SnapshotSenderOptions {
-  readonly log: Pick<DurableLog, 'snapshot' | 'readSnapshot'>;
-  readonly term: Term;
-  readonly clock: Clock;
-  begin(contentBytes: number): Work;
-  dial(): Promise<Connection>;
-  readonly isC: boolean;
-  wanted(): boolean;
-}
 
 /**
  * Sends the newest snapshot on a separate connection, so that heartbeats do not wait behind it. Throws
  * SNAPSHOT_TOO_LARGE if the follower closes it and the snapshot is larger than some C nodes accept (M13).
  */
-export async function sendSnapshot(options: SnapshotSenderOptions): Promise<void> {
-  const { log } = options;
+export async function sendSnapshot(node: SendingNode, to: NodeId, address: string): Promise<void> {
+  const { log, raft, transport, otherMembers, options } = node;
+  const { clock, recorder } = options;
+  const { term } = raft;
+  if (!otherMembers.can(to, LARGE_DATABASES)) await refuseLarge(node);
+  const isC = otherMembers.isC(to);
   const info = log.snapshot;
   if (info === undefined) throw new QuorateError('SNAPSHOT_NOT_FOUND', 'there is no snapshot');
   // The memory of sent chunks. With new memory for each, V8 would collect garbage several times a second.
@@ -36,23 +22,15 @@ export async function sendSnapshot(options: SnapshotSenderOptions): Promise<void
     const [buffer = new ArrayBuffer(bytes)] = index < 0 ? [] : free.splice(index, 1);
     return new Uint8Array(buffer, 0, bytes);
   });
-  try {
-    await send(options, info, content, free);
-  } finally {
+  const { contentBytes } = content;
+  const connection = await transport.dialler.open(to, address).catch(async (error: unknown) => {
     await content.close();
-  }
-}
-
-async function send(
-  options: SnapshotSenderOptions,
-  info: SnapshotInfo,
-  content: SnapshotContent,
-  free: ArrayBuffer[],
-): Promise<void> {
-  const { term, clock } = options;
-  const connection = await options.dial();
-  const flow = new Flow(connection);
-  const work = options.begin(content.contentBytes);
+    throw error;
+  });
+  const drained = watchOutput(connection, (reason) =>
+    isC ? blameSize(reason, contentBytes) : reason,
+  );
+  const work = recorder.work.begin(`sending a snapshot to ${address}`, 'bytes', contentBytes);
   try {
     const [head] = encodeRaftMessage({
       type: 'install-snapshot',
@@ -61,15 +39,16 @@ async function send(
       lastTerm: info.term,
       configurationIndex: info.configurationIndex,
       configuration: info.configuration,
-      dataLength: content.contentBytes,
+      dataLength: contentBytes,
     });
     connection.write(head);
     let beganAt = clock.now();
     for await (const chunk of content.chunks) {
-      if (!options.wanted()) throw new QuorateError('LEADERSHIP_LOST', 'leadership is over');
+      const isWanted = !node.stopping && raft.role === 'leader' && raft.term === term;
+      if (!isWanted) throw new QuorateError('LEADERSHIP_LOST', 'leadership is over');
       connection.write(chunk);
       const ownMs = clock.now() - beganAt;
-      await flow.drained();
+      await drained();
       free.push(chunk.buffer);
       work.advance(chunk.length);
       await pause(clock, ownMs);
@@ -77,48 +56,59 @@ async function send(
     }
     connection.end();
   } catch (error) {
-    // `destroy` also closes the flow, without a real reason, so the reason is read first.
-    const { closed } = flow;
     connection.destroy();
-    const { contentBytes } = content;
-    // Only C nodes after 1.18.6 may refuse a snapshot for its size, which shows when it is sent.
-    const isTooLarge = options.isC && contentBytes > LIMITS.raftPayloadBytes;
-    if (!isTooLarge || closed === undefined || error !== closed) throw error;
-    throw new QuorateError(
-      'SNAPSHOT_TOO_LARGE',
-      `${closed.message}; the snapshot has ${contentBytes} bytes, and C nodes after 1.18.6 take ${LIMITS.raftPayloadBytes} at most`,
-      { cause: closed },
-    );
+    throw error;
   } finally {
     work.end();
+    await content.close();
   }
 }
 
-class Flow {
-  readonly #connection: Connection;
-  /** Reason why the connection to the follower is closed; undefined = it is open. */
-  closed: Error | undefined;
-  #wake: () => void = () => undefined;
+/** An old member would refuse a large database only after it had received all of it, again and again. */
+async function refuseLarge({ calls }: SendingNode): Promise<void> {
+  const { databases } = await calls.statistics();
+  const large = databases.find(({ pages }) => pages > LIMITS.smallDatabasePages);
+  if (large === undefined) return;
+  throw new QuorateError(
+    'DATABASE_TOO_LARGE',
+    `the database ${large.name} has more than 4 GiB, which an older release or C dqlite cannot keep: start this release there`,
+  );
+}
 
-  constructor(connection: Connection) {
-    this.#connection = connection;
-    connection.start({
-      data: () => undefined,
-      drain: () => this.#wake(),
-      close: (reason) => {
-        this.closed = reason ?? new Error('the follower closed the connection');
-        this.#wake();
-      },
-    });
-  }
+/** C nodes after 1.18.6 refuse a snapshot for its size, which shows only in that they close the connection. */
+function blameSize(closed: Error, contentBytes: number): Error {
+  if (contentBytes <= LIMITS.raftPayloadBytes) return closed;
+  return new QuorateError(
+    'SNAPSHOT_TOO_LARGE',
+    `${closed.message}; the snapshot has ${contentBytes} bytes, and C nodes after 1.18.6 take ${LIMITS.raftPayloadBytes} at most`,
+    { cause: closed },
+  );
+}
 
-  /** Resolves when the operating system has everything. Throws `closed` if the connection is closed. */
-  async drained(): Promise<void> {
-    while (this.closed === undefined && this.#connection.bufferedBytes > 0) {
+/**
+ * Returns a function that resolves when the operating system has everything that was written. Once the connection is
+ * closed, it throws the error that `explain` makes of the reason.
+ */
+function watchOutput(
+  connection: Connection,
+  explain: (reason: Error) => Error,
+): () => Promise<void> {
+  let closed: Error | undefined;
+  let wake = (): void => undefined;
+  connection.start({
+    data: () => undefined,
+    drain: () => wake(),
+    close: (reason) => {
+      closed = reason ?? new Error('the follower closed the connection');
+      wake();
+    },
+  });
+  return async () => {
+    while (closed === undefined && connection.bufferedBytes > 0) {
       await new Promise<void>((resolve) => {
-        this.#wake = resolve;
+        wake = resolve;
       });
     }
-    if (this.closed !== undefined) throw this.closed;
-  }
+    if (closed !== undefined) throw explain(closed);
+  };
 }

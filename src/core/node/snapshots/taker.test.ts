@@ -11,8 +11,10 @@ import {
 import { NodeRecorder } from '../../../common/metrics/index.ts';
 import { type DurableLog, openLog } from '../../log/index.ts';
 import type { FromMachine, ToMachine } from '../../machine/index.ts';
+import type { RaftEvent } from '../../raft/index.ts';
 import { MachineCalls } from '../machine-calls.ts';
-import { SNAPSHOT_THRESHOLDS, type SnapshotThresholds } from '../options.ts';
+import type { SnapshotThresholds } from '../options.ts';
+import type { CuttingNode } from './cut-task.ts';
 import { SnapshotTaker } from './taker.ts';
 
 const CONFIGURATION: Configuration = {
@@ -59,30 +61,39 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
   let taken = 0;
   let kept = 0;
   const failures: unknown[] = [];
-  const taker = new SnapshotTaker({
+  const node = {
+    options: { clock, recorder: new NodeRecorder(clock), snapshot: { entries: 1, ...thresholds } },
     calls: machineCalls(8),
     log,
-    work: new NodeRecorder(clock).work,
-    clock,
-    stateAt: (index) => {
-      return {
-        index,
-        term: term(1),
-        configurationIndex: logIndex(1),
-        configuration: CONFIGURATION,
-      };
+    raft: {
+      stateAt: (index: number) => {
+        return {
+          index,
+          term: term(1),
+          configurationIndex: logIndex(1),
+          configuration: CONFIGURATION,
+        };
+      },
+      durability: {
+        get stored() {
+          return log.lastIndex;
+        },
+      },
     },
-    queue,
-    keep: () => Promise.resolve(),
-    storedIndex: () => logIndex(log.lastIndex),
-    thresholds: { ...SNAPSHOT_THRESHOLDS, entries: 1, ...thresholds },
-    snapshotIndex: logIndex(0),
-    taken: ({ index }, trailing) => {
-      taken = index;
-      kept = trailing;
+    replica: { applyQueue: queue },
+    cluster: { store: () => Promise.resolve() },
+    counters: { snapshotsTaken: 0 },
+    consensus: {
+      step: ({ snapshot, trailing }: Extract<RaftEvent, { kind: 'snapshot-taken' }>) => {
+        taken = snapshot.index;
+        kept = trailing;
+      },
     },
-    failed: (error) => failures.push(error),
-  });
+    emit: () => undefined,
+    notice: { say: (what: string) => failures.push(what) },
+    fatal: (error: unknown) => failures.push(error),
+  };
+  const taker = new SnapshotTaker(node as unknown as CuttingNode);
   log.applied = 8;
   queue.appliedBytes = 8 * 8;
   taker.check();

@@ -1,5 +1,4 @@
 import { type ChangedPages, type LogIndex, QuorateError } from '../../../common/base/index.ts';
-import type { WorkTracker } from '../../../common/metrics/index.ts';
 import {
   encodeSnapshotDatabase,
   encodeSnapshotHeader,
@@ -7,26 +6,18 @@ import {
 } from '../../../common/wire/index.ts';
 import type { SnapshotInfo } from '../../raft/index.ts';
 import type { Cut } from '../machine-calls.ts';
-import type { SnapshotThresholds } from '../options.ts';
-import { CutTask, type CutTaskOptions, pause } from './cut-task.ts';
+import { CutTask, pause, reportFailure } from './cut-task.ts';
 
 /** Minimum pause after a snapshot that found no space, and the factor by which it exceeds that snapshot's duration. */
 const RETRY_MS = 1_000;
 const RETRY_FACTOR = 10;
 
-export interface SnapshotTakerOptions extends CutTaskOptions {
-  readonly work: WorkTracker;
-  readonly thresholds: SnapshotThresholds;
-  readonly snapshotIndex: LogIndex;
-  taken(info: SnapshotInfo, trailing: number, bytes: number, ms: number): void;
-}
-
 /** Writes a snapshot to disk from time to time, in the background, without delaying writers or readers. */
-export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
-  #lastIndex: number;
+export class SnapshotTaker extends CutTask {
+  #lastIndex = 0;
   #lastBytes = 0;
   /** Entries up to this index, and their part of `appliedBytes`, do not count towards the next snapshot. */
-  #sinceIndex: number;
+  #sinceIndex = 0;
   #sinceBytes = 0;
   /** True while the log gives up superfluous files. */
   #relieving = false;
@@ -34,39 +25,37 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
   #retryAt = 0;
   #wake: (() => void) | undefined;
 
-  constructor(options: SnapshotTakerOptions) {
-    super(options);
-    this.#lastIndex = options.snapshotIndex;
-    this.#sinceIndex = options.snapshotIndex;
-  }
-
-  /** `bytes`: size of the databases. `logBytes`: length of the applied log since the newest snapshot. */
+  /**
+   * Call this when the machine has a new state. `bytes`: size of the databases. `logBytes`: length of the applied log
+   * since the newest snapshot.
+   */
   restored(bytes: number, logBytes: number): void {
+    this.#lastIndex = this.node.log.snapshot?.index ?? 0;
     this.#lastBytes = bytes;
-    this.#sinceBytes = -logBytes;
+    this.#countFrom(this.#lastIndex, this.appliedBytes - logBytes);
   }
 
   check(): void {
-    const { thresholds, log } = this.options;
+    const { entries, logBytes } = this.thresholds;
     const due =
-      log.applied - this.#sinceIndex >= thresholds.entries ||
-      this.#logBytes >= Math.max(thresholds.logBytes, this.#lastBytes);
+      this.node.log.applied - this.#sinceIndex >= entries ||
+      this.#logBytes >= Math.max(logBytes, this.#lastBytes);
     if (due) this.hurry();
   }
 
   get #logBytes(): number {
-    return this.options.queue.appliedBytes - this.#sinceBytes;
+    return this.appliedBytes - this.#sinceBytes;
   }
 
-  #countFrom(index: number): void {
+  #countFrom(index: number, bytes: number = this.appliedBytes): void {
     this.#sinceIndex = index;
-    this.#sinceBytes = this.options.queue.appliedBytes;
+    this.#sinceBytes = bytes;
   }
 
   /** Takes a snapshot even if it is not time. */
   hurry(): void {
     if (this.running !== undefined || this.isCancelled) return;
-    if (this.options.clock.now() >= this.#retryAt) this.#start();
+    if (this.node.options.clock.now() >= this.#retryAt) this.#start();
   }
 
   /**
@@ -77,35 +66,35 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
     if (this.isCancelled || this.#relieving) return;
     // Work that waits for the disk to store something would wait forever.
     const waits = this.#wake !== undefined || this.asked !== undefined;
-    if (waits || this.options.clock.now() < this.#retryAt) this.#giveUp();
+    if (waits || this.node.options.clock.now() < this.#retryAt) this.#giveUp();
     else if (this.running === undefined) this.#start(true);
   }
 
   #start(relieving = false): void {
-    const startedAt = this.options.clock.now();
+    const { clock } = this.node.options;
+    const startedAt = clock.now();
     this.running = this.#take(relieving)
       .finally(() => {
         this.running = undefined;
       })
-      .catch((error: unknown) => this.#failed(error, startedAt));
+      .catch((error: unknown) => {
+        if (error instanceof QuorateError && error.code === 'DISK_FULL') {
+          this.#retryAt =
+            clock.now() + Math.max(RETRY_MS, RETRY_FACTOR * (clock.now() - startedAt));
+        } else this.#countFrom(this.node.log.applied);
+        this.#failed(error);
+      });
   }
 
-  #failed(error: unknown, startedAt: number): void {
-    if (error instanceof QuorateError && error.code === 'DISK_FULL') {
-      const now = this.options.clock.now();
-      this.#retryAt = now + Math.max(RETRY_MS, RETRY_FACTOR * (now - startedAt));
-    } else this.#countFrom(this.options.log.applied);
-    if (!this.isCancelled) this.options.failed(error);
+  #failed(error: unknown): void {
+    if (!this.isCancelled) reportFailure(this.node, 'a snapshot could not be taken', error);
   }
 
   #giveUp(): void {
     this.#relieving = true;
-    const { log, failed } = this.options;
-    void log
+    void this.node.log
       .makeRoom()
-      .catch((error: unknown) => {
-        if (!this.isCancelled) failed(error);
-      })
+      .catch((error: unknown) => this.#failed(error))
       .finally(() => {
         this.#relieving = false;
       });
@@ -115,13 +104,6 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
     this.#wake?.();
   }
 
-  /** Call this before `resume` when a snapshot of the leader has replaced the whole state of this node. */
-  replaced(index: LogIndex, bytes: number): void {
-    this.#lastIndex = index;
-    this.#lastBytes = bytes;
-    this.#countFrom(index);
-  }
-
   override cancel(): Promise<void> {
     const cancelled = super.cancel();
     this.#wake?.();
@@ -129,29 +111,31 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
   }
 
   async #take(relieving: boolean): Promise<void> {
-    const { calls, clock, stateAt } = this.options;
-    const startedAt = clock.now();
+    const { calls, raft, options, counters, consensus } = this.node;
+    const startedAt = options.clock.now();
     const cut = await this.cut();
-    const entries = cut.index - this.#sinceIndex;
-    const logBytes = this.#logBytes;
-    const appliedBytes = this.options.queue.appliedBytes;
+    const { index } = cut;
+    const { appliedBytes } = this;
+    const trailing = this.#trailing(index);
     try {
       this.#checkWanted();
-      const info = stateAt(cut.index);
-      if (info === undefined || cut.index <= this.#lastIndex) {
-        this.#countFrom(cut.index);
+      const snapshot = raft.stateAt(index);
+      if (snapshot === undefined || index <= this.#lastIndex) {
+        this.#countFrom(index);
         if (relieving) this.#giveUp();
         return;
       }
-      await this.#durable(info.index);
-      const trailing = this.#trailing(entries, logBytes);
+      await this.#durable(index);
       const bytes = snapshotContentBytes(cut.databases);
-      await this.#write(cut, info, bytes, trailing);
-      this.#lastIndex = info.index;
+      await this.#write(cut, snapshot, bytes, trailing);
+      this.#lastIndex = index;
       this.#lastBytes = bytes;
-      this.#sinceIndex = info.index;
-      this.#sinceBytes = appliedBytes;
-      this.options.taken(info, trailing, bytes, clock.now() - startedAt);
+      this.#countFrom(index, appliedBytes);
+      if (this.node.stopping) return;
+      const ms = options.clock.now() - startedAt;
+      counters.snapshotsTaken++;
+      consensus.step({ kind: 'snapshot-taken', snapshot, trailing });
+      this.node.emit({ kind: 'snapshot', index, bytes, ms, installed: false });
     } finally {
       calls.releaseCut(cut.id);
     }
@@ -159,7 +143,7 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
 
   /** The leader may have applied entries that its own disk has not stored yet, or never will. */
   async #durable(index: LogIndex): Promise<void> {
-    while (!this.isCancelled && this.options.storedIndex() < index) {
+    while (!this.isCancelled && this.node.raft.durability.stored < index) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -172,23 +156,19 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
     if (this.isCancelled) throw new QuorateError('CANCELLED', 'the snapshot was given up');
   }
 
-  async #write(
-    { id, databases }: Cut,
-    info: SnapshotInfo,
-    contentBytes: number,
-    trailing: number,
-  ): Promise<void> {
-    const { calls, log, clock, thresholds } = this.options;
-    const outrunBytes = this.#logBytes + Math.max(thresholds.logBytes, contentBytes) / 2;
-    const writer = await log.beginSnapshot(info, contentBytes, trailing);
-    const work = this.options.work.begin('taking a snapshot', 'bytes', contentBytes);
+  async #write(cut: Cut, info: SnapshotInfo, bytes: number, trailing: number): Promise<void> {
+    const { calls, log, cluster, options } = this.node;
+    const { clock, recorder } = options;
+    const outrunBytes = this.#logBytes + Math.max(this.thresholds.logBytes, bytes) / 2;
+    const writer = await log.beginSnapshot(info, bytes, trailing);
+    const work = recorder.work.begin('taking a snapshot', 'bytes', bytes);
     try {
-      await writer.write(encodeSnapshotHeader(databases.length));
+      await writer.write(encodeSnapshotHeader(cut.databases.length));
       let pieces: readonly ChangedPages[] = [];
       for (;;) {
         this.#checkWanted();
         const beganAt = clock.now();
-        pieces = await calls.nextPages('read-cut', id, pieces);
+        pieces = await calls.nextPages('read-cut', cut.id, pieces);
         if (pieces.length === 0) break;
         for (const { database, pages, numbers, images } of pieces) {
           if (numbers[0] === 1) {
@@ -201,7 +181,7 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
         // is done.
         if (this.#logBytes < outrunBytes) await pause(clock, clock.now() - beganAt);
       }
-      await this.options.keep();
+      await cluster.store();
       this.#checkWanted();
     } catch (error) {
       await writer.abort();
@@ -212,9 +192,10 @@ export class SnapshotTaker extends CutTask<SnapshotTakerOptions> {
     await writer.finish();
   }
 
-  #trailing(entries: number, logBytes: number): number {
-    const { trailing, trailingBytes } = this.options.thresholds;
-    const averageBytes = Math.max(1, logBytes / Math.max(1, entries));
+  /** Returns how many entries are kept before a snapshot at `index`, judged by the average length of the last ones. */
+  #trailing(index: LogIndex): number {
+    const { trailing, trailingBytes } = this.thresholds;
+    const averageBytes = Math.max(1, this.#logBytes / Math.max(1, index - this.#sinceIndex));
     return Math.min(trailing, Math.floor(trailingBytes / averageBytes));
   }
 }
