@@ -58,8 +58,8 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   isShared = false;
   #isGreeted = false;
   #messages = 0;
-  /** What must make progress before the deadline, and how far it is; '' = nothing. A change starts the time again. */
-  #expected = '';
+  /** The value of `#progress` when the deadline was set. A change starts the time again. */
+  #timedProgress = '';
   #timer: Timer | undefined;
   #paused = false;
   /** Set while too much is unsent. Then a session may wait for it, or nothing is read. */
@@ -198,23 +198,24 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       if (isFull) this.#connection.pause();
       else this.#connection.resume();
     }
-    const partial = this.#reader.bufferedBytes;
-    const begun = !this.#isGreeted ? 'handshake' : partial > 0 ? 'message' : '';
-    const mark =
-      begun === 'message' ? ` ${this.#messages} ${Math.floor(partial / PROGRESS_BYTES)}` : '';
-    const expected = isFull ? '' : begun + mark;
-    if (expected === this.#expected) return;
-    this.#expected = expected;
+    const progress = isFull ? '' : this.#progress();
+    if (progress === this.#timedProgress) return;
+    this.#timedProgress = progress;
     this.#timer?.cancel();
-    this.#timer = undefined;
-    if (expected === '') return;
+    if (progress === '') return;
     const { limits, clock } = this.#options;
-    const delayMs = begun === 'handshake' ? limits.handshakeMs : limits.messageMs;
-    this.#timer = clock.after(delayMs, () => {
-      const reason = `no complete ${begun} in time`;
+    const reason = `no complete ${this.#isGreeted ? 'message' : 'handshake'} in time`;
+    this.#timer = clock.after(this.#isGreeted ? limits.messageMs : limits.handshakeMs, () => {
       this.#log(reason);
       this.#connection.destroy(new Error(reason));
     });
+  }
+
+  /** Names what has begun to arrive, and how far it is; '' = nothing. */
+  #progress(): string {
+    if (!this.#isGreeted) return 'handshake';
+    const partial = this.#reader.bufferedBytes;
+    return partial === 0 ? '' : `${this.#messages} ${Math.floor(partial / PROGRESS_BYTES)}`;
   }
 
   #log(reason: string): void {

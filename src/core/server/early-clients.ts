@@ -30,7 +30,7 @@ export class EarlyClients {
     let patience = this.#clock.after(SILENT_MS, () => connection.destroy());
     connection.start({
       data: (bytes) => {
-        heard = joined(heard, bytes);
+        heard = new Uint8Array(Buffer.concat([heard, bytes]));
         if (this.#waiting.has(connection) && heard.length <= HEARD_BYTES) return;
         if (heard.length <= FIRST_TYPE_AT && isGreeting(heard)) return;
         patience.cancel();
@@ -68,11 +68,4 @@ function isGreeting(bytes: Uint8Array): boolean {
 /** Members, and clients that speak the extension, use other nodes meanwhile. */
 function isPlain(type: number): boolean {
   return type !== REQUEST.connect && !isExtensionRequest(type);
-}
-
-function joined(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer> {
-  const all = new Uint8Array(one.length + other.length);
-  all.set(one);
-  all.set(other, one.length);
-  return all;
 }

@@ -18,6 +18,13 @@ const AHEAD = 4;
 /** A longer batch of rows is sent as it is, since copying one of 60 MB into its message would delay heartbeats. */
 const LONG_BYTES = 64 * 1024;
 
+interface CallOwner {
+  readonly nodeId: bigint;
+  readonly output: SessionOutput;
+  /** Called once, after the last message was sent. */
+  ended(call: ExtensionCall): void;
+}
+
 /** One unanswered request of the extension. Turns the answer of the node into messages. */
 export class ExtensionCall implements AnswerSink {
   readonly request: number;
@@ -25,9 +32,7 @@ export class ExtensionCall implements AnswerSink {
   readonly stream: number;
   /** Length of the request's message. */
   readonly bytes: number;
-  readonly #nodeId: bigint;
-  readonly #output: SessionOutput;
-  readonly #ended: (call: ExtensionCall) => void;
+  readonly #session: CallOwner;
   /** Undefined until the node has the request. */
   running: RunningRequest | undefined;
   /** Batches that the client will accept and that were not yet requested from the node. */
@@ -38,21 +43,11 @@ export class ExtensionCall implements AnswerSink {
   #done = false;
   #statement = 0;
 
-  /** `ended` is called once, after the last message was sent. */
-  constructor(
-    request: number,
-    stream: number,
-    bytes: number,
-    nodeId: bigint,
-    output: SessionOutput,
-    ended: (call: ExtensionCall) => void,
-  ) {
+  constructor(session: CallOwner, request: number, stream: number, bytes: number) {
+    this.#session = session;
     this.request = request;
     this.stream = stream;
     this.bytes = bytes;
-    this.#nodeId = nodeId;
-    this.#output = output;
-    this.#ended = ended;
   }
 
   credit(batches: number): void {
@@ -64,7 +59,7 @@ export class ExtensionCall implements AnswerSink {
   drained(): void {
     const batches = Math.min(this.#credits, AHEAD - this.#asked);
     if (this.running === undefined || this.#done || batches <= 0) return;
-    if (this.#output.bufferedBytes >= OUTPUT_HIGH_BYTES) return;
+    if (this.#session.output.bufferedBytes >= OUTPUT_HIGH_BYTES) return;
     this.#credits -= batches;
     this.#asked += batches;
     this.running.credit(batches);
@@ -88,15 +83,16 @@ export class ExtensionCall implements AnswerSink {
     assert(!this.#done, 'a request ends once');
     this.#done = true;
     const { request } = this;
+    const { nodeId, output } = this.#session;
     let response: ExtensionResponse | SentEnd;
     if (result.kind === 'done') {
       const { index, results, inTransaction } = result;
-      response = { type: 'end', request, index, nodeId: this.#nodeId, inTransaction, results };
+      response = { type: 'end', request, index, nodeId, inTransaction, results };
     } else if (result.kind === 'described') {
       response = { ...result, type: 'description', request };
     } else response = { ...result, ...result.failure, type: 'failure', request };
-    this.#output.send([encodeExtensionResponse(response)]);
-    this.#ended(this);
+    output.send([encodeExtensionResponse(response)]);
+    this.#session.ended(this);
   }
 
   #sendRows(batch: Uint8Array): void {
@@ -104,11 +100,11 @@ export class ExtensionCall implements AnswerSink {
     const statementIndex = this.#statement;
     if (batch.length < LONG_BYTES) {
       const response = { type: 'rows', request, statementIndex, batch } as const;
-      this.#output.send([encodeExtensionResponse(response)]);
+      this.#session.output.send([encodeExtensionResponse(response)]);
       return;
     }
     const ids = new ByteWriter(16).safe(request).safe(statementIndex).finish();
     const header = encodeMessageHeader(EXTENSION_RESPONSE.rows, 0, ids.length + batch.length);
-    this.#output.send([header, ids, batch]);
+    this.#session.output.send([header, ids, batch]);
   }
 }

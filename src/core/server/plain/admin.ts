@@ -8,14 +8,14 @@ const HEARTBEAT_TIMEOUT_MS = 15_000;
 const EMPTY: ClientResponse = { type: 'empty' };
 
 /**
- * Answers requests about the node and the cluster (client-protocol.md §8). Returns undefined for other requests, and a
- * promise, which never rejects, for those that need a round of consensus.
+ * Answers requests about the node and the cluster (client-protocol.md §8). Returns a promise, which never rejects, for
+ * those that need a round of consensus.
  */
 export function nodeAnswer(
   services: NodeServices,
   request: DecodedRequest,
   legacy: boolean,
-): ClientResponse | Promise<ClientResponse> | undefined {
+): ClientResponse | Promise<ClientResponse> {
   switch (request.type) {
     case 'leader': {
       // With the legacy protocol any node that knows the leader names it, whatever its role (client-protocol.md §8.1).
@@ -33,47 +33,30 @@ export function nodeAnswer(
       };
     case 'describe':
       if (request.format !== 0n) return failure(FAILURE.protocol, 'bad format version');
-      return {
-        type: 'metadata',
-        failureDomain: services.failureDomain,
-        weight: services.weight,
-      };
+      return { type: 'metadata', failureDomain: services.failureDomain, weight: services.weight };
     case 'weight':
       services.weight = request.weight;
       return EMPTY;
     case 'add':
+      return change(services, request, () => services.add(request.id, request.address));
     case 'assign':
+      return change(services, request, () => services.assign(request.id, request.role));
     case 'remove':
+      return change(services, request, () => services.remove(request.id));
     case 'transfer':
-      return membershipAnswer(services, request);
+      return change(services, request, () => services.transfer(request.id));
     default:
-      return undefined;
+      return failure(FAILURE.parse, 'unrecognized request type');
   }
 }
 
-async function membershipAnswer(
+async function change(
   services: NodeServices,
-  request: Extract<DecodedRequest, { readonly type: 'add' | 'assign' | 'remove' | 'transfer' }>,
+  { type, id }: { readonly type: string; readonly id: bigint },
+  make: () => Promise<void>,
 ): Promise<ClientResponse> {
   if (!services.isLeader()) return NOT_LEADER;
   // C stops on an assertion for id 0; only Transfer gives it a meaning (client-protocol.md §8.10, 8.11).
-  if (request.id === 0n && request.type !== 'transfer') return BAD_SERVER_ID;
-  try {
-    switch (request.type) {
-      case 'add':
-        await services.add(request.id, request.address);
-        break;
-      case 'assign':
-        await services.assign(request.id, request.role);
-        break;
-      case 'remove':
-        await services.remove(request.id);
-        break;
-      case 'transfer':
-        await services.transfer(request.id);
-    }
-    return EMPTY;
-  } catch (error) {
-    return adminFailure(error);
-  }
+  if (id === 0n && type !== 'transfer') return BAD_SERVER_ID;
+  return make().then(() => EMPTY, adminFailure);
 }

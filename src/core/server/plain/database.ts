@@ -2,7 +2,6 @@ import {
   fromUtf8,
   isNewNameAllowed,
   LIMITS,
-  QuorateError,
   utf8,
   type Value,
 } from '../../../common/base/index.ts';
@@ -28,6 +27,7 @@ export type SqlRequest = Extract<
   DecodedRequest,
   { readonly type: 'prepare' | 'exec' | 'query' | 'exec-sql' | 'query-sql' }
 >;
+type Prepare = Extract<SqlRequest, { readonly type: 'prepare' }>;
 
 /** The prepared statements of a connection. Each is only a text, which the engine compiles when it runs (M11). */
 export class PreparedTexts {
@@ -44,11 +44,9 @@ export class PreparedTexts {
   /** Returns why another text cannot be kept; undefined if it can. */
   refusal(text: string): string | undefined {
     if (this.#freeId >= this.#max) return `more than ${this.#max} prepared statements`;
-    const isTooLong =
-      this.#characters > 0 && this.#characters + text.length > LIMITS.clientMessageBytes;
-    return isTooLong
-      ? `more than ${LIMITS.clientMessageBytes} characters of prepared statements`
-      : undefined;
+    const most = LIMITS.clientMessageBytes;
+    const isTooLong = this.#characters > 0 && this.#characters + text.length > most;
+    return isTooLong ? `more than ${most} characters of prepared statements` : undefined;
   }
 
   /** The lowest free id is used next (client-protocol.md §8.5). */
@@ -81,9 +79,9 @@ export class PreparedTexts {
 
 /** The open database of a plain connection: its session at the node, and its statements. */
 export class PlainDatabase {
-  readonly name: string;
+  readonly #name: string;
   readonly session: NodeSession;
-  readonly #statements: PreparedTexts;
+  readonly statements: PreparedTexts;
   readonly #declaration: string;
   readonly #reads: SessionContext['dqliteReads'];
   #rowsAffected = 0;
@@ -94,10 +92,10 @@ export class PlainDatabase {
    * no longer be used.
    */
   constructor(context: SessionContext, name: string, declaration: string, lost: () => void) {
-    this.name = name;
+    this.#name = name;
     this.#declaration = declaration;
     this.#reads = context.dqliteReads;
-    this.#statements = new PreparedTexts(context.limits.statementsPerConnection);
+    this.statements = new PreparedTexts(context.limits.statementsPerConnection);
     this.session = context.services.openSession({
       readOnly: false,
       transactionIdleMs: context.limits.transactionIdleMs,
@@ -108,14 +106,10 @@ export class PlainDatabase {
 
   /** Returns what the node must do for the request, or the failure if no node is needed. */
   begin(request: SqlRequest): NodeRequest | ClientResponse {
-    if (request.type === 'prepare') return this.#beginPrepare(request.schema, request.sql);
+    if (request.type === 'prepare') return this.#beginPrepare(request);
     const exec = request.type === 'exec' || request.type === 'exec-sql';
-    let sql: string;
-    if ('statement' in request) {
-      const prepared = this.#statements.get(request.statement);
-      if (prepared === undefined) return NO_STATEMENT;
-      sql = prepared;
-    } else sql = request.sql;
+    const sql = 'statement' in request ? this.statements.get(request.statement) : request.sql;
+    if (sql === undefined) return NO_STATEMENT;
     const { parameters } = request;
     if (!areUsable(parameters)) return exec ? BAD_PARAMETERS : EXEC_FAILED;
     const knows = request.type === 'query-sql' ? knowsRequest(sql, parameters) : undefined;
@@ -128,27 +122,22 @@ export class PlainDatabase {
     });
   }
 
-  #beginPrepare(schema: number, sql: string): NodeRequest | ClientResponse {
+  #beginPrepare({ schema, sql }: Prepare): NodeRequest | ClientResponse {
     if (schema > 1) return failure(FAILURE.error, 'unrecognized schema version');
-    const refused = this.#statements.refusal(sql);
+    const refused = this.statements.refusal(sql);
     if (refused !== undefined) return failure(FAILURE.error, refused);
     return this.#request({ action: 'describe', sql });
   }
 
   #request(work: NodeRequest['work']): NodeRequest {
-    return unconditional(this.name, work, 'dqlite', this.#reads, this.#declaration);
-  }
-
-  /** Returns false if there is no such statement. */
-  finalize(statement: number): boolean {
-    return this.#statements.remove(statement);
+    return unconditional(this.#name, work, 'dqlite', this.#reads, this.#declaration);
   }
 
   /** Returns the response to a request that the node has answered; undefined if its rows were the response. */
   finish(request: SqlRequest, result: RequestResult): ClientResponse | undefined {
-    if (result.kind !== 'described') this.#remember(request, result.results);
+    if (result.kind !== 'described') this.#remember(request, result);
     if (result.kind === 'failed') return executionFailure(result.failure);
-    if (request.type === 'query' || request.type === 'query-sql') return undefined;
+    if (isQuery(request)) return undefined;
     if (request.type === 'prepare') return this.#prepared(request, result);
     return {
       type: 'result',
@@ -157,52 +146,45 @@ export class PlainDatabase {
     };
   }
 
-  #prepared(
-    request: Extract<SqlRequest, { readonly type: 'prepare' }>,
-    result: RequestResult,
-  ): ClientResponse {
+  #prepared(request: Prepare, result: RequestResult): ClientResponse {
     if (result.kind !== 'described') return EXEC_FAILED;
     const { description } = result;
     // Only the first statement, without the text after it.
     const text = fromUtf8(utf8(request.sql).subarray(0, description.tail));
     const rest = request.sql.slice(text.length);
-    if (request.schema === 0 && statementStart(rest) < rest.length) {
-      return STATEMENT_TAIL;
-    }
+    if (request.schema === 0 && statementStart(rest) < rest.length) return STATEMENT_TAIL;
     return {
       type: 'stmt',
       db: 0,
-      statement: this.#statements.add(text),
+      statement: this.statements.add(text),
       parameters: description.parameters.length,
       tail: request.schema === 0 ? undefined : description.tail,
     };
   }
 
   /** The counters stay as the last statement left them (§8.6). A reader does not know them and returns zeroes. */
-  #remember(
-    request: SqlRequest,
-    results: Extract<RequestResult, { readonly kind: 'done' }>['results'],
-  ): void {
+  #remember(request: SqlRequest, { results }: Exclude<RequestResult, { kind: 'described' }>): void {
     // Only the results of a batch are encoded, and this protocol has no batches.
     const last = results instanceof Uint8Array ? undefined : results.at(-1);
     if (last === undefined) return;
     const { rowsAffected, lastInsertRowid } = last;
-    const isQuery = request.type === 'query' || request.type === 'query-sql';
-    if (isQuery && rowsAffected === 0 && lastInsertRowid === 0n) return;
+    if (isQuery(request) && rowsAffected === 0 && lastInsertRowid === 0n) return;
     this.#rowsAffected = rowsAffected;
     this.#lastInsertRowid = lastInsertRowid;
   }
 }
 
+export function isQuery({ type }: SqlRequest): boolean {
+  return type === 'query' || type === 'query-sql';
+}
+
 /** Returns why a database of this name cannot be opened; undefined if it can. Only existing ones may have any name. */
-export function refuseName(
-  name: string,
-  lengthMax: number,
-  exists: () => boolean,
-): string | undefined {
+export function refuseName({ services, limits }: SessionContext, name: string): string | undefined {
+  const lengthMax = limits.databaseNameBytes;
   if (name === '') return 'a database needs a name';
   if (isNewNameAllowed(name, lengthMax)) return undefined;
-  if (utf8(name).length <= NAME_BYTES_MAX && exists()) return undefined;
+  if (utf8(name).length <= NAME_BYTES_MAX && services.status().databases.includes(name))
+    return undefined;
   return (
     `a database name has 1 to ${lengthMax} letters, digits, ".", "_" or "-" and neither begins with "." ` +
     'nor ends with "-wal" or "-journal"'
@@ -211,24 +193,18 @@ export function refuseName(
 
 /**
  * Returns the declaration in the `vfs` text of a plain client's Open, `volatile;q=DIGITS`; '' = none. C nodes ignore
- * that text. Throws QuorateError SCHEMA_BAD_REQUEST, so that no mistake counts as none.
+ * that text. undefined = it is malformed, which must not count as none.
  */
-export function openDeclaration(vfs: string): string {
+export function openDeclaration(vfs: string): string | undefined {
   const field = vfs.split(';').find((each) => each.startsWith('q='));
-  if (field === undefined) return '';
-  const declaration = field.slice(2);
-  if (/^[0-9a-f]{32}$/.test(declaration)) return declaration;
-  throw new QuorateError(
-    'SCHEMA_BAD_REQUEST',
-    "the q= of an Open has the 32 digits of a declaration, as the answer to 'register' gives them",
-  );
+  return field === undefined ? '' : /^q=([0-9a-f]{32})$/.exec(field)?.[1];
 }
 
 /**
  * Returns the request about the schema in `select quorate_knows(CLIENT, RELEASE, MIGRATION)`, with which drivers such
  * as go-dqlite's declare the newest migration that they know. undefined = an ordinary statement.
  */
-export function knowsRequest(sql: string, parameters: readonly Value[]): string | undefined {
+function knowsRequest(sql: string, parameters: readonly Value[]): string | undefined {
   if (!KNOWS.test(sql)) return undefined;
   const [id, release, name] = parameters.map((value) => (typeof value === 'string' ? value : ''));
   return JSON.stringify({ op: 'knows', id, release, name });

@@ -71,12 +71,11 @@ export function executionFailure({ code, rawCode, message }: RequestFailure): Fa
       return failure(plain, 'not authorized');
     case FAILURE.busy:
       return failure(plain, 'database is locked');
-    default:
+    case FAILURE.error:
       // C has no failures of the schema, so the text begins with our code, for programs and people.
-      return failure(
-        plain,
-        plain === FAILURE.error && OF_SCHEMA.test(code) ? `${code}: ${message}` : message,
-      );
+      return failure(plain, OF_SCHEMA.test(code) ? `${code}: ${message}` : message);
+    default:
+      return failure(plain, message);
   }
 }
 

@@ -1,4 +1,4 @@
-import { assert, DecodeError, PAGE_SIZE_BYTES, QuorateError } from '../../../common/base/index.ts';
+import { assert, DecodeError, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import {
   type ClientResponse,
   type DecodedRequest,
@@ -17,7 +17,13 @@ import {
   TOO_MANY_CONNECTIONS,
 } from '../context.ts';
 import { nodeAnswer } from './admin.ts';
-import { openDeclaration, PlainDatabase, refuseName, type SqlRequest } from './database.ts';
+import {
+  isQuery,
+  openDeclaration,
+  PlainDatabase,
+  refuseName,
+  type SqlRequest,
+} from './database.ts';
 import { FAILURE, failure, NO_DATABASE, NO_STATEMENT, NOT_LEADER } from './failure.ts';
 
 /** With this many waiting requests, or this many bytes in them, nothing more is read from the connection. */
@@ -35,6 +41,11 @@ const SCHEMAS: ReadonlySet<number> = new Set([
 
 const NOT_ADMITTED = failure(FAILURE.busy, TOO_MANY_CONNECTIONS);
 const DUMP_ELSEWHERE = failure(FAILURE.error, 'Dump needs a connection without the extension');
+const NOTHING_TO_DUMP = failure(FAILURE.databaseNotFound, 'database does not exists');
+const BAD_DECLARATION = failure(
+  FAILURE.error,
+  "the q= of an Open has the 32 digits of a declaration, as the answer to 'register' gives them",
+);
 
 /** A request at the node, and the database that was open when it came. */
 interface Asked {
@@ -139,12 +150,8 @@ export class PlainSession implements AnswerSink {
     } else this.#run(request);
   }
 
-  #send(response: ClientResponse): void {
-    this.#output.send([encodeClientResponse(response)]);
-  }
-
   #finish(response: ClientResponse | undefined): void {
-    if (response !== undefined) this.#send(response);
+    if (response !== undefined) this.#output.send([encodeClientResponse(response)]);
     this.#busy = false;
     this.#pump();
   }
@@ -172,35 +179,24 @@ export class PlainSession implements AnswerSink {
         else if (!this.#output.admit()) this.#finish(NOT_ADMITTED);
         else this.#dump(request.name).catch((error: unknown) => this.#output.end(String(error)));
         return;
-      default:
-        this.#node(request);
+      default: {
+        const answer = nodeAnswer(this.#context.services, request, this.#output.isLegacy);
+        if (answer instanceof Promise) answer.then((response) => this.#finish(response));
+        else this.#finish(answer);
+      }
     }
   }
 
-  #node(request: DecodedRequest): void {
-    const answer = nodeAnswer(this.#context.services, request, this.#output.isLegacy);
-    if (answer instanceof Promise) answer.then((response) => this.#finish(response));
-    else this.#finish(answer ?? failure(FAILURE.parse, 'unrecognized request type'));
-  }
-
   #open(name: string, vfs: string): ClientResponse {
-    const { services, limits } = this.#context;
-    if (!services.isLeader()) return NOT_LEADER;
+    if (!this.#context.services.isLeader()) return NOT_LEADER;
     if (this.#database !== undefined) {
       return failure(FAILURE.busy, 'a database for this connection is already open');
     }
     if (!this.#output.admit()) return NOT_ADMITTED;
-    const refused = refuseName(name, limits.databaseNameBytes, () =>
-      services.status().databases.includes(name),
-    );
+    const refused = refuseName(this.#context, name);
     if (refused !== undefined) return failure(FAILURE.cannotOpen, refused);
-    let declaration: string;
-    try {
-      declaration = openDeclaration(vfs);
-    } catch (error) {
-      if (!(error instanceof QuorateError)) throw error;
-      return failure(FAILURE.error, error.message);
-    }
+    const declaration = openDeclaration(vfs);
+    if (declaration === undefined) return BAD_DECLARATION;
     const lost = (): void => this.#lost(database);
     const database: PlainDatabase = new PlainDatabase(this.#context, name, declaration, lost);
     this.#database = database;
@@ -217,19 +213,17 @@ export class PlainSession implements AnswerSink {
 
   #finalize(statement: number): ClientResponse {
     if (this.#database === undefined) return NO_DATABASE;
-    return this.#database.finalize(statement) ? { type: 'empty' } : NO_STATEMENT;
+    return this.#database.statements.remove(statement) ? { type: 'empty' } : NO_STATEMENT;
   }
 
   #sql(request: SqlRequest): void {
     const database = this.#database;
-    if (!this.#context.services.isLeader()) {
-      this.#finish(NOT_LEADER);
-      return;
-    }
-    if (database === undefined || Number(request.db) !== 0) {
-      this.#finish(NO_DATABASE);
-      return;
-    }
+    if (!this.#context.services.isLeader()) this.#finish(NOT_LEADER);
+    else if (database === undefined || Number(request.db) !== 0) this.#finish(NO_DATABASE);
+    else this.#submit(request, database);
+  }
+
+  #submit(request: SqlRequest, database: PlainDatabase): void {
     const work = database.begin(request);
     if ('type' in work) {
       this.#finish(work);
@@ -274,8 +268,7 @@ export class PlainSession implements AnswerSink {
     this.#owed = 0;
     if (database !== this.#database) database.session.close();
     const response = database.finish(request, result);
-    const isQuery = request.type === 'query' || request.type === 'query-sql';
-    const dropped = isQuery && this.#interrupted;
+    const dropped = isQuery(request) && this.#interrupted;
     // A statement without columns returns no batch of rows.
     if (response === undefined && !dropped && !this.#hasRows) this.#sendRows(noRows());
     this.#finish(dropped ? undefined : response);
@@ -284,27 +277,42 @@ export class PlainSession implements AnswerSink {
   async #dump(name: string): Promise<void> {
     this.isDumping = true;
     const image = await this.#context.services.image(name);
-    if (image === undefined) {
-      this.isDumping = false;
-      this.#finish(failure(FAILURE.databaseNotFound, 'database does not exists'));
-      return;
-    }
-    if (this.#closed) {
-      // The node keeps the pages until somebody reads or returns them.
-      await image.chunks().return?.();
-      return;
-    }
-    for await (const part of dumpParts(name, image)) {
-      if (this.#closed) return;
-      this.#output.send([part]);
-      while (!this.#closed && this.#output.bufferedBytes >= OUTPUT_HIGH_BYTES) {
-        await new Promise<void>((resolve) => {
-          this.#wakeDump = resolve;
-        });
-      }
-    }
+    // The node keeps the pages until somebody reads or returns them.
+    if (this.#closed) await image?.chunks().return?.();
+    else if (image !== undefined) await this.#sendFiles(name, image);
     this.isDumping = false;
-    this.#finish(undefined);
+    this.#finish(image === undefined ? NOTHING_TO_DUMP : undefined);
+  }
+
+  /**
+   * Sends the Files response with the image of a database and an empty WAL (client-protocol.md §8.12). It goes in parts,
+   * so that the whole image is never in memory. The parts are one message of known length, so all must be sent.
+   */
+  async #sendFiles(name: string, image: DatabaseImage): Promise<void> {
+    const sizeBytes = image.pages * PAGE_SIZE_BYTES;
+    const [head, tail] = encodeFilesParts([
+      { name, sizeBytes },
+      { name: `${name}-wal`, sizeBytes: 0 },
+    ]);
+    await this.#sendPart(head);
+    let left = sizeBytes;
+    for await (const chunk of image.chunks()) {
+      if (this.#closed) return;
+      left -= chunk.length;
+      await this.#sendPart(chunk);
+    }
+    assert(left === 0, () => `the image of ${name} lacks ${left} bytes`);
+    await this.#sendPart(tail);
+  }
+
+  /** Resolves when the client has taken enough, or is gone. */
+  async #sendPart(part: Uint8Array): Promise<void> {
+    this.#output.send([part]);
+    while (!this.#closed && this.#output.bufferedBytes >= OUTPUT_HIGH_BYTES) {
+      await new Promise<void>((resolve) => {
+        this.#wakeDump = resolve;
+      });
+    }
   }
 }
 
@@ -313,24 +321,4 @@ function noRows(): Uint8Array {
   const writer = new RowSetWriter();
   writer.beginFirst([], []);
   return writer.end(false);
-}
-
-/**
- * Returns the Files response with the image of a database and an empty WAL, in parts (client-protocol.md §8.12), so the
- * whole image is never in memory. The parts are one message of known length, so all of them must be sent.
- */
-async function* dumpParts(name: string, image: DatabaseImage): AsyncGenerator<Uint8Array> {
-  const sizeBytes = image.pages * PAGE_SIZE_BYTES;
-  const [head, tail] = encodeFilesParts([
-    { name, sizeBytes },
-    { name: `${name}-wal`, sizeBytes: 0 },
-  ]);
-  yield head;
-  let left = sizeBytes;
-  for await (const chunk of image.chunks()) {
-    left -= chunk.length;
-    yield chunk;
-  }
-  assert(left === 0, () => `the image of ${name} lacks ${left} bytes`);
-  yield tail;
 }
