@@ -1,7 +1,7 @@
 import { must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { SnapshotDecoder } from '../../common/wire/index.ts';
-import { type DirectoryPicture, openSnapshotContent, type StoredSnapshot } from '../log/index.ts';
-import type { PagePlace, Replay, StoredDatabase } from './replay.ts';
+import { type DirectoryPicture, openSnapshotContent } from '../log/index.ts';
+import type { LogPlace, PagePlace, Replay, StoredDatabase } from './replay.ts';
 
 const CHUNK_PAGES = 64;
 
@@ -19,100 +19,89 @@ export interface PageChunk {
 export async function* databaseImages(
   picture: DirectoryPicture,
   replay: Replay,
-  isWanted: (database: StoredDatabase) => boolean,
+  isWanted: (database: StoredDatabase) => boolean = () => true,
 ): AsyncGenerator<PageChunk> {
-  const { snapshot, files } = replay;
-  const wanted = new Map(replay.databases.filter(isWanted).map((each) => [each.name, each]));
-  if (snapshot !== undefined) {
-    for await (const { isLast, ...run } of snapshotImages(picture, snapshot, wanted)) {
-      const end = isLast ? run.database.pages + 1 : run.first + run.images.length;
-      yield* newestImages(picture, files, run, end);
-      if (isLast) wanted.delete(run.database.name);
-    }
-  }
-  for (const database of wanted.values()) {
-    yield* newestImages(picture, files, { database, first: 1, images: [] }, database.pages + 1);
-  }
-}
-
-interface PageRun {
-  readonly database: StoredDatabase;
-  readonly first: number;
-  readonly images: readonly Uint8Array[];
-}
-
-/** Returns the pages from `first` to before `end`. Newer images in the log replace those of the snapshot. */
-async function* newestImages(
-  picture: DirectoryPicture,
-  files: readonly string[],
-  { database, first, images }: PageRun,
-  end: number,
-): AsyncGenerator<PageChunk> {
-  const count = Math.min(end, database.pages + 1) - first;
-  for (let at = 0; at < count; at += CHUNK_PAGES) {
-    const chunk = new Uint8Array(Math.min(CHUNK_PAGES, count - at) * PAGE_SIZE_BYTES);
-    const pages = chunk.length / PAGE_SIZE_BYTES;
-    for (let i = 0, run = 1; i < pages; i += run, run = 1) {
-      const number = first + at + i;
-      const place = database.place(number);
-      // Pages that were written together are adjacent, so one call reads them all.
-      while (i + run < pages && follows(place, database.place(number + run), run)) run++;
-      const target = chunk.subarray(i * PAGE_SIZE_BYTES, (i + run) * PAGE_SIZE_BYTES);
-      if (place instanceof Uint8Array) target.set(place);
-      else if (place !== undefined) {
-        // The picture keeps its files open, so this costs nothing.
-        const file = await picture.open(must(files[place.file], 'a file without a name'), 'read');
-        await file.read(place.offset, target);
-      } else if (number <= database.snapshotPages) {
-        target.set(must(images[at + i], 'a lost page'));
+  const wanted = replay.databases.filter(isWanted);
+  const snapshot = snapshotImages(picture, replay, wanted);
+  let older: Uint8Array[] = [];
+  try {
+    for (const database of wanted) {
+      for (let first = 1; first <= database.pages; first += CHUNK_PAGES) {
+        const pages = Math.min(CHUNK_PAGES, database.pages - first + 1);
+        const images = new Uint8Array(pages * PAGE_SIZE_BYTES);
+        for (let i = 0; i < pages && first + i <= database.snapshotPages; i++) {
+          if (older.length === 0) older = must((await snapshot.next()).value, 'a lost page');
+          images.set(must(older.shift()), i * PAGE_SIZE_BYTES);
+        }
+        await readChanged(picture, replay, { database, first, images });
+        yield { database, first, images };
       }
     }
-    yield { database, first: first + at, images: chunk };
+    // The snapshot is checked at its end.
+    await snapshot.next();
+  } finally {
+    await snapshot.return(undefined);
   }
 }
 
-function follows(
-  first: PagePlace | undefined,
-  next: PagePlace | undefined,
-  pages: number,
-): boolean {
-  if (first === undefined || next === undefined) return false;
-  if (first instanceof Uint8Array || next instanceof Uint8Array) return false;
+/** Replaces the images in a chunk by newer ones, where there are any. */
+async function readChanged(
+  picture: DirectoryPicture,
+  { files }: Replay,
+  { database, first, images }: PageChunk,
+): Promise<void> {
+  const pages = images.length / PAGE_SIZE_BYTES;
+  for (let i = 0, run = 1; i < pages; i += run, run = 1) {
+    const place = database.place(first + i);
+    if (place instanceof Uint8Array) images.set(place, i * PAGE_SIZE_BYTES);
+    else if (place !== undefined) {
+      // Pages that were written together are adjacent, so one call reads them all.
+      while (i + run < pages && follows(place, database.place(first + i + run), run)) run++;
+      // The picture keeps its files open, so this costs nothing.
+      const file = await picture.open(must(files[place.file], 'a file without a name'), 'read');
+      await file.read(
+        place.offset,
+        images.subarray(i * PAGE_SIZE_BYTES, (i + run) * PAGE_SIZE_BYTES),
+      );
+    }
+  }
+}
+
+function follows(first: LogPlace, next: PagePlace | undefined, pages: number): boolean {
+  if (next === undefined || next instanceof Uint8Array) return false;
   return next.file === first.file && next.offset === first.offset + pages * PAGE_SIZE_BYTES;
 }
 
-/** Returns the main images of a snapshot in order. The content of its WAL part is already known. */
+/**
+ * Returns the first `snapshotPages` images of each database, some at a time. The databases are in the snapshot's order.
+ * The content of its WAL part is already known.
+ */
 async function* snapshotImages(
   picture: DirectoryPicture,
-  snapshot: StoredSnapshot,
-  wanted: ReadonlyMap<string, StoredDatabase>,
-): AsyncGenerator<PageRun & { readonly isLast: boolean }> {
-  let database: StoredDatabase | undefined;
-  let first = 1;
-  let images: Uint8Array[] = [];
-  const ready: (PageRun & { readonly isLast: boolean })[] = [];
-  const flush = (isLast: boolean): void => {
-    if (database === undefined || (images.length === 0 && !isLast)) return;
-    ready.push({ database, first, images, isLast });
-    first += images.length;
-    images = [];
-  };
+  { snapshot }: Replay,
+  databases: readonly StoredDatabase[],
+): AsyncGenerator<Uint8Array[], undefined> {
+  if (snapshot === undefined) return;
+  const counts = new Map(databases.map(({ name, snapshotPages }) => [name, snapshotPages]));
+  const images: Uint8Array[] = [];
+  let next = 1;
+  let last = 0;
   const decoder = new SnapshotDecoder({
     database(name) {
-      database = wanted.get(name);
-      first = 1;
+      next = 1;
+      last = counts.get(name) ?? 0;
     },
     page(number, image) {
-      const isNext = database !== undefined && number === first + images.length;
-      if (isNext) images.push(image.slice());
+      if (number !== next || number > last) return;
+      images.push(image.slice());
+      next++;
     },
-    end: () => flush(true),
+    end: () => undefined,
   });
   const { chunks } = await openSnapshotContent(picture, snapshot);
   for await (const chunk of chunks) {
     decoder.write(chunk);
-    flush(false);
-    yield* ready.splice(0);
+    if (images.length > 0) yield images.splice(0);
   }
   decoder.finish();
 }

@@ -101,7 +101,8 @@ export class FileReplay {
     if (size.pages === 0) throw new DecodeError(`the beginning of the database ${name} is missing`);
     const database = known ?? (await this.#create(name));
     for (const { number, image } of all) {
-      if (number <= size.pages) await this.#put(database.file, number, image);
+      if (number > size.pages) continue;
+      await database.file.write((number - 1) * PAGE_SIZE_BYTES, [await this.#read(image)]);
     }
     // Pages may be missing at the end of the file. They are empty then.
     if (size.pages !== database.pages) await database.file.truncate(size.pages * PAGE_SIZE_BYTES);
@@ -115,13 +116,10 @@ export class FileReplay {
     return database;
   }
 
-  async #put(file: DiskFile, number: number, image: Image): Promise<void> {
-    let bytes = image;
-    if (typeof bytes === 'number') {
-      const read = new Uint8Array(PAGE_SIZE_BYTES);
-      await this.#waiting?.read(bytes * PAGE_SIZE_BYTES, read);
-      bytes = read;
-    }
-    await file.write((number - 1) * PAGE_SIZE_BYTES, [bytes]);
+  async #read(image: Image): Promise<Uint8Array> {
+    if (typeof image !== 'number') return image;
+    const bytes = new Uint8Array(PAGE_SIZE_BYTES);
+    await this.#waiting?.read(image * PAGE_SIZE_BYTES, bytes);
+    return bytes;
   }
 }

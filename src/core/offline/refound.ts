@@ -59,11 +59,7 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
       const writer = await log.beginInstall(info, snapshotContentBytes(databases));
       try {
         await writer.write(encodeSnapshotHeader(databases.length));
-        for await (const { database, first, images } of databaseImages(
-          picture,
-          replay,
-          () => true,
-        )) {
+        for await (const { database, first, images } of databaseImages(picture, replay)) {
           if (first === 1) await writer.write(encodeSnapshotDatabase(database));
           await writer.write(images);
           donePages += images.length / PAGE_SIZE_BYTES;

@@ -10,8 +10,14 @@ import { decodeCommand, type FramesCommand, SnapshotDecoder } from '../../common
 import type { SnapshotSink, StoredSnapshot } from '../log/index.ts';
 import { headerPages, sizeAfterUpdate } from '../pages/index.ts';
 
-/** Place of a page image: a file of the log by its number, and the offset in it; or the image itself. */
-export type PagePlace = { readonly file: number; readonly offset: number } | Uint8Array;
+/** A file of the log by its number, and the offset in it. */
+export interface LogPlace {
+  readonly file: number;
+  readonly offset: number;
+}
+
+/** Place of a page image in the log, or the image itself. */
+export type PagePlace = LogPlace | Uint8Array;
 
 /** Offsets in a segment are smaller. */
 const FILE_FACTOR = 2 ** 33;
@@ -35,7 +41,7 @@ export class StoredDatabase {
     this.#images.set(pageNumber, image);
   }
 
-  written(pageNumber: number, file: number, offset: number): void {
+  written(pageNumber: number, { file, offset }: LogPlace): void {
     this.#places.set(pageNumber, file * FILE_FACTOR + offset);
   }
 
@@ -89,23 +95,12 @@ export class TransactionParts<Page> {
   }
 }
 
-interface WrittenPage {
-  readonly number: number;
-  readonly file: number;
-  readonly offset: number;
-}
-
-export interface KnownMembers {
-  readonly index: number;
-  readonly members: readonly Member[];
-}
-
 /** Finds the databases of a directory and the places of their pages, as the state machine would (fsm.md §4, §5). */
 export class Replay implements SnapshotSink {
   /** Files of the log with pages, by number. */
   readonly files: string[] = [];
   /** Configurations in the snapshot and in the log after it, newest last. */
-  readonly configurations: KnownMembers[] = [];
+  readonly configurations: { readonly index: number; readonly members: readonly Member[] }[] = [];
   /** The snapshot with which the log begins. */
   snapshot: StoredSnapshot | undefined;
   readonly #end: number;
@@ -113,7 +108,7 @@ export class Replay implements SnapshotSink {
   #decoder: SnapshotDecoder | undefined;
   /** Index of the last entry that counts. */
   applied = 0;
-  readonly #parts = new TransactionParts<WrittenPage>();
+  readonly #parts = new TransactionParts<LogPlace & { readonly number: number }>();
   /** Whether the snapshot is to replace the log of another history, after an interrupted installation (S14). */
   #isReplaced = false;
 
@@ -192,9 +187,7 @@ export class Replay implements SnapshotSink {
       return;
     }
     database.resize(pages);
-    for (const { number, file: from, offset } of all) {
-      if (number <= pages) database.written(number, from, offset);
-    }
+    for (const page of all) if (page.number <= pages) database.written(page.number, page);
     this.#databases.set(name, database);
   }
 }
