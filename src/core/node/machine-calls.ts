@@ -2,6 +2,7 @@ import {
   AssertionError,
   assert,
   type ChangedPages,
+  IdTable,
   type Port,
   QuorateError,
   type StoredPages,
@@ -15,19 +16,14 @@ type ReplyOf<K> = Extract<Reply, { readonly kind: K }>;
 /** A pinned state of all databases, or of one. Read it to the end or release it. */
 export type Cut = ReplyOf<'cut'>;
 
-interface Waiting {
-  resolve(reply: Reply): void;
-  reject(error: Error): void;
-}
-
 /** Questions to the SQL thread with one answer each. */
 export class MachineCalls {
   readonly #port: Port<ToMachine, FromMachine>;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new IdTable<{ resolve(reply: Reply): void; reject(error: Error): void }>();
   #id = 0;
   #failed: Error | undefined;
   /** Messages other than answers that arrived before there was a node. */
-  #early: FromMachine[] = [];
+  readonly #early: FromMachine[] = [];
 
   /** Receives messages from the port until `attach`. */
   constructor(port: Port<ToMachine, FromMachine>) {
@@ -42,15 +38,11 @@ export class MachineCalls {
   /** `handler` now receives the messages of the port, first the earlier ones, and passes answers to `reply`. */
   attach(handler: (message: FromMachine) => void): void {
     this.#port.onMessage(handler);
-    const early = this.#early;
-    this.#early = [];
-    for (const message of early) handler(message);
+    for (const message of this.#early.splice(0)) handler(message);
   }
 
   reply(reply: Reply): void {
-    const waiting = this.#waiting.get(reply.id);
-    this.#waiting.delete(reply.id);
-    waiting?.resolve(reply);
+    this.#waiting.take(reply.id)?.resolve(reply);
   }
 
   /** All unanswered questions fail with NODE_STOPPED. */
@@ -60,9 +52,8 @@ export class MachineCalls {
 
   #fail(error: Error): void {
     this.#failed ??= error;
-    const waiting = [...this.#waiting.values()];
+    for (const { reject } of this.#waiting.values()) reject(error);
     this.#waiting.clear();
-    for (const one of waiting) one.reject(error);
   }
 
   nextId(): number {
@@ -81,7 +72,7 @@ export class MachineCalls {
   ): Promise<ReplyOf<K>> {
     const { id } = question;
     const reply = await new Promise<Reply>((resolve, reject) => {
-      assert(!this.#waiting.has(id), () => `question ${id} is open`);
+      assert(this.#waiting.get(id) === undefined, () => `question ${id} is open`);
       if (this.#failed !== undefined) throw this.#failed;
       this.#waiting.set(id, { resolve, reject });
       this.#port.post(question, transfer);

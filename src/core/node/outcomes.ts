@@ -16,7 +16,7 @@ export class OutcomeQuery {
   /** Only `settle` changes it. */
   fate: Fate | undefined;
   #seen: Fate | undefined;
-  #askers: ((fate: Fate) => void)[] = [];
+  readonly #askers: ((fate: Fate) => void)[] = [];
 
   constructor(index: LogIndex, term: Term) {
     this.index = index;
@@ -49,9 +49,7 @@ export class OutcomeQuery {
   settle(fate: Fate): void {
     if (this.fate !== undefined) return;
     this.fate = fate;
-    const askers = this.#askers;
-    this.#askers = [];
-    for (const answer of askers) answer(fate);
+    for (const answer of this.#askers.splice(0)) answer(fate);
   }
 }
 
@@ -92,9 +90,7 @@ export class OutcomeTracker {
 
   /** Nothing more can be learned, for example because the node stops. */
   abandon(): void {
-    const watches = this.#watches;
-    this.#watches = [];
-    for (const query of watches) query.settle(UNKNOWN);
+    for (const query of this.#watches.splice(0)) query.settle(UNKNOWN);
   }
 }
 

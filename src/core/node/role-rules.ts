@@ -98,11 +98,8 @@ function byPreference(members: readonly MemberState[], used: ReadonlySet<bigint>
 
 /** Members of the largest failure domain come first, within it those of the highest weight (roles-and-app.md §3.5). */
 function byCrowding(members: readonly MemberState[]): MemberState[] {
-  const sizes = new Map<bigint, number>();
-  for (const member of members) {
-    sizes.set(member.failureDomain, (sizes.get(member.failureDomain) ?? 0) + 1);
-  }
-  const size = (member: MemberState) => sizes.get(member.failureDomain) ?? 0;
+  const size = ({ failureDomain }: MemberState): number =>
+    members.filter((member) => member.failureDomain === failureDomain).length;
   return members.toSorted(
     (a, b) =>
       size(b) - size(a) || compare(a.failureDomain, b.failureDomain) || compare(b.weight, a.weight),
@@ -110,7 +107,7 @@ function byCrowding(members: readonly MemberState[]): MemberState[] {
 }
 
 function compare(a: bigint, b: bigint): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  return Math.sign(Number(a - b));
 }
 
 function change(role: Role, candidates: readonly MemberState[]): RoleChange | undefined {

@@ -31,11 +31,10 @@ export class MemberMemory {
     if (known?.start.birth !== start.birth) {
       this.#remembered.set(id, { start, acknowledged: logIndex(0), abilities });
     } else {
-      const newer = start.starts > known.start.starts ? start : undefined;
-      if (start.starts < known.start.starts) return;
-      if (newer === undefined && abilities === known.abilities) return;
+      const isNewer = start.starts > known.start.starts;
+      if (start.starts < known.start.starts || (!isNewer && abilities === known.abilities)) return;
       // An old copy of the directory may have been started equally often, so the known start stays.
-      this.#remembered.set(id, { ...known, start: newer ?? known.start, abilities });
+      this.#remembered.set(id, { ...known, start: isNewer ? start : known.start, abilities });
     }
     this.#write(true);
   }

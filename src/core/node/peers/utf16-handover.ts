@@ -2,6 +2,9 @@ import type { NodeId, Term } from '../../../common/base/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from './other-members.ts';
 
+const UNREADABLE =
+  'a database has UTF-16 text, which Quorate cannot open: statements on it fail on every Quorate node';
+
 interface LeadingNode extends NodeContext {
   readonly epochs: { readonly led: boolean };
   readonly databases: ReadonlySet<string>;
@@ -23,6 +26,8 @@ export class Utf16Handover {
   }
 
   unreadable(database: string): void {
+    this.#node.options.logger('warn', UNREADABLE, { database });
+    this.#node.emit({ kind: 'unreadable', database });
     this.#unreadable.add(database);
     this.look();
   }
@@ -33,11 +38,10 @@ export class Utf16Handover {
     const { isLeader, epochs, raft, members, databases, otherMembers, options } = this.#node;
     if (!isLeader || !epochs.led || raft.term === this.#triedIn) return;
     if (![...this.#unreadable].some((name) => databases.has(name))) return;
-    const heir = members.find(({ id, role }) => role === 'voter' && otherMembers.isC(id));
-    if (heir === undefined) return;
+    const to = members.find(({ id, role }) => role === 'voter' && otherMembers.isC(id))?.id;
+    if (to === undefined) return;
     this.#triedIn = raft.term;
     const { logger } = options;
-    const { id: to } = heir;
     logger('info', 'leadership moves to a C node, which can read a UTF-16 database', { to });
     this.#node.changes.transfer(to).catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error);

@@ -49,9 +49,8 @@ export class OwnTransaction {
 
   /** Called when the SQL thread has lent the turn to write. The transaction has then seen the version `observed`. */
   borrowed(database: string, lent: LentVersion, observed: Observed): void {
-    if (this.fork !== undefined) this.fork.grant(lent);
-    else
-      this.fork = must(this.#forks.write(database, lent), 'a lent version of an unknown database');
+    this.fork?.grant(lent);
+    this.fork ??= must(this.#forks.write(database, lent), 'a lent version of an unknown database');
     this.observed = observed;
   }
 

@@ -8,12 +8,7 @@ export interface RouteQuestion {
   /** This node is the leader and not handing leadership over. */
   readonly leader: boolean;
   readonly request: Pick<NodeRequest, 'work' | 'consistency'>;
-  readonly session:
-    | {
-        readonly readOnly: boolean;
-        readonly state: SessionState;
-      }
-    | undefined;
+  readonly session: { readonly readOnly: boolean; readonly state: SessionState } | undefined;
   /** Threads that have answered `redirect` so far. */
   readonly redirectedBy: readonly Place[];
   /** This node knows that everything the session has seen is committed. */

@@ -1,4 +1,4 @@
-import { assert, type LogIndex, type Term } from '../../../common/base/index.ts';
+import { assert, type LogIndex, must, type Term } from '../../../common/base/index.ts';
 import type { Observed } from '../../machine/index.ts';
 import {
   DROPPED,
@@ -46,7 +46,6 @@ interface Epoch {
   readonly epoch: number;
   readonly baseIndex: LogIndex;
   readonly databases: Map<string, DatabaseSeals>;
-  live: boolean;
 }
 
 /** Records which seals of which leadership were appended, published or dropped (M2). */
@@ -64,13 +63,10 @@ export class SealTracker {
   begin(epoch: number, baseIndex: LogIndex): void {
     assert(this.#current === undefined, () => `epoch ${epoch} begins before the last one ended`);
     assert(!this.#epochs.has(epoch), () => `epoch ${epoch} begins twice`);
-    const created = { epoch, baseIndex, databases: new Map(), live: true };
-    this.#current = created;
-    this.#epochs.set(epoch, created);
-    for (const old of this.#epochs.keys()) {
-      if (this.#epochs.size <= EPOCHS) break;
-      this.#epochs.delete(old);
-    }
+    this.#current = { epoch, baseIndex, databases: new Map() };
+    this.#epochs.set(epoch, this.#current);
+    const [oldest] = this.#epochs.keys();
+    if (this.#epochs.size > EPOCHS) this.#epochs.delete(oldest);
   }
 
   /** Whether a seal belongs to the current epoch and follows the last accepted one of its database (N2). */
@@ -81,21 +77,16 @@ export class SealTracker {
   }
 
   accept(seal: LiveSeal): void {
-    assert(
-      this.isNext(seal.epoch, seal.database, seal.sequence),
-      'a seal out of order was accepted',
-    );
-    assert(!this.#live.has(seal.index), () => `two seals at ${seal.index}`);
-    const databases = this.#current?.databases;
-    let seals = databases?.get(seal.database);
-    if (seals === undefined) {
-      seals = new DatabaseSeals();
-      databases?.set(seal.database, seals);
-    }
-    this.#live.set(seal.index, seal);
+    const { epoch, database, sequence, index } = seal;
+    assert(this.isNext(epoch, database, sequence), 'a seal out of order was accepted');
+    assert(!this.#live.has(index), () => `two seals at ${index}`);
+    const { databases } = must(this.#current);
+    const seals = databases.get(database) ?? new DatabaseSeals();
+    databases.set(database, seals);
+    this.#live.set(index, seal);
     if (!seal.isLast) return;
-    seals.accepted = seal.sequence;
-    seals.indexes.push(seal.index);
+    seals.accepted = sequence;
+    seals.indexes.push(index);
   }
 
   /** Returns the live seal that is published with the entry at `index`, its last one. */
@@ -108,10 +99,7 @@ export class SealTracker {
     );
     this.#live.delete(index);
     const seals = this.#current?.databases.get(seal.database);
-    assert(
-      seals !== undefined && seals.published + 1 === seal.sequence,
-      'seals committed out of order',
-    );
+    assert(seals?.published === seal.sequence - 1, 'seals committed out of order');
     if (!seal.isLast) return seal;
     seals.published = seal.sequence;
     if (seals.published - seals.first > 2 * REMEMBERED) {
@@ -131,7 +119,6 @@ export class SealTracker {
       current.databases.get(seal.database)?.undecided.set(seal.sequence, query);
     }
     this.#live.clear();
-    current.live = false;
     this.#current = undefined;
   }
 
@@ -148,7 +135,7 @@ export class SealTracker {
       // too short.
       return { state: 'published', index: seals.indexes[Math.max(0, sequence - seals.first)] };
     }
-    if (epoch.live) return PENDING;
+    if (epoch === this.#current) return PENDING;
     const query = seals?.undecided.get(sequence);
     if (query === undefined) return DROPPED;
     return query.fate ?? { state: 'undecided', query };

@@ -8,7 +8,7 @@ import {
 } from '../../machine/index.ts';
 import type { Lender, NodeRequest, RequestResult } from '../contract.ts';
 
-/* What requests and their answers tell, and answers that the node makes itself. */
+/* Functions that inspect requests and answers, and statements that the node makes itself. */
 
 /** Whether the text had several statements. It may then have ended one transaction and begun another. */
 export function isOfSeveral(end: RequestEnd): boolean {

@@ -4,8 +4,6 @@ import * as failures from './failures.ts';
 import type { RequestContext, RequestNode } from './request-context.ts';
 import type { ReadCondition } from './routing.ts';
 
-/* What a read waits for before it runs. */
-
 /**
  * Time after which a read that waits for its session's index asks the leader whether that exists, in ms. It doubles
  * each time. The question also makes the leader tell everybody its commit index, and sooner from then on.
@@ -35,6 +33,7 @@ export interface WaitingRead {
   fail(reason: RequestFailure): void;
 }
 
+/** Runs a read once its condition holds. */
 export function awaitVersion(
   context: RequestContext,
   read: WaitingRead,

@@ -47,15 +47,9 @@ export class SnapshotRestore implements SnapshotSink {
   async placed({ index }: SnapshotInfo, databases: readonly PlacedDatabase[]): Promise<boolean> {
     this.#id = this.#calls.nextId();
     this.#calls.post({ kind: 'restore-begin', id: this.#id, index, placed: databases });
-    this.bytes = 0;
-    for (const { places } of databases) this.bytes += places.length * PAGE_SIZE_BYTES;
-    try {
-      await this.check();
-      return true;
-    } catch (error) {
-      if (error instanceof QuorateError && error.code === 'RESTORE_FAILED') return false;
-      throw error;
-    }
+    this.bytes = databases.reduce((sum, { places }) => sum + places.length * PAGE_SIZE_BYTES, 0);
+    const { error } = await this.#calls.ask('restored', { kind: 'restore-check', id: this.#id });
+    return error === undefined;
   }
 
   async chunk(bytes: Uint8Array<ArrayBuffer>): Promise<void> {
