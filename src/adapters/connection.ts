@@ -69,7 +69,7 @@ export class AdapterConnection {
   #transaction: Transaction | undefined;
   /** Name of the savepoint that has begun the transaction, if one has. */
   #outermost: string | undefined;
-  /** Returns what is lost if the connection is given back now. */
+  /** Error that tells what the program loses if the connection is given back now. */
   #loses: QuorateError | undefined;
   /** Table that is being rebuilt, within the open transaction if there is one. */
   #copied: string | undefined;
@@ -98,7 +98,7 @@ export class AdapterConnection {
     return this.#transaction ?? this.#held ?? this.#database;
   }
 
-  /** `cancel` ends the statement if it `isCancellable`. */
+  /** Runs a statement. With `isCancellable`, `cancel` can end it. */
   async execute<R>(
     sql: string,
     values: Parameters,
@@ -256,7 +256,7 @@ export class AdapterConnection {
     return rows;
   }
 
-  /** Its rows have no prototype of their own either. */
+  /** Yields plain rows, like those of `execute`. */
   async *stream<R>(
     sql: string,
     values: readonly unknown[],
@@ -315,8 +315,8 @@ export class AdapterConnection {
 }
 
 /**
- * Unless it says otherwise, a transaction may write: one that began by reading would fail if another one wrote
- * meanwhile. READONLY is the word of libSQL.
+ * A transaction writes unless its BEGIN says otherwise, since one that began by reading would fail if another one wrote
+ * meanwhile. READONLY is libSQL's keyword.
  */
 function modeOf([, kind, readonly]: RegExpExecArray): TransactionMode {
   if (readonly !== undefined) return 'read';
@@ -380,7 +380,7 @@ function adapterResult<R>({
 }
 
 /**
- * Returns a row without a prototype. Of several columns with one name the last one counts, and blobs are buffers, as in
+ * Returns a row as a plain object. Of several columns with one name the last one counts, and blobs are buffers, as in
  * SQLite drivers.
  */
 function plainRow(row: Row, columns: readonly string[]): unknown {

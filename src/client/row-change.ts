@@ -2,9 +2,9 @@ import type { Value } from '../common/base/public.ts';
 
 /** Options of `Database.changes` for changed rows. */
 export interface RowChangesOptions {
-  /** The tables whose rows are told. */
+  /** Tables whose changed rows are reported. */
   readonly rows: readonly string[];
-  /** Begins behind the change with this `index`; 0: with all rows that are there. Default: now. */
+  /** Starts after the change with this `index`. 0 starts with all existing rows. Default: now. */
   readonly after?: number | undefined;
   /** Ends the loop with an error when it is aborted. */
   readonly signal?: AbortSignal | undefined;
@@ -12,11 +12,11 @@ export interface RowChangesOptions {
 
 /** One changed row. A value of more than 1 MB is missing in it. */
 export interface RowChange {
-  /** Where to go on after this change. 0 while the rows are told that are there. */
+  /** Pass this as `after` to continue after this change. 0 while existing rows are being reported. */
   readonly index: number;
   readonly table: string;
-  /** Null for a row that is new. */
+  /** Null for an inserted row. */
   readonly old: Readonly<Record<string, Value>> | null;
-  /** Null for one that was deleted. */
+  /** Null for a deleted row. */
   readonly new: Readonly<Record<string, Value>> | null;
 }

@@ -1,10 +1,10 @@
-/** Until when. */
+/** Limits of one call. */
 interface TokenCall {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
 }
 
-/** What a token opens. */
+/** The rights of a token. */
 export interface TokenOptions {
   /** A database, or a pattern such as `'customer-*'`. `'*'` also opens metrics and the dashboard. */
   readonly databases: string;
@@ -22,6 +22,6 @@ export interface Tokens {
   /** Makes a token and returns its text, which cannot be read again. Throws TOKEN_EXISTS. */
   add(name: string, options: TokenOptions, call?: TokenCall): Promise<string>;
   list(call?: TokenCall): Promise<TokenInfo[]>;
-  /** Takes a token back: the next request with it is refused. Throws TOKEN_NOT_FOUND. */
+  /** Revokes a token: the next request with it is refused. Throws TOKEN_NOT_FOUND. */
   remove(name: string, call?: TokenCall): Promise<void>;
 }

@@ -26,7 +26,7 @@ const FIND = 'select digest, databases, read_only from token where id = ?';
 const REMOVE = 'delete from token where name = ?';
 const ID_BYTES = 8;
 const SECRET_BYTES = 32;
-/** The id finds the token, so that only checksums are compared, which can take the same time for all that are wrong. */
+/** A token is looked up by the id in its text. So only checksums are compared, which can be done in constant time. */
 const TEXT = /^quorate_([0-9a-f]{16})_[0-9a-f]{64}$/;
 const NAME = /^[^\p{C}]{1,100}$/u;
 const FIND_MS = 5_000;

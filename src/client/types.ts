@@ -552,7 +552,7 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    */
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**
-   * Tells each changed row, in order, from any node. The first call has the database log the changes of these tables.
+   * Yields each changed row, in order, from any node. The first call makes the database log changes of these tables.
    * @example for await (const { table, old, new: row } of db.changes({ rows: ['item'] })) console.log(table, old, row);
    */
   changes(options: RowChangesOptions): AsyncIterableIterator<RowChange>;

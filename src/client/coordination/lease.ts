@@ -267,7 +267,7 @@ export class Leases {
   }
 }
 
-/** Returns the locks of a database that are held. Every replica can tell. */
+/** Returns the locks of a database that are held. Any replica can answer. */
 export async function heldLocks(
   database: Pick<Database, 'query'>,
   options?: CallOptions,

@@ -67,7 +67,7 @@ export class Dispatcher {
     }
   }
 
-  /** undefined = the leader. */
+  /** Returns the address of the node to try; undefined = the leader. */
   #choose({ readFrom }: Task, failed: readonly string[]): string | undefined {
     if (readFrom !== undefined && readFrom !== 'any') return readFrom;
     const { local } = this.#tracker;

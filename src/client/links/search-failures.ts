@@ -28,7 +28,7 @@ export class SearchFailures {
     this.#failures.set(address, { reason: claim.self ? 'is not ready to lead yet' : known });
   }
 
-  /** In one line. */
+  /** Returns the reasons of all servers in one line. */
   describe(servers: readonly string[]): string {
     const each = servers.map(
       (server) => `${server}: ${this.#failures.get(server)?.reason ?? 'no answer yet'}`,
