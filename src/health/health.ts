@@ -5,12 +5,11 @@ import {
   type Answer,
   type Asked,
   answerOf,
-  type Leader,
   leaderOf,
   type MemberAnswer,
   statesOf,
 } from './answer.ts';
-import { hindranceOf, joinAnew, refusal } from './hindrance.ts';
+import { hindranceOf, joinAnew, type Look, refusal } from './hindrance.ts';
 import { outlookOf } from './outlook.ts';
 import { type Verdict, verdictOf } from './verdict.ts';
 
@@ -56,13 +55,14 @@ const CLOCK_MS = 10_000;
 export function judge({ members, answers }: Asked): ClusterHealth {
   const states = statesOf(answers.values());
   const leader = leaderOf({ members, answers });
+  const backup = newestBackup(states);
   const look: Look = {
     members,
     leader,
     isServed: hasMajority(members, answers),
     hasHeard: leader?.state !== undefined && hasHeardMajority(leader.state),
     options: shownOptions(states),
-    backup: newestBackup(states),
+    lastBackup: backup?.last ?? '',
   };
   const known = members
     .toSorted((one, other) => (one.address < other.address ? -1 : 1))
@@ -72,26 +72,9 @@ export function judge({ members, answers }: Asked): ClusterHealth {
     .map(([address, answer]) => strangerAt(address, answer, members));
   const all = [...known, ...strangers];
   const refused = [...answers.values()].filter(({ kind }) => kind === 'refused').length;
-  const { isServed } = look;
-  const verdict = verdictOf(known, { hasLeader: leader !== undefined, isServed, refused });
-  return {
-    ...verdict,
-    ok: verdict.ok && all.every(({ problem }) => problem === undefined),
-    members: all,
-    backup: look.backup,
-  };
-}
-
-/** What is known of the cluster when a member is judged, besides the member's own answer. */
-interface Look {
-  readonly members: readonly Member[];
-  readonly leader: Leader | undefined;
-  readonly isServed: boolean;
-  /** Whether the leader has heard a majority. */
-  readonly hasHeard: boolean;
-  /** See `shownOptions`. */
-  readonly options: string;
-  readonly backup: ClusterHealth['backup'];
+  const verdict = verdictOf(known, look, refused);
+  const ok = verdict.ok && all.every(({ problem }) => problem === undefined);
+  return { ...verdict, ok, members: all, backup };
 }
 
 /**
@@ -137,26 +120,14 @@ function hasMajority(members: readonly Member[], answers: Asked['answers']): boo
   return 2 * there.length > voters.length;
 }
 
-function memberHealth(
-  { id, address, role }: Member,
-  answer: MemberAnswer,
-  look: Look,
-): MemberHealth {
-  const { leader, members, isServed, hasHeard, options } = look;
+function memberHealth(member: Member, answer: MemberAnswer, look: Look): MemberHealth {
+  const { id, address, role } = member;
+  const { leader } = look;
   const told = toldBy(answer);
   const state = answer.kind === 'state' ? answer.state : undefined;
   const follower = leader?.state?.followers.find((each) => each.id === id);
   const lag = id === leader?.state?.id ? 0 : follower?.lag;
-  const others = members.filter((other) => other.id !== id).map((other) => other.address);
-  const join = others.length === 0 ? '' : ` --join ${others.join(',')}`;
-  const hindrance = hindranceOf(answer, {
-    role,
-    isServed,
-    hasLeader: leader !== undefined,
-    replication: hasHeard ? follower?.state : undefined,
-    others,
-    replacement: `quorate start --dir NEW-DIRECTORY --address ${address}${join}${options}`,
-  });
+  const hindrance = hindranceOf(member, answer, look);
   return {
     ...told,
     id,
@@ -184,19 +155,15 @@ function toldBy(answer: MemberAnswer) {
 }
 
 /** Returns what is wrong with a member that still does its part. */
-function complaintOf(
-  state: NodeStatusReport,
-  lag: number,
-  { backup, leader }: Look,
-): string | undefined {
+function complaintOf(state: NodeStatusReport, lag: number, look: Look): string | undefined {
   const behind = `is ${lag} entries behind: wait; if that grows, its disk or network is too slow`;
   const { last = '', problem = '' } = state.backup ?? {};
   // Another member has made a backup since then. This one learns of it with its next attempt.
-  const isOver = last < (backup?.last ?? '');
+  const isOver = last < look.lastBackup;
   const complaints = [
     ...(lag > LAG_MAX ? [behind] : []),
     ...outlookOf(state).map(({ text }) => text),
-    ...clockComplaint(state, leader?.state),
+    ...clockComplaint(state, look.leader?.state),
     ...programComplaint(state),
     ...(problem === '' || isOver ? [] : [`says that ${problem}`]),
   ];

@@ -1,16 +1,18 @@
-import type { Role } from '../common/base/index.ts';
-import type { MemberAnswer } from './answer.ts';
+import type { Member } from '../common/base/index.ts';
+import type { Leader, MemberAnswer } from './answer.ts';
 
-/** What is known of a member besides its own answer, to say what to do about it. */
-export interface Circumstances {
-  readonly role: Role;
+/** What is known of the cluster when a member is judged, besides the member's own answer. */
+export interface Look {
+  readonly members: readonly Member[];
+  readonly leader: Leader | undefined;
+  /** Whether there is a majority, starting nodes included. */
   readonly isServed: boolean;
-  readonly hasLeader: boolean;
-  /** Its state according to the leader, see `NodeStatus.followers`; undefined if unknown. */
-  readonly replication: string | undefined;
-  readonly others: readonly string[];
-  /** Command that replaces this member. */
-  readonly replacement: string;
+  /** Whether the leader has heard a majority. */
+  readonly hasHeard: boolean;
+  /** Options of the command line that a new member needs. */
+  readonly options: string;
+  /** Name of the newest scheduled backup; '' = none. */
+  readonly lastBackup: string;
 }
 
 /** Returns how a node becomes a new member. Its data stays in the old directory. */
@@ -19,31 +21,37 @@ export function joinAnew(others: readonly string[]): string {
 }
 
 /** Returns why a member does not store what the leader sends, and what to do; undefined = it does. */
-export function hindranceOf(answer: MemberAnswer, around: Circumstances): string | undefined {
+export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): string | undefined {
+  const { members, leader, isServed, hasHeard, options } = look;
+  const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
   switch (answer.kind) {
-    case 'none':
-      return `does not answer (${answer.reason}): start it again; ${ifLost(around)}`;
+    case 'none': {
+      const join = others.length === 0 ? '' : ` --join ${others.join(',')}`;
+      const ifLost = `if its disk or machine is lost, this takes its place there, or on a new machine that has its address: quorate start --dir NEW-DIRECTORY --address ${member.address}${join}${options}`;
+      return `does not answer (${answer.reason}): start it again; ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
+    }
     case 'other': {
       const start = 'If that of the member still exists, start it on that; else';
       const takesOver = 'where that was started with --join, it takes its place within seconds';
-      return `is not there: node ${answer.id}, which uses another directory, has its address. ${start} ${around.isServed ? takesOver : WAIT_FOR_MAJORITY}`;
+      return `is not there: node ${answer.id}, which uses another directory, has its address. ${start} ${isServed ? takesOver : WAIT_FOR_MAJORITY}`;
     }
     case 'starting':
       return 'is starting: wait';
     case 'refused':
-      return refusal(answer.reason, around.isServed);
+      return refusal(answer.reason, isServed);
     case 'state':
       if (answer.state.quarantined) {
-        return `may have lost data, so it has no vote: ${around.hasLeader ? `stop it, ${joinAnew(around.others)}` : RECOVER}`;
+        return `may have lost data, so it has no vote: ${leader ? `stop it, ${joinAnew(others)}` : RECOVER}`;
       }
       if (answer.state.diskFull) {
         return 'has a full disk and stores no writes: make room outside its data directory, or enlarge its volume; it goes on by itself';
       }
   }
   // Spares get no data and are never heard.
-  if (around.role === 'spare') return undefined;
-  if (around.replication === 'snapshot') return 'gets a snapshot from the leader: wait';
-  if (around.replication !== 'silent') return undefined;
+  if (member.role === 'spare' || !hasHeard) return undefined;
+  const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
+  if (replication === 'snapshot') return 'gets a snapshot from the leader: wait';
+  if (replication !== 'silent') return undefined;
   return 'is not heard by the leader, though it answers here: look at the network between the two';
 }
 
@@ -69,8 +77,3 @@ const WAIT_FOR_MAJORITY =
   'a node with a new directory cannot take its place before there is a majority again';
 const RECOVER =
   'start all other members; if no leader comes of that, or there are no others, stop it and run: quorate recover DIRECTORY';
-
-function ifLost({ isServed, replacement }: Circumstances): string {
-  if (!isServed) return WAIT_FOR_MAJORITY;
-  return `if its disk or machine is lost, this takes its place there, or on a new machine that has its address: ${replacement}`;
-}

@@ -1,4 +1,5 @@
 import type { Role } from '../common/base/index.ts';
+import type { Look } from './hindrance.ts';
 
 export interface Verdict {
   readonly ok: boolean;
@@ -17,45 +18,35 @@ interface Counted {
   readonly stores: boolean;
 }
 
-const NOTHING = { ok: false, reads: false, writes: false } as const;
-
-/**
- * `isServed`: starting nodes included, there is a majority. `refused`: number of nodes that were not heard because
- * certificates do not match.
- */
-export function verdictOf(
-  members: readonly Counted[],
-  { hasLeader, isServed, refused }: { hasLeader: boolean; isServed: boolean; refused: number },
-): Verdict {
+/** `refused` is the number of nodes that were not heard because certificates do not match. */
+export function verdictOf(members: readonly Counted[], look: Look, refused: number): Verdict {
   const voters = members.filter(({ role }) => role === 'voter');
   const majority = Math.floor(voters.length / 2) + 1;
   const answering = voters.filter(({ answers }) => answers).length;
   const storing = voters.filter(({ stores }) => stores).length;
   const count = `${answering} of ${voters.length} voters answer`;
   if (refused > 0 && (members.length === 0 || answering < majority)) {
-    return {
-      ...NOTHING,
-      summary: `NOT KNOWN: ${refused} nodes answer only to the --cert and --key of their cluster`,
-    };
+    return nothingWorks(
+      `NOT KNOWN: ${refused} nodes answer only to the --cert and --key of their cluster`,
+    );
   }
   if (members.length === 0) {
-    return { ...NOTHING, summary: 'no node that answers is a member of a cluster' };
+    return nothingWorks('no node that answers is a member of a cluster');
   }
-  if (answering < majority && isServed) {
-    return { ...NOTHING, summary: `nodes are STARTING, so nothing can be written yet: ${count}` };
+  if (answering < majority && look.isServed) {
+    return nothingWorks(`nodes are STARTING, so nothing can be written yet: ${count}`);
   }
   if (answering < majority) {
-    return {
-      ...NOTHING,
-      summary: `NO MAJORITY: ${count}, ${majority} are needed. Nothing can be written. Start the others with their directories; if they are lost for good: quorate recover DIRECTORY, on a machine that is left`,
-    };
+    return nothingWorks(
+      `NO MAJORITY: ${count}, ${majority} are needed. Nothing can be written. Start the others with their directories; if they are lost for good: quorate recover DIRECTORY, on a machine that is left`,
+    );
   }
-  if (!hasLeader) {
-    return { ...NOTHING, summary: `NO LEADER at this moment, so nothing can be written: ${count}` };
+  if (look.leader === undefined) {
+    return nothingWorks(`NO LEADER at this moment, so nothing can be written: ${count}`);
   }
   if (storing < majority) {
     const needed = `${storing} of ${voters.length} voters store what is new, ${majority} are needed`;
-    return { ...NOTHING, reads: true, summary: `NOTHING CAN BE WRITTEN: ${needed}. Reads work` };
+    return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads work`), reads: true };
   }
   const works = { reads: true, writes: true, ok: storing === voters.length };
   if (voters.length === 1) {
@@ -67,4 +58,8 @@ export function verdictOf(
   const spare = storing - majority;
   const summary = `reads and writes work; ${storing} of ${voters.length} voters do their part, and ${spare || 'NONE'} of them may fail`;
   return { ...works, summary };
+}
+
+function nothingWorks(summary: string): Verdict {
+  return { ok: false, reads: false, writes: false, summary };
 }
