@@ -48,8 +48,8 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
       `the election timeout must be ${LIMITS.electionTimeoutMinMs} ms or more, not ${election}: leases of leaders are nearly as long`,
     );
   }
-  const readers = options.readers ?? 2;
-  if (!Number.isInteger(readers) || readers < 1 || readers > 16) {
+  const { readers = 2 } = options;
+  if (readers > 16) {
     throw new QuorateError(
       'OPTIONS',
       `readers must be a whole number from 1 to 16, not ${readers}`,

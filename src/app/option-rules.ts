@@ -20,8 +20,6 @@ import type {
 } from './options.ts';
 import { PAGE_MEMORY_MIN } from './threads/page-memory.ts';
 
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
-const isPositive = (value: unknown): boolean => isCount(value) && value !== 0;
 const isText = (value: unknown): boolean => typeof value === 'string' && value !== '';
 const isId = (value: unknown): boolean =>
   typeof value === 'bigint' && value > 0n && value < 1n << 64n;
@@ -32,67 +30,55 @@ const isHttpUrl = (value: unknown): boolean =>
 
 const TEXT: OptionRule = ['a text that is not empty', isText];
 const ADDRESS: OptionRule = ["a text 'HOST:PORT'", isText];
-const COUNT: OptionRule = ['a whole number, 0 or more', isCount];
-const POSITIVE: OptionRule = ['a whole number, 1 or more', isPositive];
+const COUNT: OptionRule = atLeast(0, 'a whole number, 0 or more');
+const POSITIVE: OptionRule = atLeast(1, 'a whole number, 1 or more');
 const SWITCH: OptionRule = ['true or false', (value) => typeof value === 'boolean'];
 const KEY: OptionRule = ['the text of a key file', (value) => typeof value === 'string'];
 
-const OPTIONS: OptionRules<NodeOptions> = {
-  dir: TEXT,
+/** Options of every node, temporary or not. */
+const COMMON = {
   address: ADDRESS,
-  moved: SWITCH,
-  bind: ADDRESS,
-  id: ['a bigint from 1n to 2n ** 64n - 1n', isId],
   join: [
     "an array of addresses: ['HOST:PORT']",
     (value) => Array.isArray(value) && value.every(isText),
   ],
-  start: oneWord('auto', 'bootstrap', 'wait'),
+  id: ['a bigint from 1n to 2n ** 64n - 1n', isId],
   roles: ["'manual' or { voters, standbys }", (value) => value === 'manual' || isObject(value)],
-  failureDomain: COUNT,
-  weight: COUNT,
   electionTimeoutMs: POSITIVE,
   heartbeatMs: POSITIVE,
   snapshot: ['{ threshold, trailing }', isObject],
+  dqliteReads: oneWord('linearizable', 'lease'),
+  rows: oneWord('indexed', 'plain'),
+  limits: ['an object with names of docs/limits.md', isObject],
+  signal: ['an AbortSignal', (value) => value instanceof AbortSignal],
+  log: A_FUNCTION,
+} satisfies Record<string, OptionRule>;
+
+const TEMPORARY: OptionRules<TemporaryNodeOptions> = { temporary: SWITCH, ...COMMON };
+
+const OPTIONS: OptionRules<NodeOptions> = {
+  dir: TEXT,
+  ...COMMON,
+  moved: SWITCH,
+  bind: ADDRESS,
+  start: oneWord('auto', 'bootstrap', 'wait'),
+  failureDomain: COUNT,
+  weight: COUNT,
   encryptionKey: KEY,
   threads: SWITCH,
   readers: POSITIVE,
-  dqliteReads: oneWord('linearizable', 'lease'),
-  rows: oneWord('indexed', 'plain'),
-  memoryBytes: [
-    `a number of bytes, ${PAGE_MEMORY_MIN} (32 MiB) or more`,
-    (value) => isCount(value) && Number(value) >= PAGE_MEMORY_MIN,
-  ],
-  limits: ['an object with names of docs/limits.md', isObject],
+  memoryBytes: atLeast(PAGE_MEMORY_MIN, `a number of bytes, ${PAGE_MEMORY_MIN} (32 MiB) or more`),
   http: ["{ address: 'HOST:PORT' }", isObject],
   backup: ["{ everyMs, to: DIRECTORY or 's3://BUCKET/PREFIX' }", isObject],
   tls: ['{ cert, key, ca }', isObject],
   insecure: SWITCH,
-  signal: ['an AbortSignal', (value) => value instanceof AbortSignal],
-  log: A_FUNCTION,
   temporary: SWITCH,
-};
-
-const TEMPORARY: OptionRules<TemporaryNodeOptions> = {
-  temporary: SWITCH,
-  address: OPTIONS.address,
-  join: OPTIONS.join,
-  id: OPTIONS.id,
-  roles: OPTIONS.roles,
-  electionTimeoutMs: OPTIONS.electionTimeoutMs,
-  heartbeatMs: OPTIONS.heartbeatMs,
-  snapshot: OPTIONS.snapshot,
-  dqliteReads: OPTIONS.dqliteReads,
-  rows: OPTIONS.rows,
-  limits: OPTIONS.limits,
-  signal: OPTIONS.signal,
-  log: OPTIONS.log,
 };
 
 const RESTORE: OptionRules<RestoreOptions> = {
   dir: TEXT,
   address: ADDRESS,
-  id: ['a bigint from 1n to 2n ** 64n - 1n', isId],
+  id: COMMON.id,
   databases: [
     'an object with a file for each name of a database: { app: FILE }',
     (value) =>
@@ -100,7 +86,7 @@ const RESTORE: OptionRules<RestoreOptions> = {
   ],
   encryptionKey: KEY,
   allowUnusable: SWITCH,
-  signal: ['an AbortSignal', (value) => value instanceof AbortSignal],
+  signal: COMMON.signal,
   progress: A_FUNCTION,
 };
 
@@ -120,10 +106,7 @@ const HTTP: OptionRules<HttpOptions> = {
   url: ["a URL: 'http://HOST:PORT'", isHttpUrl],
 };
 const BACKUP: OptionRules<BackupSchedule> = {
-  everyMs: [
-    'a number of milliseconds, 1000 or more',
-    (value) => isCount(value) && Number(value) >= 1_000,
-  ],
+  everyMs: atLeast(1_000, 'a number of milliseconds, 1000 or more'),
   to: ["a directory or 's3://BUCKET/PREFIX'", isText],
   keep: POSITIVE,
   log: SWITCH,
@@ -209,6 +192,10 @@ function checkObject(
     const isSecret = secret || ['tls', 'encryptionKey'].includes(name);
     checkOption(prefix + name, value, rule, isSecret ? kindOf : shownValue);
   }
+}
+
+function atLeast(least: number, form: string): OptionRule {
+  return [form, (value) => Number.isSafeInteger(value) && Number(value) >= least];
 }
 
 function isObject(value: unknown): value is object {
