@@ -1,22 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import type { StatsFs } from 'node:fs';
-import {
-  mkdir,
-  open,
-  opendir,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  rmdir,
-  stat,
-  statfs,
-  unlink,
-} from 'node:fs/promises';
+import * as fs from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { QuorateError } from '../../common/base/index.ts';
-import { codeOf } from '../error-code.ts';
+import { codeOf, isDiskFull } from '../error-code.ts';
 import { isLogFile } from './log-files.ts';
 import { backupName, type Manifest, parseBackupName } from './manifest.ts';
 import { type BackupFolder, type BackupPlace, manifestFirst } from './place.ts';
@@ -31,23 +19,21 @@ const FREE_PART = 0.1;
 /** Backups in a directory that several nodes may share. */
 export class DirectoryPlace implements BackupPlace {
   readonly url: string;
-  readonly #path: string;
   readonly encryptionKey: string | undefined;
 
   constructor(path: string, encryptionKey?: string) {
     this.encryptionKey = encryptionKey;
-    this.#path = resolve(path);
-    this.url = this.#path;
+    this.url = resolve(path);
   }
 
   async mount(): Promise<string> {
     // Some systems mount a disk only when its directory is read.
-    const directory = await opendir(this.#path).catch(() => undefined);
+    const directory = await fs.opendir(this.url).catch(() => undefined);
     await directory?.close();
-    let point = this.#path;
+    let point = this.url;
     let device: number | undefined;
-    for (let path = this.#path; ; path = dirname(path)) {
-      const { dev = device } = (await stat(path).catch(() => undefined)) ?? {};
+    for (let path = this.url; ; path = dirname(path)) {
+      const { dev = device } = (await fs.stat(path).catch(() => undefined)) ?? {};
       if (device !== undefined && dev !== device) return point;
       device = dev;
       point = path;
@@ -60,11 +46,11 @@ export class DirectoryPlace implements BackupPlace {
       const folders: BackupFolder[] = [];
       // Folders are read one at a time. Each call to a storage server that does not answer blocks one of four threads,
       // which also write the log of this node.
-      for (const entry of await readdir(this.#path, { withFileTypes: true })) {
+      for (const entry of await fs.readdir(this.url, { withFileTypes: true })) {
         if (!entry.isDirectory()) continue;
         // Folders of other programs may have any number of files, so they are not read.
-        const isBackup = parseBackupName(entry.name) !== undefined;
         const { name } = entry;
+        const isBackup = parseBackupName(name) !== undefined;
         folders.push(isBackup ? await this.#folder(name) : { name, files: new Map() });
       }
       return folders;
@@ -77,14 +63,14 @@ export class DirectoryPlace implements BackupPlace {
     after?: string,
   ): Promise<BackupFolder | undefined> {
     return await this.#run('read', async () => {
-      const isThere = (await stat(join(this.#path, name)).catch(ignore('ENOENT')))?.isDirectory();
+      const isThere = (await fs.stat(join(this.url, name)).catch(ignore('ENOENT')))?.isDirectory();
       return isThere === true ? await this.#folder(name, after !== undefined) : undefined;
     });
   }
 
   async write(folder: string, file: string, bytes: Uint8Array<ArrayBuffer>): Promise<void> {
     await this.#run('written', () =>
-      writeLogFile(join(this.#path, folder), file, sealed(bytes, this.encryptionKey)),
+      writeLogFile(join(this.url, folder), file, sealed(bytes, this.encryptionKey)),
     );
   }
 
@@ -96,8 +82,8 @@ export class DirectoryPlace implements BackupPlace {
       if (!['EACCES', 'EPERM'].includes(codeOf(error))) return ignore('ENOENT')(error);
       isForbidden = true;
     };
-    const path = join(this.#path, name);
-    for (const entry of (await readdir(path, { withFileTypes: true }).catch(pass)) ?? []) {
+    const path = join(this.url, name);
+    for (const entry of (await fs.readdir(path, { withFileTypes: true }).catch(pass)) ?? []) {
       const file = entry.name;
       // A log may have thousands of files, and nobody needs their sizes.
       if (entry.isFile() && isLogFile(file)) {
@@ -106,7 +92,7 @@ export class DirectoryPlace implements BackupPlace {
       }
       if (isLogOnly) continue;
       // A file that has disappeared meanwhile, such as a journal of SQLite, is ignored.
-      const info = await stat(join(path, file)).catch(pass);
+      const info = await fs.stat(join(path, file)).catch(pass);
       // Storage servers put folders of their own into every folder.
       if (info?.isFile() === true) files.set(file, info.size);
     }
@@ -114,19 +100,19 @@ export class DirectoryPlace implements BackupPlace {
   }
 
   text(folder: string, file: string): Promise<string> {
-    return this.#run('read', () => readFile(join(this.#path, folder, file), 'utf8'));
+    return this.#run('read', () => fs.readFile(join(this.url, folder, file), 'utf8'));
   }
 
   local(folder: string, file: string): Promise<string> {
-    return Promise.resolve(join(this.#path, folder, file));
+    return Promise.resolve(join(this.url, folder, file));
   }
 
   async stage(key: string): Promise<string> {
-    const staged = join(this.#path, `${key}${STAGED}`);
+    const staged = join(this.url, `${key}${STAGED}`);
     await this.#run('written', async () => {
       await this.#make();
-      await rm(staged, { recursive: true, force: true });
-      await mkdir(staged, { mode: 0o700 });
+      await fs.rm(staged, { recursive: true, force: true });
+      await fs.mkdir(staged, { mode: 0o700 });
     });
     return staged;
   }
@@ -137,14 +123,13 @@ export class DirectoryPlace implements BackupPlace {
    */
   async #make(): Promise<void> {
     try {
-      await mkdir(this.#path, { mode: 0o700 });
+      await fs.mkdir(this.url, { mode: 0o700 });
     } catch (error) {
       if (codeOf(error) === 'EEXIST') return;
       if (codeOf(error) !== 'ENOENT') throw error;
-      const missing = dirname(this.#path);
       throw new QuorateError(
         'FILE_FAILED',
-        `${this.url} cannot be made, since ${missing} is not there: mount its disk, or make that if it needs none`,
+        `${this.url} cannot be made, since ${dirname(this.url)} is not there: mount its disk, or make that if it needs none`,
       );
     }
   }
@@ -155,27 +140,27 @@ export class DirectoryPlace implements BackupPlace {
       await confirm();
       await syncDirectory(staged);
       // This fails if a folder with files has this name.
-      await rename(staged, join(this.#path, name));
-      await syncDirectory(this.#path);
+      await fs.rename(staged, join(this.url, name));
+      await syncDirectory(this.url);
     });
   }
 
   async remove({ name, files }: BackupFolder): Promise<void> {
-    const path = join(this.#path, name);
+    const path = join(this.url, name);
     await this.#run('written', async () => {
       // If a folder could not be read, its files are unknown, and none is removed.
       for (const file of manifestFirst(files)) {
-        await unlink(join(path, file)).catch(ignore('ENOENT'));
+        await fs.unlink(join(path, file)).catch(ignore('ENOENT'));
       }
-      await rmdir(path).catch(ignore('ENOENT', 'ENOTEMPTY', 'EEXIST'));
+      await fs.rmdir(path).catch(ignore('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     });
   }
 
   async removeStaged(keyPrefix: string): Promise<void> {
     await this.#run('written', async () => {
-      for (const name of await readdir(this.#path)) {
+      for (const name of await fs.readdir(this.url)) {
         if (!name.startsWith(keyPrefix) || !name.endsWith(STAGED)) continue;
-        await rm(join(this.#path, name), { recursive: true, force: true });
+        await fs.rm(join(this.url, name), { recursive: true, force: true });
       }
     });
   }
@@ -185,31 +170,22 @@ export class DirectoryPlace implements BackupPlace {
       return await work();
     } catch (error) {
       if (error instanceof QuorateError) throw error;
-      throw directoryError(this.url, doing, error);
+      const code = isDiskFull(error) ? 'DISK_FULL' : 'FILE_FAILED';
+      const why = CURES[codeOf(error)] ?? String(error);
+      throw new QuorateError(code, `${this.url} cannot be ${doing}: ${why}`, { cause: error });
     }
   }
 }
 
 const CURES: Readonly<Record<string, string>> = {
+  ENOSPC: 'its disk is full; make room there, or keep fewer backups',
+  EDQUOT: 'its disk is full; make room there, or keep fewer backups',
   ENOENT: 'it does not exist; check whether its disk is mounted',
   ENOTDIR: 'it is no directory; name one',
   EACCES: 'this user may not do that; run this as its owner, or give it to this user',
   EPERM: 'this user may not do that; run this as its owner, or give it to this user',
   EROFS: 'its disk can only be read; mount it so that it can be written, or name another directory',
 };
-
-function directoryError(path: string, doing: string, error: unknown): QuorateError {
-  const code = codeOf(error);
-  const isFull = code === 'ENOSPC' || code === 'EDQUOT';
-  const why = isFull
-    ? 'its disk is full; make room there, or keep fewer backups'
-    : (CURES[code] ?? String(error));
-  return new QuorateError(
-    isFull ? 'DISK_FULL' : 'FILE_FAILED',
-    `${path} cannot be ${doing}: ${why}`,
-    { cause: error },
-  );
-}
 
 function ignore(...codes: readonly string[]): (error: unknown) => undefined {
   return (error) => {
@@ -227,21 +203,19 @@ export function leavesRoom(
 
 /** Writes a file of the log. The file gets its name only when it is complete and durable. */
 async function writeLogFile(directory: string, name: string, bytes: Uint8Array): Promise<void> {
-  if (!leavesRoom(await statfs(directory), bytes.length)) {
-    const why = 'its disk is nearly full, and the rest is kept free for other data';
-    const cure = 'make room there, keep fewer backups, or turn this log off (--backup-log off)';
+  if (!leavesRoom(await fs.statfs(directory), bytes.length)) {
     throw new QuorateError(
       'DISK_FULL',
-      `the log of backups is not written to ${directory}: ${why}; ${cure}`,
+      `the log of backups is not written to ${directory}: its disk is nearly full, and the rest is kept free for other data; make room there, keep fewer backups, or turn this log off (--backup-log off)`,
     );
   }
   const path = join(directory, name);
   const partial = `${path}.${randomBytes(4).toString('hex')}${STAGED}`;
   try {
     await writeDurable(partial, bytes);
-    await rename(partial, path);
+    await fs.rename(partial, path);
   } catch (error) {
-    await unlink(partial).catch(() => undefined);
+    await fs.unlink(partial).catch(() => undefined);
     throw error;
   }
   await syncDirectory(directory);
@@ -249,7 +223,7 @@ async function writeLogFile(directory: string, name: string, bytes: Uint8Array):
 
 /** Writes a new file. Its content is durable when this resolves, and its name when the directory was synced. */
 export async function writeDurable(path: string, content: string | Uint8Array): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
+  const file = await fs.open(path, 'wx', 0o600);
   try {
     await file.writeFile(content);
     await file.sync();
@@ -261,7 +235,7 @@ export async function writeDurable(path: string, content: string | Uint8Array): 
 /** Makes the names in a directory durable, if the system can. */
 async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return;
-  const directory = await open(path, 'r');
+  const directory = await fs.open(path, 'r');
   try {
     await directory.sync();
   } catch (error) {

@@ -72,14 +72,14 @@ export class S3Client {
         ...(after === undefined ? {} : { 'start-after': `${prefix}${after}` }),
         ...(token === undefined ? {} : { 'continuation-token': token }),
       };
-      const text = await this.#text('GET', undefined, { query, signal });
+      const { text } = await this.#request('GET', undefined, { query, signal });
       const decode = /<EncodingType>url</.test(text) ? decodeKey : decodeXml;
       for (const [, object = ''] of text.matchAll(/<Contents>(.*?)<\/Contents>/gs)) {
-        const key = decode(field(object, 'Key') ?? '');
+        const key = decode(field(object, 'Key'));
         objects.push({ key: key.slice(prefix.length), bytes: Number(field(object, 'Size')) });
       }
       const isCut = field(text, 'IsTruncated') === 'true';
-      const next = isCut ? decodeXml(field(text, 'NextContinuationToken') ?? '') : undefined;
+      const next = isCut ? decodeXml(field(text, 'NextContinuationToken')) : undefined;
       if (next !== undefined && (next === '' || next === token)) {
         throw this.#failed('the server does not go on with its list of objects');
       }
@@ -88,16 +88,16 @@ export class S3Client {
     return objects;
   }
 
-  get(key: string, signal?: AbortSignal): Promise<string> {
-    return this.#text('GET', key, { signal });
+  async get(key: string, signal?: AbortSignal): Promise<string> {
+    return (await this.#request('GET', key, { signal })).text;
   }
 
   async put(key: string, body: Uint8Array<ArrayBuffer>, signal?: AbortSignal): Promise<void> {
-    await this.#text('PUT', key, { body, signal });
+    await this.#request('PUT', key, { body, signal });
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
-    await this.#text('DELETE', key, { signal });
+    await this.#request('DELETE', key, { signal });
   }
 
   /** Sends a file of any size. The object appears only when it is complete. */
@@ -118,50 +118,34 @@ export class S3Client {
     size: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const begun = await this.#text('POST', key, { query: { uploads: '' }, signal });
-    const uploadId = decodeXml(field(begun, 'UploadId') ?? '');
+    const begun = await this.#request('POST', key, { query: { uploads: '' }, signal });
+    const uploadId = decodeXml(field(begun.text, 'UploadId'));
     if (uploadId === '') throw this.#failed('the server does not begin an upload in parts');
+    const query = { uploadId };
     try {
       const parts: string[] = [];
       const partBytes = partBytesFor(size);
       for (let at = 0; at < size; at += partBytes) {
         const body = await part(file, at, Math.min(partBytes, size - at));
         const partNumber = String(parts.length + 1);
-        const { response } = await this.#request('PUT', key, {
-          query: { partNumber, uploadId },
-          body,
-          signal,
-        });
+        const options = { query: { partNumber, uploadId }, body, signal };
+        const { response } = await this.#request('PUT', key, options);
         const tag = response.headers.get('etag') ?? '';
         parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`);
       }
-      const body = new TextEncoder().encode(
+      const body = Buffer.from(
         `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
       );
-      await this.#complete(key, uploadId, body, size, signal);
+      await this.#request('POST', key, { query, body, signal }).catch(async (error: unknown) => {
+        // The first answer may have been lost after the upload had succeeded.
+        const found = await this.list(signal, key).catch(() => []);
+        if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
+      });
     } catch (error) {
       // Parts of a cancelled upload would cost money, and nobody would see them.
-      const given = AbortSignal.timeout(GIVEN_UP_MS);
-      await this.#text('DELETE', key, { query: { uploadId }, signal: given }).catch(
-        () => undefined,
-      );
+      const options = { query, signal: AbortSignal.timeout(GIVEN_UP_MS) };
+      await this.#request('DELETE', key, options).catch(() => undefined);
       throw error;
-    }
-  }
-
-  async #complete(
-    key: string,
-    uploadId: string,
-    body: Uint8Array<ArrayBuffer>,
-    size: number,
-    signal: AbortSignal,
-  ): Promise<void> {
-    try {
-      await this.#request('POST', key, { query: { uploadId }, body, signal });
-    } catch (error) {
-      // The first answer may have been lost after the upload had succeeded.
-      const found = await this.list(signal, key).catch(() => []);
-      if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
     }
   }
 
@@ -198,10 +182,6 @@ export class S3Client {
     }
   }
 
-  async #text(method: string, key: string | undefined, options: RequestOptions): Promise<string> {
-    return (await this.#request(method, key, options)).text;
-  }
-
   /** Returns a successful answer, after as many attempts as make sense. */
   async #request(
     method: string,
@@ -210,22 +190,18 @@ export class S3Client {
   ): Promise<Answer> {
     for (let attempt = 1; ; attempt++) {
       const isLast = attempt === ATTEMPTS;
-      let answer: Answer | undefined;
-      try {
-        answer = await this.#send(method, key, options);
-      } catch (error) {
+      const answer = await this.#send(method, key, options).catch((error: unknown) => {
         options.signal?.throwIfAborted();
         if (isLast) throw this.#unreachable(error);
-      }
+      });
       if (answer !== undefined) {
         const { response, text } = answer;
         // For long operations, the server sends the status before it knows the result.
         if (response.ok && !IS_ERROR.test(text)) return answer;
         // An earlier attempt, whose answer was lost, has removed the object.
         if (response.status === 404 && method === 'DELETE') return answer;
-        if (isLast || !isPassing(response.status, text)) {
-          throw s3Failure(this.#settings, response.status, text, response.headers);
-        }
+        if (isLast || !isPassing(response.status, text))
+          throw s3Failure(this.#settings, response, text);
       }
       await this.#pause(attempt, options.signal);
     }
@@ -253,18 +229,15 @@ export class S3Client {
         'x-amz-content-sha256': Buffer.from(hash).toString('hex'),
       },
       service: 's3',
-      region: credentials.region,
-      accessKeyId: credentials.accessKeyId,
-      secretAccessKey: credentials.secretAccessKey,
       cache: this.#signingKeys,
-      ...(credentials.sessionToken === undefined ? {} : { sessionToken: credentials.sessionToken }),
+      ...credentials,
     });
     const signed = await signer.sign();
     const limit = timeLimit(REQUEST_MS * Math.max(1, (body?.length ?? 0) / PART_BYTES));
     const response = await fetch(url, {
       method,
       headers: signed.headers,
-      ...(body === undefined ? {} : { body }),
+      body: body ?? null,
       // A signature is valid for one host only, so redirects are not followed.
       redirect: 'manual',
       signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
@@ -274,7 +247,7 @@ export class S3Client {
 
   async #pause(attempt: number, signal: AbortSignal | undefined): Promise<void> {
     const pauseMs = FIRST_PAUSE_MS * 2 ** (attempt - 1) * (0.5 + Math.random());
-    await delay(pauseMs, undefined, signal === undefined ? {} : { signal });
+    await delay(pauseMs, undefined, { signal });
   }
 
   #unreachable(error: unknown): QuorateError {
@@ -320,8 +293,8 @@ async function part(file: FileHandle, at: number, count: number): Promise<Uint8A
   return bytes;
 }
 
-function field(xml: string, name: string): string | undefined {
-  return new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1];
+function field(xml: string, name: string): string {
+  return new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? '';
 }
 
 function decodeKey(text: string): string {
@@ -336,7 +309,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
   amp: '&',
 };
 
-export function decodeXml(text: string): string {
+function decodeXml(text: string): string {
   return text.replace(/&(?:#(\d+)|#x([0-9a-f]+)|(\w+));/gi, (whole, decimal, hexadecimal, name) => {
     if (decimal !== undefined) return String.fromCodePoint(Number(decimal));
     if (hexadecimal !== undefined) return String.fromCodePoint(Number.parseInt(hexadecimal, 16));

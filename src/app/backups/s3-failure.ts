@@ -49,21 +49,18 @@ function codeOf(answer: string): string | undefined {
  */
 export function s3Failure(
   settings: S3Settings,
-  status: number,
+  { status, headers }: Response,
   answer: string,
-  headers?: Headers,
 ): QuorateError {
   const { bucket, prefix, accessKeyId, secretAccessKey, sessionToken } = settings;
   const code = codeOf(answer) ?? `status ${status}`;
   const [, message = ''] = /<Message>([^<]{1,500})/.exec(answer) ?? [];
-  const region = headers?.get('x-amz-bucket-region');
+  const region = headers.get('x-amz-bucket-region');
   const isElsewhere = status === 301 || status === 307 || status === 308;
   const cure = CURES[code] ?? (isElsewhere ? REGION : undefined);
-  const parts = [
-    message === '' ? code : `${code} (${message})`,
-    cure === REGION && region ? `${REGION}: ${region}` : cure,
-  ];
-  let text = parts.filter((part) => part !== undefined).join('; ');
+  let text = message === '' ? code : `${code} (${message})`;
+  if (cure !== undefined) text += `; ${cure}`;
+  if (cure === REGION && region) text += `: ${region}`;
   for (const secret of [secretAccessKey, sessionToken, accessKeyId]) {
     if (secret) text = text.replaceAll(secret, '…');
   }

@@ -11,7 +11,8 @@ export interface S3Settings {
   readonly region: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
-  readonly sessionToken: string | undefined;
+  /** '' = none. */
+  readonly sessionToken: string;
 }
 
 /** Also matches the forms of other programs, such as `s3:BUCKET`, which are refused and must not name a directory. */
@@ -62,7 +63,7 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
     region,
     accessKeyId,
     secretAccessKey,
-    sessionToken: own ? options.sessionToken : given(env.AWS_SESSION_TOKEN),
+    sessionToken: (own ? options.sessionToken : given(env.AWS_SESSION_TOKEN)) ?? '',
   };
 }
 
@@ -74,8 +75,7 @@ function domainOf(region: string): string {
 
 /** Scripts set variables to the empty text if they mean none. */
 function given(variable: string | undefined): string | undefined {
-  const text = variable?.trim();
-  return text === '' ? undefined : text;
+  return variable?.trim() || undefined;
 }
 
 function wrong(message: string): QuorateError {

@@ -1,14 +1,14 @@
-import { readdir, readFile, rm, stat } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { inParallel } from '../in-parallel.ts';
 import { backupName, MANIFEST, type Manifest } from './manifest.ts';
 import { type BackupFolder, type BackupPlace, manifestFirst, type PlaceOptions } from './place.ts';
-import { S3Client } from './s3-client.ts';
+import { S3Client, type S3Object } from './s3-client.ts';
 import { s3Settings } from './s3-options.ts';
 import { sealed } from './sealed-files.ts';
 import { makeTemporary } from './temporary-place.ts';
 
-/** Files that travel at a time, where they are small: each mostly waits for the answer of the server. */
+/** Small files mostly wait for the server, so several are sent at a time. A large one takes megabytes of memory. */
 const PARALLEL = 8;
 const SMALL_BYTES = 1024 * 1024;
 
@@ -79,34 +79,25 @@ export class S3Place implements BackupPlace {
   ): Promise<void> {
     const name = backupName(manifest);
     const sent = new Set([MANIFEST]);
+    const upload = (file: string): Promise<void> =>
+      this.#client.upload(`${name}/${file}`, join(staged, file), signal);
     const send = async (): Promise<void> => {
-      const left = (await readdir(staged)).filter(
-        (file) => !sent.has(file) && !file.endsWith('.partial'),
-      );
-      const sizes = await inParallel(left, PARALLEL, async (file) => {
-        const { size } = await stat(join(staged, file));
-        return size;
-      });
-      const isSmall = (_: string, at: number): boolean => sizes[at] <= SMALL_BYTES;
-      const upload = async (file: string): Promise<void> => {
-        await this.#client.upload(`${name}/${file}`, join(staged, file), signal);
+      const small: string[] = [];
+      for (const file of await readdir(staged)) {
+        if (sent.has(file) || file.endsWith('.partial')) continue;
         sent.add(file);
-      };
-      await inParallel(left.filter(isSmall), PARALLEL, upload);
-      // A large file takes megabytes of memory.
-      await inParallel(
-        left.filter((file, at) => !isSmall(file, at)),
-        1,
-        upload,
-      );
+        const { size } = await stat(join(staged, file));
+        if (size <= SMALL_BYTES) small.push(file);
+        else await upload(file);
+      }
+      await inParallel(small, PARALLEL, upload);
     };
     await send();
-    const text = new Uint8Array(await readFile(join(staged, MANIFEST)));
     // Sending may have taken hours. If another member has taken over meanwhile, it has removed these files.
     await confirm();
     // The log has grown meanwhile.
     await send();
-    await this.#client.put(`${name}/${MANIFEST}`, text, signal);
+    await upload(MANIFEST);
     await rm(staged, { recursive: true, force: true });
   }
 
@@ -120,7 +111,7 @@ export class S3Place implements BackupPlace {
   async removeStaged(keyPrefix: string): Promise<void> {
     for (const name of await readdir(this.#staging).catch(() => [])) {
       if (!name.startsWith(stagedName(keyPrefix))) continue;
-      await rm(join(this.#staging, basename(name)), { recursive: true, force: true });
+      await rm(join(this.#staging, name), { recursive: true, force: true });
     }
   }
 }
@@ -129,7 +120,7 @@ function stagedName(key: string): string {
   return `quorate-backup-${key}`;
 }
 
-function foldersOf(objects: Awaited<ReturnType<S3Client['list']>>): readonly BackupFolder[] {
+function foldersOf(objects: readonly S3Object[]): readonly BackupFolder[] {
   const folders = new Map<string, Map<string, number>>();
   for (const { key, bytes } of objects) {
     const at = key.indexOf('/');

@@ -2,15 +2,14 @@ import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { QuorateError } from '../../common/base/index.ts';
-import { codeOf } from '../error-code.ts';
+import { isDiskFull, messageOf } from '../error-code.ts';
 
 /**
  * Returns the directory for large temporary files: the user's choice, or one beside the data. The system's own
  * temporary directory is in memory on many machines.
  */
 export function temporaryPlace(dataDirectory: string): string {
-  const { TMPDIR = '' } = process.env;
-  return TMPDIR === '' ? dataDirectory : TMPDIR;
+  return process.env.TMPDIR || dataDirectory;
 }
 
 /** Creates a directory whose name begins with `prefix`. Throws FILE_FAILED. */
@@ -18,10 +17,9 @@ export async function makeTemporary(place: string, prefix: string): Promise<stri
   try {
     return await mkdtemp(join(place, prefix));
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
     throw new QuorateError(
       'FILE_FAILED',
-      `${place} takes no temporary files: ${why}. Let TMPDIR name a directory that is there and can be written`,
+      `${place} takes no temporary files: ${messageOf(cause)}. Let TMPDIR name a directory that is there and can be written`,
       { cause },
     );
   }
@@ -29,7 +27,7 @@ export async function makeTemporary(place: string, prefix: string): Promise<stri
 
 /** Returns DISK_FULL with advice if the disk with a directory for temporary files is full, else the same error. */
 export function temporaryFailure(error: unknown, directory: string): unknown {
-  if (!/^E(NOSPC|DQUOT)$/.test(codeOf(error))) return error;
+  if (!isDiskFull(error)) return error;
   return new QuorateError(
     'DISK_FULL',
     `${directory} is full: make room there, or let TMPDIR name a directory on another disk`,
