@@ -5,13 +5,16 @@ import { checkFiles } from './backups/check-files.ts';
 import { MANIFEST, parseBackupName } from './backups/manifest.ts';
 import { type LoggedBackup, replayLog } from './backups/replay-log.ts';
 import { findRestorePoint, type RestorePoint } from './backups/restore-point.ts';
-import { checkKey, unsealed } from './backups/sealed-files.ts';
+import { openSealed, unsealed } from './backups/sealed-files.ts';
 import { inParallel } from './in-parallel.ts';
 import { fillNewDirectory, type NewDirectory } from './new-directory.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from './options.ts';
 import { restoreDatabases } from './restore-databases.ts';
 
 const PARALLEL = 8;
+
+/** The path of a SQLite file for each name of a database. */
+type Files = RestoreOptions['databases'];
 
 export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> {
   /**
@@ -52,9 +55,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   return await fillNewDirectory(options, (directory) => restoreFrom(source, directory, options));
 }
 
-/**
- * Refuses the same directory for backups and data. Otherwise the removal of old backups would remove the node's data.
- */
+/** Refuses the same directory for backups and data, since the removal of old backups would remove the data. */
 function checkApart(dir: string, place: string): void {
   const path = relative(place, resolve(dir));
   const [first = ''] = path.split(sep);
@@ -70,35 +71,22 @@ async function restoreFrom(
   directory: NewDirectory,
   options: RestoreBackupOptions,
 ): Promise<RestoredBackup> {
-  const { temporary } = directory;
-  const { signal } = options;
-  let point: RestorePoint | undefined;
+  let point = await findRestorePoint(source, options.at, directory.temporary, options.signal);
   try {
-    point = await findRestorePoint(source, options.at, temporary, signal);
-    let files = await fetchAll(point.backup, signal);
     for (;;) {
-      const wrong = await wrongFile(point.backup, files, signal);
-      if (wrong === undefined) break;
+      const { backup, stop, notes } = point;
+      const files = await fetchAll(backup);
+      const wrong = await wrongFile(backup, files);
+      if (wrong === undefined) {
+        const { name } = backup.folder;
+        const databases = matching(await databasesAt(point, files), options.only, name);
+        const result = await restoreDatabases(directory, { ...options, databases });
+        return { ...result, backup: name, loggedTo: stop?.time, notes };
+      }
       point = await point.instead(wrong);
-      files = await fetchAll(point.backup, signal);
     }
-    const { backup, stop, notes } = point;
-    const { manifest, folder, place } = backup;
-    // One after the other, so that a fetched file makes room before the next one is decrypted.
-    for (const [i, file] of files.entries()) {
-      files[i] = await unsealed(file, temporary, place.encryptionKey);
-    }
-    const saved = manifest.databases.map((database, i) => [database.name, files[i]]);
-    let databases: Readonly<Record<string, string>> = Object.fromEntries(saved);
-    if (stop !== undefined) {
-      databases = await replayLog(backup, files, stop, signal);
-      await checkReplayed(folder.name, databases, signal);
-    }
-    databases = matching(databases, options.only, folder.name);
-    const result = await restoreDatabases(directory, { ...options, databases });
-    return { ...result, backup: folder.name, loggedTo: stop?.time, notes };
   } catch (error) {
-    if (point === undefined || !(await isGone(point.backup))) throw error;
+    if (!(await isGone(point.backup))) throw error;
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
       `${point.backup.folder.name} was removed while it was being restored, as old backups are. Nothing was restored; choose a newer one`,
@@ -106,12 +94,27 @@ async function restoreFrom(
   }
 }
 
+/** Decrypts the fetched files of a backup and applies its log. Throws BACKUP_DAMAGED if a result is not sound. */
+async function databasesAt({ backup, stop }: RestorePoint, fetched: string[]): Promise<Files> {
+  const { place, folder, manifest, temporary, signal } = backup;
+  // One after the other, so that a fetched file makes room before the next one is decrypted.
+  const files = await inParallel(fetched, 1, (file) =>
+    unsealed(file, temporary, place.encryptionKey),
+  );
+  if (stop === undefined)
+    return Object.fromEntries(manifest.databases.map(({ name }, i) => [name, files[i]]));
+  const databases = await replayLog(backup, files, stop);
+  const checked = await checkFiles({ integrity: true, files: Object.values(databases) }, signal);
+  const at = checked.findIndex(({ problem }) => problem !== undefined);
+  if (at < 0) return databases;
+  throw new QuorateError(
+    'BACKUP_DAMAGED',
+    `${folder.name} with its log gives no sound ${Object.keys(databases)[at]}: ${checked[at].problem}. Without the log: name the folder of the backup`,
+  );
+}
+
 /** Throws DATABASE_NOT_FOUND. */
-function matching(
-  databases: Readonly<Record<string, string>>,
-  only: string | readonly string[] | undefined,
-  backup: string,
-): Readonly<Record<string, string>> {
+function matching(databases: Files, only: RestoreBackupOptions['only'], backup: string): Files {
   if (only === undefined) return databases;
   const found = [only].flat().flatMap((pattern) => {
     const some = Object.entries(databases).filter(([name]) => matchesDatabase(pattern, name));
@@ -131,37 +134,17 @@ async function isGone({ place, folder: { name } }: LoggedBackup): Promise<boolea
 }
 
 /** Finds the file that differs from what was written. */
-async function wrongFile(
-  { manifest: { databases } }: LoggedBackup,
-  files: readonly string[],
-  signal: AbortSignal | undefined,
-): Promise<string | undefined> {
-  const checked = await checkFiles({ integrity: false, files }, signal);
-  const wrong = databases.find(({ sha256 }, i) => sha256 !== checked[i].sha256);
+async function wrongFile(backup: LoggedBackup, files: string[]): Promise<string | undefined> {
+  const checked = await checkFiles({ integrity: false, files }, backup.signal);
+  const wrong = backup.manifest.databases.find(({ sha256 }, i) => sha256 !== checked[i].sha256);
   return wrong && `is damaged: ${wrong.file} is not what was written`;
 }
 
-async function checkReplayed(
-  name: string,
-  databases: Readonly<Record<string, string>>,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const checked = await checkFiles({ integrity: true, files: Object.values(databases) }, signal);
-  const at = checked.findIndex(({ problem }) => problem !== undefined);
-  if (at < 0) return;
-  throw new QuorateError(
-    'BACKUP_DAMAGED',
-    `${name} with its log gives no sound ${Object.keys(databases)[at]}: ${checked[at].problem}. Without the log: name the folder of the backup`,
-  );
-}
-
-async function fetchAll(
-  { place, folder, manifest, temporary }: LoggedBackup,
-  signal: AbortSignal | undefined,
-): Promise<string[]> {
-  return await inParallel(manifest.databases, PARALLEL, async ({ file }) => {
+/** Returns local paths of the databases. Throws OPTIONS as soon as one needs another key. */
+function fetchAll({ place, folder, manifest, temporary, signal }: LoggedBackup): Promise<string[]> {
+  return inParallel(manifest.databases, PARALLEL, async ({ file }) => {
     const path = await place.local(folder.name, file, temporary, signal);
-    checkKey(path, place.encryptionKey);
+    openSealed(path, place.encryptionKey).close();
     return path;
   });
 }

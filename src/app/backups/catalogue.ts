@@ -26,8 +26,8 @@ const SKIPPED_MAX = 10;
 export interface ListedBackup {
   readonly name: string;
   /** Last moment in its log, in ms since 1970; undefined = no log. */
-  readonly loggedTo: number | undefined;
-  readonly manifest: Manifest | undefined;
+  readonly loggedTo?: number | undefined;
+  readonly manifest?: Manifest;
   /** Reason why it cannot be restored; undefined = it can. */
   readonly problem: string | undefined;
 }
@@ -85,11 +85,8 @@ export async function openSource(
     folders: async (signal, at) => {
       const folders = await place.folders(signal);
       if (one === undefined) return folders;
-      return folders.filter((folder) =>
-        at === undefined
-          ? folder.name === name
-          : parseBackupName(folder.name)?.cluster === one.cluster,
-      );
+      if (at === undefined) return folders.filter((folder) => folder.name === name);
+      return folders.filter((folder) => parseBackupName(folder.name)?.cluster === one.cluster);
     },
   };
 }
@@ -99,7 +96,7 @@ export async function listBackups(
   { place, folders }: BackupSource,
   signal?: AbortSignal,
 ): Promise<readonly ListedBackup[]> {
-  const found = [...(await folders(signal))].sort((one, other) => (one.name < other.name ? -1 : 1));
+  const found = (await folders(signal)).toSorted((one, other) => (one.name < other.name ? -1 : 1));
   return await inParallel(found, AT_ONCE, (folder) => look(place, folder, signal));
 }
 
@@ -110,15 +107,14 @@ async function look(
 ): Promise<ListedBackup> {
   const { name } = folder;
   const unnamed = problemOf(folder);
-  const unknown = { name, manifest: undefined, loggedTo: undefined };
-  if (unnamed !== undefined) return { ...unknown, problem: unnamed };
+  if (unnamed !== undefined) return { name, problem: unnamed };
   try {
     const manifest = parseManifest(await place.text(name, MANIFEST, signal), MANIFEST);
     const loggedTo = logOf([folder], manifest).chain.at(-1)?.time;
     return { name, manifest, loggedTo, problem: missingFile(folder, manifest) };
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== 'BACKUP_DAMAGED') throw error;
-    return { ...unknown, problem: error.message };
+    return { name, problem: error.message };
   }
 }
 
@@ -194,13 +190,13 @@ export function chooseBackup(
  */
 export function withItsLog(
   from: string,
-  { name, files }: BackupFolder,
+  folder: BackupFolder,
   at = Number.POSITIVE_INFINITY,
 ): string {
-  const path = `${from.replace(/\/+$/, '')}/${name}`;
-  const ends = logFilesIn({ name, files }).map(({ time }) => time);
+  const path = `${from.replace(/\/+$/, '')}/${folder.name}`;
+  const ends = logFilesIn(folder).map(({ time }) => time);
   if (ends.length === 0 && !Number.isFinite(at)) return path;
-  const end = Math.max(parseBackupName(name)?.time ?? 0, ...ends);
+  const end = Math.max(parseBackupName(folder.name)?.time ?? 0, ...ends);
   return `--at ${new Date(Math.min(at, end)).toISOString()} ${path}`;
 }
 

@@ -15,6 +15,9 @@ export interface LogFile {
   readonly time: number;
 }
 
+/** Last entry and name of the last file beside a backup. Without a file: the entry before the log, and ''. */
+export type LogEnd = Pick<LogFile, 'last' | 'name'>;
+
 const NAME = /^log-(\d{1,15})-(\d{1,15})-(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d\.\d{3}Z)\.gz$/;
 
 export function logFileName({ first, last, time }: Omit<LogFile, 'folder' | 'name'>): string {
@@ -64,14 +67,15 @@ export function logFilesIn({ name, files }: BackupFolder): readonly LogFile[] {
   return [...files.keys()].flatMap((file) => parseLogFileName(name, file) ?? []);
 }
 
-/**
- * Returns the log since a backup: the files in these folders that follow each other from its beginning, and whether
- * there are later files after a gap.
- */
-export function logOf(
-  folders: readonly BackupFolder[],
-  { logAfter }: Manifest,
-): { readonly chain: readonly LogFile[]; readonly hasGap: boolean } {
+/** The log since a backup. */
+export interface StoredLog {
+  /** Files that follow each other from the beginning of the log. */
+  readonly chain: readonly LogFile[];
+  /** True if there are later files after a gap. */
+  readonly hasGap: boolean;
+}
+
+export function logOf(folders: readonly BackupFolder[], { logAfter }: Manifest): StoredLog {
   if (logAfter === undefined) return { chain: [], hasGap: false };
   const all = folders.flatMap(logFilesIn);
   const chain = chainFrom(all, logAfter + 1);

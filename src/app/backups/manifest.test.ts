@@ -40,7 +40,7 @@ test('a manifest is read as it was written, and anything else is refused', () =>
   const values = JSON.parse(manifestText(MANIFEST));
   const [database] = values.databases;
   const wrong = {
-    'no JSON': '{"format": 1,',
+    'not JSON': '{"format": 1,',
     'newer version': JSON.stringify({ ...values, format: 2 }),
     'not as Quorate writes it': JSON.stringify({
       ...values,

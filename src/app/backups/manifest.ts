@@ -1,4 +1,12 @@
-import { QuorateError } from '../../common/base/index.ts';
+import {
+  count,
+  listOf,
+  objectOf,
+  optional,
+  QuorateError,
+  readJson,
+  text,
+} from '../../common/base/index.ts';
 
 /** Name of the file that describes all others in a backup. It is written last: a backup without it does not count. */
 export const MANIFEST = 'quorate-backup.json';
@@ -46,13 +54,13 @@ export function backupName({ time, index, cluster }: BackupName): string {
 }
 
 function momentOf(time: number): string {
-  const text = new Date(time).toISOString();
-  return text.replace(/\.\d+Z$/, 'Z').replaceAll(':', '');
+  const iso = new Date(time).toISOString();
+  return iso.replace(/\.\d+Z$/, 'Z').replaceAll(':', '');
 }
 
-/** Returns undefined if the text is not the name of a backup. */
-export function parseBackupName(text: string): BackupName | undefined {
-  const [, day, hour, minute, second, index, cluster] = NAME.exec(text) ?? [];
+/** Returns undefined if this is not the name of a backup. */
+export function parseBackupName(name: string): BackupName | undefined {
+  const [, day, hour, minute, second, index, cluster] = NAME.exec(name) ?? [];
   if (cluster === undefined) return undefined;
   const time = Date.parse(`${day}${hour}:${minute}:${second}Z`);
   return Number.isNaN(time) ? undefined : { time, index: Number(index), cluster };
@@ -88,53 +96,33 @@ export function manifestText(manifest: Manifest): string {
   return `${JSON.stringify({ format: FORMAT, ...dates, ...rest }, undefined, 2)}\n`;
 }
 
+const FIELDS = objectOf({
+  time: text(),
+  period: text(),
+  index: count,
+  cluster: text(),
+  node: text(),
+  databases: listOf(objectOf({ name: text(1), file: text(), bytes: count, sha256: text() })),
+  logAfter: optional(count),
+  deleted: optional(listOf(text())),
+});
+
 /** Throws QuorateError BACKUP_DAMAGED. `place` says where the text was found. */
-export function parseManifest(text: string, place: string): Manifest {
-  let values: Readonly<Record<string, unknown>>;
-  try {
-    values = objectOf(JSON.parse(text));
-  } catch {
-    throw damaged(place, 'it is no JSON');
-  }
-  if (Number(values.format) > FORMAT) {
-    throw damaged(place, 'a newer version of Quorate wrote it: restore it with that one');
-  }
-  const { cluster, node, databases, logAfter, deleted } = values;
-  const manifest: Manifest = {
-    time: Date.parse(String(values.time)),
-    period: Date.parse(String(values.period)),
-    index: Number(values.index),
-    cluster: String(cluster),
-    node: String(node),
-    databases: Array.isArray(databases) ? databases.map(databaseOf) : [],
-    ...(logAfter === undefined ? {} : { logAfter: Number(logAfter) }),
-    ...(Array.isArray(deleted) ? { deleted: deleted.map(String) } : {}),
-  };
+export function parseManifest(json: string, place: string): Manifest {
+  const damaged = (why: string): QuorateError =>
+    new QuorateError('BACKUP_DAMAGED', `${place} cannot be used: ${why}`);
+  const { format } = readJson(json, objectOf({ format: count }), damaged);
+  if (format > FORMAT)
+    throw damaged('a newer version of Quorate wrote it: restore it with that one');
+  const fields = readJson(json, FIELDS, damaged);
+  const manifest = { ...fields, time: Date.parse(fields.time), period: Date.parse(fields.period) };
   const isSound =
-    values.format === FORMAT &&
-    Number.isFinite(manifest.time + manifest.period + manifest.index + (manifest.logAfter ?? 0)) &&
+    format === FORMAT &&
+    Number.isFinite(manifest.time + manifest.period) &&
     manifest.databases.length > 0 &&
-    manifest.databases.every(({ name, file, bytes, sha256 }) => {
-      return name !== '' && FILE.test(file) && bytes > 0 && /^[0-9a-f]{64}$/.test(sha256);
-    });
-  if (!isSound) throw damaged(place, 'it is not as Quorate writes it');
+    manifest.databases.every(
+      ({ file, bytes, sha256 }) => FILE.test(file) && bytes > 0 && /^[0-9a-f]{64}$/.test(sha256),
+    );
+  if (!isSound) throw damaged('it is not as Quorate writes it');
   return manifest;
-}
-
-function databaseOf(value: unknown): BackedUpDatabase {
-  const { name, file, bytes, sha256 } = objectOf(value);
-  return {
-    name: typeof name === 'string' ? name : '',
-    file: String(file),
-    bytes: Number(bytes),
-    sha256: String(sha256),
-  };
-}
-
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
-}
-
-function damaged(place: string, why: string): QuorateError {
-  return new QuorateError('BACKUP_DAMAGED', `${place} cannot be used: ${why}`);
 }

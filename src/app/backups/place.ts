@@ -1,5 +1,5 @@
 import type { BackupSchedule } from '../options.ts';
-import { MANIFEST, type Manifest } from './manifest.ts';
+import { MANIFEST, type Manifest, parseManifest } from './manifest.ts';
 
 export type PlaceOptions = Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'>;
 
@@ -61,14 +61,20 @@ export interface BackupPlace {
   removeStaged(keyPrefix: string): Promise<void>;
 }
 
+/** Throws BACKUP_DAMAGED, and the errors of the place. */
+export async function readManifest(
+  place: BackupPlace,
+  folder: string,
+  signal: AbortSignal | undefined,
+): Promise<Manifest> {
+  return parseManifest(await place.text(folder, MANIFEST, signal), folder);
+}
+
 /**
  * Returns the files of a folder in the order of their removal. Without its manifest, the rest no longer counts as a
  * backup.
  */
 export function manifestFirst(files: BackupFolder['files']): readonly string[] {
-  const names = [...files.keys()];
-  return [
-    ...names.filter((name) => name === MANIFEST),
-    ...names.filter((name) => name !== MANIFEST),
-  ];
+  const others = [...files.keys()].filter((name) => name !== MANIFEST);
+  return files.has(MANIFEST) ? [MANIFEST, ...others] : others;
 }

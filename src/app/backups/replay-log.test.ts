@@ -15,7 +15,7 @@ import { must, PAGE_SIZE_BYTES, term } from '../../common/base/index.ts';
 import { encodeFrames } from '../../common/wire/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
 import { DirectoryPlace } from './directory-place.ts';
-import { logFileName } from './log-files.ts';
+import { logFileName, logOf } from './log-files.ts';
 import { backupName, type Manifest } from './manifest.ts';
 import { markAt, replayLog } from './replay-log.ts';
 
@@ -65,10 +65,17 @@ async function stateAt(
   const temporary = mkdtempSync(join(root, 'temporary-'));
   const found = must(await place.folder(name));
   meanwhile(folder);
-  const backup = { place, folder: found, logFolders: [found], manifest, temporary };
-  const stop = await markAt(backup, at, undefined);
+  const backup = {
+    place,
+    folder: found,
+    manifest,
+    temporary,
+    signal: undefined,
+    ...logOf([found], manifest),
+  };
+  const stop = await markAt(backup, at);
   if (stop === undefined) return undefined;
-  const { app } = await replayLog(backup, [join(folder, 'app.sqlite')], stop, undefined);
+  const { app } = await replayLog(backup, [join(folder, 'app.sqlite')], stop);
   return readFileSync(app).at(-1);
 }
 

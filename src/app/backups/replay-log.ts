@@ -5,8 +5,9 @@ import { gunzip } from 'node:zlib';
 import { DecodeError, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { openDisk } from '../../common/platform/index.ts';
 import { FileReplay, type LogRun, readRuns } from '../../core/offline/index.ts';
+import { messageOf } from '../error-code.ts';
 import { CLAIMS_DATABASE } from './claims.ts';
-import { type LogFile, logOf, parseLogFileName, steadyTimes } from './log-files.ts';
+import { type LogFile, logFilesIn, type StoredLog, steadyTimes } from './log-files.ts';
 import type { Manifest } from './manifest.ts';
 import type { BackupFolder, BackupPlace } from './place.ts';
 import { unsealed } from './sealed-files.ts';
@@ -16,15 +17,14 @@ const unpack = promisify(gunzip);
 /** Number of files that are fetched at the same time. Most of them are short. */
 const AT_ONCE = 8;
 
-/** A backup and the log beside it. */
-export interface LoggedBackup {
+/** A backup that is being restored, with its log, which may go on in the folders of later backups. */
+export interface LoggedBackup extends StoredLog {
   readonly place: BackupPlace;
   readonly folder: BackupFolder;
-  /** Folders with its log: its own, and those of later backups. */
-  readonly logFolders: readonly BackupFolder[];
   readonly manifest: Manifest;
   /** Directory for fetched files and for their results. */
   readonly temporary: string;
+  readonly signal: AbortSignal | undefined;
 }
 
 /** A moment in the log: everything up to this entry was committed before it. */
@@ -43,25 +43,21 @@ export async function replayLog(
   backup: LoggedBackup,
   files: readonly string[],
   stop: Mark,
-  signal: AbortSignal | undefined,
 ): Promise<Readonly<Record<string, string>>> {
-  const { logFolders, manifest, temporary } = backup;
-  const { chain } = logOf(logFolders, manifest);
+  const { chain, manifest, temporary } = backup;
   const needed = chain.slice(0, chain.findIndex(({ last }) => last >= stop.last) + 1);
   const replay = new FileReplay(await openDisk(temporary), (name) => name === CLAIMS_DATABASE);
   try {
     for (const [i, { name }] of manifest.databases.entries()) {
       const { size } = await stat(files[i]);
       const file = join(temporary, basename(files[i]));
-      if (file !== files[i]) {
-        await copyFile(files[i], file, constants.COPYFILE_FICLONE);
-      }
+      if (file !== files[i]) await copyFile(files[i], file, constants.COPYFILE_FICLONE);
       await replay.add(name, basename(file), size / PAGE_SIZE_BYTES);
     }
     for (const name of manifest.deleted ?? []) replay.skipUntilDeleted(name);
     let done: Mark = { last: manifest.logAfter ?? 0, time: manifest.time };
     let term = 0;
-    for await (const run of runsOf(backup, needed, () => done, signal)) {
+    for await (const run of runsOf(backup, needed, () => done)) {
       if (done.last >= stop.last) break;
       const skipped = done.last + 1 - run.first;
       const isOther = skipped === 0 && term !== 0 && ![0, term].includes(run.previousTerm);
@@ -95,26 +91,20 @@ export async function replayLog(
 export async function markAt(
   backup: LoggedBackup,
   at: number | undefined,
-  signal: AbortSignal | undefined,
 ): Promise<Mark | undefined> {
-  const { logFolders, manifest } = backup;
-  const { chain } = logOf(logFolders, manifest);
+  const { chain, manifest } = backup;
   const end = chain.at(-1)?.last ?? 0;
   if (end < manifest.index) return undefined;
-  const mark = at === undefined ? chain.at(-1) : await lastMark(backup, chain, at, signal);
+  const mark = at === undefined ? chain.at(-1) : await lastMark(backup, at);
   if (mark !== undefined && mark.last >= manifest.index) return mark;
   return { last: manifest.index, time: manifest.time };
 }
 
-async function lastMark(
-  backup: LoggedBackup,
-  chain: readonly LogFile[],
-  at: number,
-  signal: AbortSignal | undefined,
-): Promise<Mark | undefined> {
+async function lastMark(backup: LoggedBackup, at: number): Promise<Mark | undefined> {
+  const { chain, manifest } = backup;
   // If a file ends exactly at this moment, the next file is not needed and may be damaged.
   const exact = chain.find(({ time }) => time === at);
-  if (exact !== undefined || at <= backup.manifest.time) return exact;
+  if (exact !== undefined || at <= manifest.time) return exact;
   if (chain.every(({ time }) => time <= at)) return chain.at(-1);
   const isRight = steadyTimes(chain.map(({ time }) => time));
   const before = chain.findLastIndex(({ time }, i) => isRight[i] && time <= at);
@@ -124,8 +114,8 @@ async function lastMark(
   const [from, to] = [mark?.time ?? 0, chain[behind].time];
   const marks: Mark[] = [];
   const files = chain.slice(before + 1, behind + 1);
-  const done = (): Mark => mark ?? { last: 0, time: backup.manifest.time };
-  for await (const { first, time, entries } of runsOf(backup, files, done, signal)) {
+  const done = (): Mark => mark ?? { last: 0, time: manifest.time };
+  for await (const { first, time, entries } of runsOf(backup, files, done)) {
     if (time >= from && time <= to) marks.push({ last: first + entries.length - 1, time });
   }
   const isSteady = steadyTimes(marks.map(({ time }) => time));
@@ -137,21 +127,19 @@ async function* runsOf(
   backup: LoggedBackup,
   files: readonly LogFile[],
   done: () => Mark,
-  signal: AbortSignal | undefined,
 ): AsyncGenerator<LogRun> {
   for (let at = 0; at < files.length; at += AT_ONCE) {
     const some = files.slice(at, at + AT_ONCE);
-    const contents = await Promise.all(some.map((file) => fetchFile(backup, file, signal)));
+    const contents = await Promise.all(some.map((file) => fetchFile(backup, file)));
     for (const [i, content] of contents.entries()) {
-      signal?.throwIfAborted();
+      backup.signal?.throwIfAborted();
       try {
         for (const run of readRuns(await unpack(content))) {
           // The file may have grown since it was listed.
           if (run.first <= some[i].last) yield run;
         }
       } catch (error) {
-        const why = error instanceof Error ? error.message : String(error);
-        throw damaged(backup, `${some[i].name} is damaged (${why})`, done());
+        throw damaged(backup, `${some[i].name} is damaged (${messageOf(error)})`, done());
       }
     }
   }
@@ -161,11 +149,8 @@ async function* runsOf(
  * Fetches a file of the log. The cluster may go on meanwhile: every few seconds a growing file is written again, under
  * a longer name.
  */
-async function fetchFile(
-  { place, temporary }: LoggedBackup,
-  file: LogFile,
-  signal: AbortSignal | undefined,
-): Promise<Uint8Array> {
+async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Array> {
+  const { place, temporary, signal } = backup;
   const { folder, first, last } = file;
   for (let { name } = file; ; ) {
     try {
@@ -175,13 +160,11 @@ async function fetchFile(
       if (dirname(path) === temporary) await rm(path);
       return bytes;
     } catch (error) {
-      const { files = new Map<string, number>() } = (await place.folder(folder, signal)) ?? {};
-      const grown = [...files.keys()].find((other) => {
-        const found = parseLogFileName(folder, other);
-        return found !== undefined && found.first <= first && found.last >= last;
-      });
-      if (files.has(name) || grown === undefined) throw error;
-      name = grown;
+      const listed = await place.folder(folder, signal);
+      if (listed === undefined || listed.files.has(name)) throw error;
+      const grown = logFilesIn(listed).find((other) => other.first <= first && other.last >= last);
+      if (grown === undefined) throw error;
+      name = grown.name;
     }
   }
 }

@@ -7,7 +7,8 @@ import {
   withItsLog,
 } from './catalogue.ts';
 import { logOf } from './log-files.ts';
-import { MANIFEST, parseBackupName, parseManifest } from './manifest.ts';
+import { parseBackupName } from './manifest.ts';
+import { readManifest } from './place.ts';
 import { type LoggedBackup, type Mark, markAt } from './replay-log.ts';
 
 /** Starting point of a restore. */
@@ -33,7 +34,7 @@ export async function findRestorePoint(
   temporary: string,
   signal: AbortSignal | undefined,
 ): Promise<RestorePoint> {
-  const { from } = source;
+  const { from, place } = source;
   const folders = await source.folders(signal, at);
   const chosen = chooseBackup(folders, from, at);
   const { name, previous, skipped } = chosen;
@@ -43,13 +44,13 @@ export async function findRestorePoint(
     notes.push(`another cluster also has backups there. To restore that one: ${other}`);
   }
   const load = async (wanted: string): Promise<LoggedBackup> => {
-    const manifest = parseManifest(await source.place.text(wanted, MANIFEST, signal), wanted);
+    const manifest = await readManifest(place, wanted, signal);
     const folder = must(folders.find((each) => each.name === wanted));
     const logFolders = folders.filter((each) => {
       const { cluster, index = 0 } = parseBackupName(each.name) ?? {};
       return cluster === manifest.cluster && index >= manifest.index;
     });
-    return { place: source.place, folder, logFolders, manifest, temporary };
+    return { place, folder, manifest, temporary, signal, ...logOf(logFolders, manifest) };
   };
   const backup = await load(name);
   const { folder, manifest } = backup;
@@ -58,22 +59,19 @@ export async function findRestorePoint(
    * Looks for the moment in the backup before this one. The log of that backup went on while this one was made, and
    * continues in the folder of this one.
    */
-  const earlier = async (): Promise<Omit<RestorePoint, 'instead'> | undefined> => {
+  const earlier = async (): Promise<RestorePoint | undefined> => {
     if (previous === undefined) return undefined;
     const before = await load(previous);
-    const end = logOf(before.logFolders, before.manifest).chain.at(-1)?.last ?? 0;
-    const isEnough = missingFile(before.folder, before.manifest) === undefined;
-    const hasGap = gapOf(before, chosen, at) !== undefined;
-    if (!isEnough || end < manifest.index || hasGap) return undefined;
-    const stop = await markAt(before, at, signal);
-    return stop === undefined ? undefined : { backup: before, stop, notes };
+    const isWhole = missingFile(before.folder, before.manifest) === undefined;
+    const end = before.chain.at(-1)?.last ?? 0;
+    if (!isWhole || end < manifest.index || gapOf(before, chosen, at)) return undefined;
+    const stop = await markAt(before, at);
+    return stop && { backup: before, stop, notes, instead: (why) => fail(previous, why) };
   };
   const instead = async (why: string): Promise<RestorePoint> => {
     const found = await earlier();
-    if (found !== undefined) {
-      const note = `${name} ${why}: taken from the one before it and the log since`;
-      return { ...found, notes: [...notes, note], instead: (reason) => fail(previous, reason) };
-    }
+    const note = `${name} ${why}: taken from the one before it and the log since`;
+    if (found !== undefined) return { ...found, notes: [...notes, note] };
     const before = `${from.replace(/\/+$/, '')}/${previous}`;
     return fail(name, previous === undefined ? why : `${why}. The one before it: ${before}`);
   };
@@ -82,34 +80,33 @@ export async function findRestorePoint(
   if (missing !== undefined) return await instead(missing);
   const alone = { backup, stop: undefined, notes, instead };
   if (at === undefined && source.isOne) {
-    const end = logOf([folder], manifest).chain.at(-1);
+    const end = backup.chain.at(-1);
     if (end === undefined || end.last <= manifest.index) return alone;
     const note = `the log beside it, up to ${isoOf(end.time)}, was left out. To have that, too, restore into a new directory with ${withItsLog(from, folder)}`;
     return { ...alone, notes: [...notes, note] };
   }
   const gap = gapOf(backup, chosen, at);
   if (gap !== undefined) throw gap;
-  const stop = await markAt(backup, at, signal);
+  const stop = await markAt(backup, at);
   if (stop !== undefined) return { ...alone, stop };
   const found = await earlier();
-  if (found !== undefined) return { ...found, instead: (reason) => fail(previous, reason) };
+  if (found !== undefined) return found;
   if (at === undefined && manifest.logAfter === undefined) return alone;
   const note = `${name} has no log: what was written after ${isoOf(manifest.time)} is not there`;
   return { ...alone, notes: [...notes, note] };
 }
 
-function fail(name: string | undefined, why: string): Promise<never> {
+function fail(name: string, why: string): Promise<never> {
   return Promise.reject(new QuorateError('BACKUP_DAMAGED', `${name} ${why}`));
 }
 
 /** Returns an error if the moment is in a gap of the log. What was written there is unknown, so no state is guessed. */
 function gapOf(
-  { folder, logFolders, manifest }: LoggedBackup,
+  { folder, manifest, chain, hasGap }: LoggedBackup,
   { next }: ChosenBackup,
   at: number | undefined,
 ): QuorateError | undefined {
   if (manifest.logAfter === undefined) return undefined;
-  const { chain, hasGap } = logOf(logFolders, manifest);
   const { last, time } = chain.at(-1) ?? { last: manifest.logAfter, time: manifest.time };
   const isCut = hasGap || (next !== undefined && last < next.index);
   const end = Math.max(time, manifest.time);

@@ -1,4 +1,4 @@
-import { open, rename } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { FilePlace } from '../../client/index.ts';
 import { DiskLayer, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
@@ -67,17 +67,12 @@ export async function placesIn(
 }
 
 /** Opens a file of a backup. Throws OPTIONS if it needs another key. */
-function openSealed(path: string, encryptionKey: string | undefined): StoredFile {
+export function openSealed(path: string, encryptionKey: string | undefined): StoredFile {
   const file = new StoredFile(path, encryptionKey);
   if (file.missingKey === undefined) return file;
   file.close();
   const cure = 'name the file with that key (--backup-key-file)';
   throw new QuorateError('OPTIONS', `${path} needs the key ${file.missingKey}: ${cure}`);
-}
-
-/** Throws OPTIONS if a file of a backup needs another key. */
-export function checkKey(path: string, encryptionKey: string | undefined): void {
-  openSealed(path, encryptionKey).close();
 }
 
 /**
@@ -93,19 +88,17 @@ export async function unsealed(
   const plain = join(directory, `${basename(path)}.plain`);
   try {
     if (!source.isEncrypted) return path;
-    const target = await open(plain, 'w', 0o600);
-    try {
-      const piece = new Uint8Array(PIECE_BYTES);
-      for (let at = 0; at < source.sizeBytes; at += PIECE_BYTES) {
-        await target.writeFile(piece.subarray(0, source.read(at, piece)));
-      }
-    } finally {
-      await target.close();
-    }
+    await writeFile(plain, piecesOf(source), { mode: 0o600 });
   } finally {
     source.close();
   }
   const file = join(directory, basename(path));
   await rename(plain, file);
   return file;
+}
+
+function* piecesOf(file: StoredFile): Generator<Uint8Array> {
+  const piece = new Uint8Array(PIECE_BYTES);
+  for (let at = 0; at < file.sizeBytes; at += PIECE_BYTES)
+    yield piece.subarray(0, file.read(at, piece));
 }
