@@ -7,7 +7,7 @@ import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { must } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { LogPiece } from '../../core/node/index.ts';
-import { BackupLog, type LogStore } from './backup-log.ts';
+import { BackupLog, type LogPlace } from './backup-log.ts';
 import { DirectoryPlace } from './directory-place.ts';
 import { chainFrom, type LogFile, logFileName, parseLogFileName } from './log-files.ts';
 import { LogKeeper } from './log-keeper.ts';
@@ -68,15 +68,17 @@ test('data that a place does not accept waits in the log of the node, and nothin
   const log = new FakeLog(300_000);
   const files = new Set<string>();
   let isWell = false;
-  const store: LogStore = {
-    write: async (name) => {
+  const store: LogPlace = {
+    write: async (_, name) => {
       if (!isWell) throw new Error('the place is away');
       files.add(name);
     },
-    remove: async (name) => void files.delete(name),
+    remove: async (folder) => {
+      for (const name of folder.files.keys()) files.delete(name);
+    },
   };
   const written = new BackupLog(10, (after) => log.read(after));
-  written.start(store, false);
+  written.start(store, 'backup');
   log.last = 110;
   await vi.waitFor(() => expect(written.problem).toBe('the place is away'), 30_000);
   // No more than 16 MiB and a piece.
@@ -91,14 +93,14 @@ test('data that a place does not accept waits in the log of the node, and nothin
 test('if nothing can be removed, nothing is written repeatedly', async () => {
   const log = new FakeLog(1_000);
   const files = new Set<string>();
-  const store: LogStore = {
-    write: async (name) => void files.add(name),
+  const store: LogPlace = {
+    write: async (_, name) => void files.add(name),
     remove: () => Promise.reject(new Error('AccessDenied')),
   };
   let now = 0;
   vi.spyOn(systemClock, 'now').mockImplementation(() => now);
   const written = new BackupLog(10, (after) => log.read(after));
-  written.start(store, false);
+  written.start(store, 'backup');
   for (let round = 0; round < 5; round++) {
     now += 10_000;
     log.last++;
@@ -114,8 +116,8 @@ test('the log ends if entries are removed before they were read', async () => {
   const written = new BackupLog(10, (after) => log.read(after));
   log.last = 30;
   log.gone = 20;
-  const nowhere: LogStore = { write: () => Promise.resolve(), remove: () => Promise.resolve() };
-  written.start(nowhere, false);
+  const nowhere: LogPlace = { write: () => Promise.resolve(), remove: () => Promise.resolve() };
+  written.start(nowhere, 'backup');
   await vi.waitFor(() => expect(written.isBroken).toBe(true), 60_000);
   expect(written.problem).toContain('entry 11 of the log was gone');
   await written.finish(1_000);

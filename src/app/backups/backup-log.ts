@@ -4,7 +4,9 @@ import { constants, gzip } from 'node:zlib';
 import { systemClock } from '../../common/platform/index.ts';
 import type { LogPiece } from '../../core/node/index.ts';
 import { unlessAborted } from '../abort.ts';
-import { type LogFile, logFileName } from './log-files.ts';
+import { messageOf } from '../error-code.ts';
+import { type LogEnd, logFileName } from './log-files.ts';
+import type { BackupPlace } from './place.ts';
 
 const packAt = promisify(gzip);
 
@@ -24,14 +26,10 @@ const SAMPLE_BYTES = 64 * 1024;
 /** Pause after a file could not be written. */
 const RETRY_MS = 5_000;
 
-/** Place for the files of a log. */
-export interface LogStore {
-  write(name: string, bytes: Uint8Array<ArrayBuffer>, signal: AbortSignal): Promise<void>;
-  remove(name: string, signal: AbortSignal): Promise<void>;
-}
+export type LogPlace = Pick<BackupPlace, 'write' | 'remove'>;
 
 /** See `CommittedLog.read` in the room `node`. */
-export type ReadLog = (after: number) => Promise<LogPiece | undefined>;
+export type ReadLog = (after: number | undefined) => Promise<LogPiece | undefined>;
 
 async function pack(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
   const level = constants.Z_BEST_SPEED;
@@ -89,7 +87,7 @@ export class BackupLog {
   readonly #read: ReadLog;
   readonly #abort = new AbortController();
   readonly #ending = new AbortController();
-  #store: LogStore | undefined;
+  #place: LogPlace | undefined;
   #isStaged = true;
   #running: Promise<void> | undefined;
   #turning: Promise<void> | undefined;
@@ -103,6 +101,8 @@ export class BackupLog {
   #isAllKept = false;
   /** The last entry in a stored file. Only this class changes this field and the next ones. */
   shipped: number;
+  /** Folder of the backup that the log is written beside. */
+  folder = '';
   /** Everything committed before this moment is in a file, in ms since 1970; 0 = not known yet. */
   currentTo = 0;
   /** Reason why the log does not go on; '' = it does. */
@@ -120,17 +120,18 @@ export class BackupLog {
   }
 
   /** Whether another member also writes this log and is at least as far, by the end of the log in the place. */
-  isSurpassed({ last, name }: Pick<LogFile, 'last' | 'name'>): boolean {
+  isSurpassed({ last, name }: LogEnd): boolean {
     if (name === '' || this.#names.includes(name)) return false;
     return last > this.shipped || (last === this.shipped && this.#names.length > 0);
   }
 
   /**
-   * Starts writing files to `store`. With `isStaged`, nobody needs the files before the next call, so only full ones
+   * Starts writing files into a folder. With `isStaged`, nobody needs the files before the next call, so only full ones
    * are written.
    */
-  start(store: LogStore, isStaged: boolean): void {
-    this.#store = store;
+  start(place: LogPlace, folder: string, isStaged = false): void {
+    this.#place = place;
+    this.folder = folder;
     this.wellAt = systemClock.now();
     this.#isStaged = isStaged;
     this.#running ??= this.#run();
@@ -138,7 +139,7 @@ export class BackupLog {
 
   /** Writes no more files until the next `start`. */
   async pause(): Promise<void> {
-    this.#store = undefined;
+    this.#place = undefined;
     await this.#turning;
   }
 
@@ -173,13 +174,13 @@ export class BackupLog {
       this.problem = '';
       this.wellAt = systemClock.now();
     } catch (error) {
-      this.problem = error instanceof Error ? error.message : String(error);
+      this.problem = messageOf(error);
     }
   }
 
   /** Resolves to the moment up to which everything was read. */
   async #readAll(signal: AbortSignal): Promise<number> {
-    while (this.#store !== undefined) {
+    while (this.#place !== undefined) {
       const piece = await unlessAborted(this.#read(this.#last), signal);
       if (piece === undefined) {
         this.isBroken = true;
@@ -199,11 +200,11 @@ export class BackupLog {
 
   async #ship(signal: AbortSignal): Promise<void> {
     const file = this.#file;
-    const store = this.#store;
-    if (file === undefined || store === undefined || file.last === this.shipped) return;
+    const place = this.#place;
+    if (file === undefined || place === undefined || file.last === this.shipped) return;
     const name = logFileName(file);
     this.#names = [...this.#names.slice(-1), name];
-    await unlessAborted(store.write(name, file.content(), signal), signal);
+    await unlessAborted(place.write(this.folder, name, file.content(), signal), signal);
     this.shipped = file.last;
     this.#shippedAt = systemClock.now();
     this.wellAt = this.#shippedAt;
@@ -212,7 +213,8 @@ export class BackupLog {
     file.writtenAs = name;
     if (writtenAs !== undefined) {
       // A failure here does no harm: the new file contains everything in the old one.
-      await unlessAborted(store.remove(writtenAs, signal), signal).catch(() => {
+      const old = { name: this.folder, files: new Map([[writtenAs, 0]]) };
+      await unlessAborted(place.remove(old, signal), signal).catch(() => {
         this.#isAllKept = true;
       });
     }

@@ -1,4 +1,4 @@
-import type { Database, ResultSet } from '../../client/index.ts';
+import type { BatchStatement, Database, ResultSet } from '../../client/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 
 /**
@@ -125,11 +125,9 @@ export class Claims {
     signal: AbortSignal,
   ): Promise<{ readonly began: number; readonly now: number }> {
     const sql = `select ${NOW_MS} / ?1 * ?1 as began, ${NOW_MS} as now`;
-    const options = { timeoutMs: CALL_MS, signal };
-    // This is sent as a write, since this member might answer a read itself, with its own clock.
-    const [result] = await this.#database.batch([[sql, [everyMs]]], 'write', options);
-    const [row] = rowsOf(result);
-    return { began: Number(row?.began), now: Number(row?.now) };
+    const [result] = await this.#batch([[sql, [everyMs]]], signal);
+    const [row] = result.rows;
+    return { began: Number(row.began), now: Number(row.now) };
   }
 
   /**
@@ -144,60 +142,49 @@ export class Claims {
     besides?: readonly [newest: string, keep: number],
   ): Promise<Taken> {
     const owner = [stale?.node ?? '', stale?.beat ?? -1];
-    const results = await this.#database.batch(
-      [
-        ...TABLES,
-        FREE,
-        [
-          besides === undefined ? TAKE : TAKE_BESIDES,
-          [periodMs, this.#node, this.#address, ...owner, ...(besides ?? [])],
-        ],
-        [OVERTAKE, [periodMs, this.#node]],
-        PRUNE,
-        [CLAIM, [periodMs]],
-        'select name from cluster',
-        LAST,
-      ],
-      'write',
-      { timeoutMs: CALL_MS, signal },
-    );
+    const values = [periodMs, this.#node, this.#address, ...owner, ...(besides ?? [])];
+    const statements: BatchStatement[] = [
+      ...TABLES,
+      FREE,
+      [besides === undefined ? TAKE : TAKE_BESIDES, values],
+      [OVERTAKE, [periodMs, this.#node]],
+      PRUNE,
+      [CLAIM, [periodMs]],
+      'select name from cluster',
+      LAST,
+    ];
+    const results = await this.#batch(statements, signal);
     const [taken, , , claims, clusters, lasts] = results.slice(TABLES.length + 1);
-    const [claim] = rowsOf(claims);
+    const [{ node, address, beat, state }] = claims.rows;
     return {
-      isOurs: taken?.rowsAffected === 1,
+      isOurs: taken.rowsAffected === 1,
       claim: {
-        node: String(claim?.node),
-        address: String(claim?.address),
-        beat: Number(claim?.beat),
-        state: claim?.state === 'done' || claim?.state === 'failed' ? claim.state : 'running',
+        node: String(node),
+        address: String(address),
+        beat: Number(beat),
+        state: state === 'done' || state === 'failed' ? state : 'running',
       },
-      cluster: String(rowsOf(clusters)[0]?.name),
+      cluster: String(clusters.rows[0].name),
       last: lastOf(lasts),
       index: Math.max(...results.map(({ index }) => index)),
     };
   }
 
   async last(signal: AbortSignal): Promise<LastBackup | undefined> {
-    const options = { timeoutMs: CALL_MS, signal };
-    return lastOf((await this.#database.batch([...TABLES, LAST], 'write', options)).at(-1));
+    const results = await this.#batch([...TABLES, LAST], signal);
+    return lastOf(results[TABLES.length]);
   }
 
   /** Returns the last value of `noteMount`; undefined if it was for another place. */
   async mountOf(place: string, signal: AbortSignal): Promise<string | undefined> {
     const sql = 'select point from mount where node = ? and place = ?';
-    const options = { timeoutMs: CALL_MS, signal };
-    // This is sent as a write, since a C leader cannot tell this member how new its own reads must be.
-    const results = await this.#database.batch([[sql, [this.#node, place]]], 'write', options);
-    const [row] = rowsOf(results[0]);
-    return row === undefined ? undefined : String(row.point);
+    const [{ rows }] = await this.#batch([[sql, [this.#node, place]]], signal);
+    return rows.length === 0 ? undefined : String(rows[0].point);
   }
 
   async noteMount(place: string, point: string, signal: AbortSignal): Promise<void> {
-    await this.#database.execute(
-      `insert into mount values (?1, ?2, ?3) on conflict do update set place = ?2, point = ?3 where place <> ?2 or point <> ?3`,
-      [this.#node, place, point],
-      { timeoutMs: CALL_MS, signal },
-    );
+    const sql = `insert into mount values (?1, ?2, ?3) on conflict do update set place = ?2, point = ?3 where place <> ?2 or point <> ?3`;
+    await this.#batch([[sql, [this.#node, place, point]]], signal);
   }
 
   /** Reports that this node still makes the backup. Returns false if another member has taken over. */
@@ -211,6 +198,14 @@ export class Claims {
 
   async failed(periodMs: number, problem: string, timeoutMs: number): Promise<void> {
     await this.#update("state = 'failed', problem = ?", [problem], periodMs, timeoutMs);
+  }
+
+  /**
+   * Even reads are sent as writes. This member might answer a read itself, with its own clock, and a C leader cannot
+   * tell it how new its data must be.
+   */
+  #batch(statements: readonly BatchStatement[], signal: AbortSignal): Promise<ResultSet[]> {
+    return this.#database.batch(statements, 'write', { timeoutMs: CALL_MS, signal });
   }
 
   async #update(
@@ -236,13 +231,8 @@ export function besidesPeriod({ period }: LastBackup): number {
   return period + 1;
 }
 
-function lastOf(result: ResultSet | undefined): LastBackup | undefined {
-  const [row] = rowsOf(result);
+function lastOf({ rows: [row] }: ResultSet): LastBackup | undefined {
   if (row === undefined) return undefined;
   const [name, node, address] = [row.name, row.node, row.address].map(String);
   return { name, node, address, period: Number(row.period_ms) };
-}
-
-function rowsOf(result: ResultSet | undefined): ResultSet['rows'] {
-  return result?.rows ?? [];
 }

@@ -1,13 +1,12 @@
 import { basename, dirname } from 'node:path';
 import { must } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
-import type { LogPiece } from '../../core/node/index.ts';
 import { unlessAborted } from '../abort.ts';
-import { BackupLog, type LogStore } from './backup-log.ts';
+import { BackupLog, type ReadLog } from './backup-log.ts';
 import { DirectoryPlace } from './directory-place.ts';
-import { chainFrom, type LogFile, logFilesIn, logOf } from './log-files.ts';
-import { MANIFEST, type Manifest, parseManifest } from './manifest.ts';
-import type { BackupPlace } from './place.ts';
+import { chainFrom, type LogEnd, type LogFile, logFilesIn, logOf } from './log-files.ts';
+import { MANIFEST, type Manifest } from './manifest.ts';
+import { type BackupPlace, readManifest } from './place.ts';
 
 /**
  * Minimum time between two looks of a member at the log. The member takes over if entries that it had applied at the
@@ -23,19 +22,13 @@ const MAKER_MS = 120_000;
 
 export interface LogKeeperOptions {
   readonly place: BackupPlace;
-  /** See `CommittedLog.read` in the room `node`. */
-  readLog(after: number | undefined): Promise<LogPiece | undefined>;
+  readonly readLog: ReadLog;
   /** Whether the member that made the newest backup writes its log, perhaps to a place of its own. */
   isWrittenElsewhere(): Promise<boolean>;
 }
 
-/** Reason why the log beside the newest backup has stopped, as far as this member can tell. */
-interface Standstill {
-  readonly name: string;
-  readonly why: string;
-  /** After this time, no other member is expected to go on with the log. */
-  readonly until: number;
-}
+/** 'missing' = the backup is not in the place; 'unwanted' = it has no log. */
+type FoundEnd = LogEnd | 'missing' | 'unwanted';
 
 interface SeenLog {
   readonly name: string;
@@ -43,22 +36,20 @@ interface SeenLog {
   readonly last: LogFile | undefined;
 }
 
-/** Last entry and name of the last file beside a backup. Without a file, the entry before the log, and ''. */
-type LogEnd = Pick<LogFile, 'last' | 'name'>;
-
 /**
  * Keeps the log beside the newest backup going. The member that made the backup writes the log; another member takes
  * over if the files end before entries that it has applied itself. If two members write for a while, that does no harm.
  */
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
-  #current: { readonly name: string; readonly log: BackupLog } | undefined;
+  #current: BackupLog | undefined;
   /** Log of the backup that is being made. */
   #next: BackupLog | undefined;
   #watched: { readonly name: string; readonly applied: number; readonly at: number } | undefined;
   /** The newest backup, and the last known file of its log. */
   #seen: SeenLog | undefined;
-  #standstill: Standstill | undefined;
+  /** Why the watched log has stopped, and the time after which no other member is expected to go on with it. */
+  #standstill: { readonly why: string; readonly until: number } | undefined;
 
   constructor(options: LogKeeperOptions) {
     this.#options = options;
@@ -66,7 +57,7 @@ export class LogKeeper {
 
   /** See `BackupLog.currentTo`; undefined if another member writes the log. */
   get currentTo(): number | undefined {
-    return this.#current?.log.currentTo || undefined;
+    return this.#current?.currentTo || undefined;
   }
 
   /** True if the log beside the newest backup cannot go on. Only a new backup lets later moments be restored. */
@@ -76,25 +67,25 @@ export class LogKeeper {
 
   /** Problem for the operator; '' = none. */
   get problem(): string {
-    if (this.#standstill !== undefined && this.isLost) {
-      const { name, why } = this.#standstill;
-      return `${standsStill(name)}: ${why}. A new backup follows, 10 minutes after that at the earliest, and when the next one is due at the latest`;
+    if (this.isLost) {
+      return `${this.#standstill?.why}. A new backup follows, 10 minutes after that at the earliest, and when the next one is due at the latest`;
     }
-    const { name = '', log } = this.#current ?? {};
+    const log = this.#current;
     if (log === undefined || systemClock.now() - log.wellAt < PATIENCE_MS) return '';
-    return `${standsStill(name)}: ${log.problem || `${this.#options.place.url} does not answer`}`;
+    return standsStill(log.folder, log.problem || `${this.#options.place.url} does not answer`);
   }
 
   /** Starts the log of a backup that is put together in a directory. Resolves to the last entry before the log. */
   async begin(staged: string, signal: AbortSignal): Promise<number> {
     await this.drop();
     const { place, readLog } = this.#options;
-    const start = await unlessAborted(readLog(undefined), signal);
-    const after = must(start).last;
-    const next = new BackupLog(after, readLog);
-    this.#next = next;
-    const directory = new DirectoryPlace(dirname(staged), place.encryptionKey);
-    next.start(storeIn(directory, basename(staged)), true);
+    const after = must(await unlessAborted(readLog(undefined), signal)).last;
+    this.#next = new BackupLog(after, readLog);
+    this.#next.start(
+      new DirectoryPlace(dirname(staged), place.encryptionKey),
+      basename(staged),
+      true,
+    );
     return after;
   }
 
@@ -109,10 +100,10 @@ export class LogKeeper {
     this.#next = undefined;
     this.#standstill = undefined;
     if (log === undefined) return;
-    log.start(storeIn(this.#options.place, name), false);
+    log.start(this.#options.place, name);
     const old = this.#current;
-    this.#current = { name, log };
-    await old?.log.finish(FINISH_MS);
+    this.#current = log;
+    await old?.finish(FINISH_MS);
   }
 
   /**
@@ -138,12 +129,12 @@ export class LogKeeper {
    */
   async look(name: string, isOurs: boolean, applied: number, signal: AbortSignal): Promise<void> {
     const current = this.#current;
-    if (current !== undefined && current.name !== name) {
+    if (current !== undefined && current.folder !== name) {
       this.#current = undefined;
-      await current.log.finish(FINISH_MS);
+      await current.finish(FINISH_MS);
     }
-    if (this.#standstill?.name !== name) this.#standstill = undefined;
     const before = this.#watched?.name === name ? this.#watched : undefined;
+    if (before === undefined) this.#standstill = undefined;
     const now = systemClock.now();
     if (before !== undefined && now - before.at < WATCH_MS) return;
     this.#watched = { name, applied, at: now };
@@ -151,13 +142,13 @@ export class LogKeeper {
     const why = await this.#whyLost(found, isOurs);
     const until = now + (isOurs || found !== 'missing' ? PATIENCE_MS : MAKER_MS);
     if (why === undefined) this.#standstill = undefined;
-    else if (this.#standstill === undefined) this.#standstill = { name, why, until };
+    else this.#standstill ??= { why: standsStill(name, why), until };
     if (typeof found !== 'object') return;
-    const log = this.#current?.log;
+    const log = this.#current;
     if (log === undefined) {
       // After a start, this node continues its own log at once.
       const isLeft = before === undefined ? isOurs : found.last < before.applied;
-      if (isLeft) this.#current = { name, log: this.#goOn(name, found.last) };
+      if (isLeft) this.#current = this.#goOn(name, found.last);
     } else if (log.isSurpassed(found)) {
       this.#current = undefined;
       this.#standstill = undefined;
@@ -168,44 +159,32 @@ export class LogKeeper {
   /** Writes the log beside a backup from the entry after this one. */
   #goOn(name: string, after: number): BackupLog {
     const log = new BackupLog(after, this.#options.readLog);
-    log.start(storeIn(this.#options.place, name), false);
+    log.start(this.#options.place, name);
     return log;
   }
 
   /** Returns why no member can continue the log; undefined = a member does or may. */
-  async #whyLost(
-    found: LogEnd | 'missing' | 'unwanted',
-    isOurs: boolean,
-  ): Promise<string | undefined> {
+  async #whyLost(found: FoundEnd, isOurs: boolean): Promise<string | undefined> {
     const { place, isWrittenElsewhere } = this.#options;
     if (found === 'unwanted') return 'it was made with --backup-log off';
     if (found !== 'missing') {
-      const log = this.#current?.log;
-      if (log?.isBroken !== true) return undefined;
-      return `${log.problem}, since the place was away, or is too slow for what is written`;
+      if (this.#current?.isBroken !== true) return undefined;
+      return `${this.#current.problem}, since the place was away, or is too slow for what is written`;
     }
     if (isOurs)
       return `it is not in ${place.url}: see whether the disk of backups is mounted there`;
     // Each member may have a place of its own.
-    return (await isWrittenElsewhere())
-      ? undefined
-      : 'the member that has made it does not write it';
+    if (await isWrittenElsewhere()) return undefined;
+    return 'the member that has made it does not write it';
   }
 
   async close(): Promise<void> {
     await this.drop();
-    await this.#current?.log.finish(FINISH_MS);
+    await this.#current?.finish(FINISH_MS);
   }
 
-  /**
-   * Finds the end of the log. 'missing' = the backup is not here; 'unwanted' = it has no log. `expected` is the entry
-   * that the log should have reached.
-   */
-  async #endOf(
-    name: string,
-    expected: number,
-    signal: AbortSignal,
-  ): Promise<LogEnd | 'missing' | 'unwanted'> {
+  /** Finds the end of a backup's log. `expected` is the entry that the log should have reached. */
+  async #endOf(name: string, expected: number, signal: AbortSignal): Promise<FoundEnd> {
     const { place } = this.#options;
     const seen = this.#seen?.name === name ? this.#seen : undefined;
     if (seen?.last !== undefined) {
@@ -221,8 +200,7 @@ export class LogKeeper {
     }
     const folder = await place.folder(name, signal);
     if (folder?.files.has(MANIFEST) !== true) return 'missing';
-    const manifest =
-      seen?.manifest ?? parseManifest(await place.text(name, MANIFEST, signal), name);
+    const manifest = seen?.manifest ?? (await readManifest(place, name, signal));
     const last = logOf([folder], manifest).chain.at(-1);
     this.#seen = { name, manifest, last };
     if (manifest.logAfter === undefined) return 'unwanted';
@@ -230,14 +208,6 @@ export class LogKeeper {
   }
 }
 
-function standsStill(name: string): string {
-  return `the log beside the backup ${name} does not go on`;
-}
-
-/** Returns the place of a log beside a backup. */
-function storeIn(place: BackupPlace, folder: string): LogStore {
-  return {
-    write: (file, bytes, signal) => place.write(folder, file, bytes, signal),
-    remove: (file, signal) => place.remove({ name: folder, files: new Map([[file, 0]]) }, signal),
-  };
+function standsStill(backup: string, why: string): string {
+  return `the log beside the backup ${backup} does not go on: ${why}`;
 }
