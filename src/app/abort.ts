@@ -1,4 +1,4 @@
-import { onAbort, withResolvers } from '../common/base/index.ts';
+import { onAbort, QuorateError, withResolvers } from '../common/base/index.ts';
 
 /** Rejects with the reason of the signal once that is aborted, even if `promise` never settles. */
 export async function unlessAborted<T>(
@@ -27,4 +27,10 @@ export function timeLimit(ms: number): AbortSignal {
     controller.abort(new Error(`no answer within ${Math.round(ms / 1000)} s`));
   setTimeout(abort, ms).unref();
   return controller.signal;
+}
+
+/** Throws ABORTED if the signal is aborted. `what` names the work, such as 'the restore'. */
+export function checkAborted(signal: AbortSignal | undefined, what: string): void {
+  if (signal?.aborted)
+    throw new QuorateError('ABORTED', `${what} was aborted`, { cause: signal.reason });
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { freePort } from '../../test/interop/processes.ts';
-import type { NodeStatus } from '../core/node/index.ts';
+import type { Readiness } from '../common/base/index.ts';
 import { HttpPort, type ServedNode } from './http-port.ts';
 
 test('a node that is too busy to answer is not ready, and is asked once', async () => {
@@ -13,9 +13,9 @@ test('a node that is too busy to answer is not ready, and is asked once', async 
   let asked = 0;
   const busy = {
     client: { close: async () => undefined },
-    status: () => {
+    readiness: () => {
       asked++;
-      return new Promise<NodeStatus>(() => undefined);
+      return new Promise<Readiness>(() => undefined);
     },
   };
   port?.serve(busy as object as ServedNode);

@@ -1,21 +1,21 @@
 import type { Client } from '../client/index.ts';
-import { LIMITS, notReady, QuorateError, type Readiness } from '../common/base/index.ts';
+import {
+  LIMITS,
+  type Logger,
+  notReady,
+  QuorateError,
+  type Readiness,
+} from '../common/base/index.ts';
 import { type NodeMeasurements, SharedQuestion } from '../common/metrics/index.ts';
 import { Credentials, systemClock } from '../common/platform/index.ts';
-import type { NodeStatus } from '../core/node/index.ts';
 import type { HttpServer } from '../http/index.ts';
-import { recordingLogger } from './logging.ts';
-import type { LogSink, StartOptions } from './options.ts';
+import type { QuorateNode, StartOptions } from './options.ts';
 import { shippedFile } from './shipped-file.ts';
 import { startingWork } from './start/starting-answer.ts';
 
-export interface ServedNode {
+export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
   /** A client for this port alone, so that requests over HTTP do not use up the program's own calls. */
   readonly client: Client;
-  readonly address: string;
-  status(): Promise<NodeStatus>;
-  /** Whether the copy of the application is ready, for this status of its node. */
-  readiness(status: NodeStatus): Readiness;
 }
 
 /**
@@ -32,12 +32,12 @@ const STARTING = 'the node is starting';
 export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
-  #status: SharedQuestion<NodeStatus> | undefined;
+  #question: SharedQuestion<Readiness> | undefined;
 
   /** Opens the port; undefined = the options ask for none. Throws ADDRESS_IN_USE, CANNOT_LISTEN, BAD_CERTIFICATE. */
   static async open(
     options: StartOptions,
-    sink: LogSink,
+    logger: Logger,
     measurements: () => Promise<NodeMeasurements>,
   ): Promise<HttpPort | undefined> {
     const { http, tls, limits } = options;
@@ -57,7 +57,7 @@ export class HttpPort {
       secure: tls === undefined ? undefined : new Credentials(tls).options,
       limits: { ...LIMITS, ...limits },
       clock: systemClock,
-      logger: recordingLogger(sink),
+      logger,
       client: () => port.#node.client,
       page: dashboard === 'off' ? undefined : page,
       readiness: () => port.#readiness(),
@@ -69,7 +69,7 @@ export class HttpPort {
 
   serve(node: ServedNode): void {
     this.#served = node;
-    this.#status = new SharedQuestion(systemClock, ANSWER_MS, () => node.status());
+    this.#question = new SharedQuestion(systemClock, ANSWER_MS, () => node.readiness());
   }
 
   get #node(): ServedNode {
@@ -78,9 +78,9 @@ export class HttpPort {
   }
 
   async #readiness(): Promise<Readiness> {
-    if (this.#status === undefined) return notReady(STARTING);
-    const { value, isCurrent } = await this.#status.latest();
-    if (value !== undefined && isCurrent) return this.#node.readiness(value);
+    if (this.#question === undefined) return notReady(STARTING);
+    const { value, isCurrent } = await this.#question.latest();
+    if (value !== undefined && isCurrent) return value;
     return notReady('the node is too busy to answer, or has stopped');
   }
 

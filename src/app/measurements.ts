@@ -29,10 +29,9 @@ const UNKNOWN: Omit<NodeReport, 'at'> = {
 
 /** Collects the measurements of a node, on the thread that started it, from before its start until its end. */
 export class Measurements {
-  readonly #startedAt = Date.now();
+  /** The part that other members may see. */
+  readonly profile: NodeProfile;
   readonly #events = new RecentEvents();
-  readonly #certificate: Pick<Credentials, 'validFrom' | 'validTo'> | undefined;
-  readonly #dashboard: string | undefined;
   #address: string;
   #question: SharedQuestion<NodeReport> | undefined;
   #work: readonly WorkProgress[] = [];
@@ -40,21 +39,15 @@ export class Measurements {
   /** Reads that this process ran itself. */
   #ownReads = new Latency();
 
-  constructor(options: Pick<StartOptions, 'address' | 'tls' | 'http'>) {
-    const { address = '', tls } = options;
-    this.#address = address;
-    this.#dashboard = dashboardOf(options);
-    this.#certificate = tls && new Credentials(tls);
-  }
-
-  /** The part that other members may see. */
-  get profile(): NodeProfile {
-    return {
+  constructor(options: StartOptions) {
+    const certificate = options.tls && new Credentials(options.tls);
+    this.#address = options.address;
+    this.profile = {
       version: VERSION,
-      startedAt: this.#startedAt,
-      certificateBeginsAt: this.#certificate?.validFrom,
-      certificateEndsAt: this.#certificate?.validTo,
-      dashboard: this.#dashboard,
+      startedAt: Date.now(),
+      certificateBeginsAt: certificate?.validFrom,
+      certificateEndsAt: certificate?.validTo,
+      dashboard: dashboardOf(options),
     };
   }
 
@@ -95,12 +88,12 @@ export class Measurements {
     const { rss, heapUsed } = process.memoryUsage();
     return {
       ...report,
-      startedAt: this.#startedAt,
+      startedAt: this.profile.startedAt,
       version: VERSION,
       address: this.#address,
       state: this.#state(isCurrent),
       work: this.#work,
-      certificateEndsAt: this.#certificate?.validTo,
+      certificateEndsAt: this.profile.certificateEndsAt,
       events: this.#events.list(),
       logged: this.#events.counts,
       requests: { ...report.requests, reads },
@@ -116,7 +109,7 @@ export class Measurements {
 }
 
 /** Returns the dashboard's address. If the port listens on all addresses, the node's own address is used. */
-function dashboardOf({ address, tls, http }: Pick<StartOptions, 'address' | 'tls' | 'http'>) {
+function dashboardOf({ address, tls, http }: StartOptions): string | undefined {
   if (http === undefined || http.dashboard === 'off') return undefined;
   const { host, port } = parseAddress(http.address);
   const isEverywhere = host === '0.0.0.0' || host === '::';

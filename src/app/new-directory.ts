@@ -6,19 +6,16 @@ import {
   type DirectoryOptions,
   ENCRYPTION_NAME,
   LOCK_NAME,
-  openDisk,
   SystemRandom,
 } from '../common/platform/index.ts';
 import { makeTemporary, temporaryPlace } from './backups/temporary-place.ts';
 import { checkReachable } from './check-options.ts';
 import type { Identity } from './start/identity.ts';
 import { leaveToOwner } from './start/leave-to-owner.ts';
-import { directoryUnusable, diskFailure, LockedDisk } from './start/locked-disk.ts';
+import { diskFailure, LockedDisk, openDirectory } from './start/locked-disk.ts';
 import { restoreInto } from './start/unfinished-restore.ts';
 
-/**
- * First part of the name of a directory for large temporary files, which are needed while a data directory is filled.
- */
+/** Prefix of the directory for large temporary files of a restore. */
 const TEMPORARY = 'quorate-restore-';
 
 /** A data directory that is being filled. */
@@ -41,11 +38,7 @@ export async function fillNewDirectory<T>(
   checkReachable(address, 'address');
   const dir = resolve(node.dir);
   const isNew = !existsSync(dir);
-  const disk = await LockedDisk.hold(
-    await openDisk(dir, { encryptionKey }).catch((error: unknown) => {
-      throw directoryUnusable(error);
-    }),
-  );
+  const disk = await LockedDisk.hold(await openDirectory({ dir, encryptionKey }));
   try {
     // Temporary files of a killed restore may fill the disk.
     for (const name of await readdir(dir)) {

@@ -25,28 +25,13 @@ export class NodeEmitter {
   }
 
   emit(event: NodeEvent): void {
-    switch (event.kind) {
-      case 'role':
-        this.#tell('role', { role: event.role, term: event.term });
-        break;
-      case 'leader':
-        this.#tell('leader', event.leader);
-        break;
-      case 'members':
-        this.#tell('members', event.members);
-        break;
-      case 'snapshot':
-        this.#tell('snapshot', event);
-        break;
-      case 'disk':
-        this.#tell('disk', event);
-        break;
-      case 'stopped':
-        if (!this.#stopped) this.#tell('stopped', event);
-        this.#stopped = true;
-        break;
-      default:
-        break;
+    if (event.kind === 'role') this.#tell('role', { role: event.role, term: event.term });
+    else if (event.kind === 'leader') this.#tell('leader', event.leader);
+    else if (event.kind === 'members') this.#tell('members', event.members);
+    else if (event.kind === 'snapshot' || event.kind === 'disk') this.#tell(event.kind, event);
+    else if (event.kind === 'stopped' && !this.#stopped) {
+      this.#stopped = true;
+      this.#tell('stopped', event);
     }
   }
 

@@ -1,5 +1,6 @@
-import { logIndex, QuorateError } from '../common/base/index.ts';
+import { logIndex } from '../common/base/index.ts';
 import { foundWithDatabases } from '../core/node/index.ts';
+import { checkAborted } from './abort.ts';
 import { type DatabaseFile, openDatabaseFile } from './files/database-file.ts';
 import { refuseUnusableObjects } from './files/unusable-objects.ts';
 import type { NewDirectory } from './new-directory.ts';
@@ -17,12 +18,8 @@ export async function restoreDatabases(
   const { signal, progress } = options;
   let donePages = 0;
   let totalPages = 0;
-  const checkSignal = (): void => {
-    if (signal?.aborted !== true) return;
-    throw new QuorateError('ABORTED', 'the restore was aborted', { cause: signal.reason });
-  };
   const read = (pages: number): void => {
-    checkSignal();
+    checkAborted(signal, 'the restore');
     donePages += pages;
     progress?.(donePages, totalPages);
   };
@@ -33,7 +30,7 @@ export async function restoreDatabases(
     }
     if (options.allowUnusable !== true) await refuseUnusableObjects(files, sqliteModule());
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
-    checkSignal();
+    checkAborted(signal, 'the restore');
     // Sessions that know the earlier cluster wait for its indexes, so those of the new cluster begin higher.
     const index = logIndex(Date.now());
     await foundWithDatabases(disk, { ...identity, index, databases: files });

@@ -1,14 +1,6 @@
 import { resolve } from 'node:path';
-import {
-  type Client,
-  type Cluster,
-  createClient,
-  type Database,
-  type DatabaseOptions,
-  type RowForm,
-  type SchemaOptions,
-} from '../client/index.ts';
-import type { PlainRow, PlainRows } from '../client/public.ts';
+import { type Client, createClient, type RowForm, type SchemaOptions } from '../client/index.ts';
+import type { Cluster, Database, DatabaseOptions, PlainRow, PlainRows } from '../client/public.ts';
 import { type Network, QuorateError, type Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import {
@@ -20,11 +12,12 @@ import {
 } from '../common/platform/index.ts';
 import type { NodeEvent, NodeStatus } from '../core/node/index.ts';
 import { openSchema } from '../migrations/index.ts';
+import type { BackupTask } from './backups/backup-task.ts';
 import { checkedOptions } from './check-options.ts';
 import { CopyReadiness } from './copy-readiness.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
-import { standardErrorSink } from './logging.ts';
+import { recordingLogger, standardErrorSink } from './logging.ts';
 import { Measurements } from './measurements.ts';
 import { NodeEmitter } from './node-emitter.ts';
 import { type NodeServerHandle, startThreaded } from './node-server/node-server-handle.ts';
@@ -36,7 +29,7 @@ import type {
   StartOptions,
   TemporaryNodeOptions,
 } from './options.ts';
-import { prepareBackups, type StartBackups } from './scheduled-backups.ts';
+import type { StartBackups } from './scheduled-backups.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 import { useDirectory } from './start/used-directories.ts';
 
@@ -63,29 +56,31 @@ export async function startNode(
 export async function startNode(options: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode>;
 export async function startNode(given: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode> {
   const options = checkedOptions(given);
-  const { signal, log, rows: _rows, http: _http, backup, ...rest } = options;
+  const { signal, log = standardErrorSink, rows: _rows, http: _http, backup, ...rest } = options;
   const network = openNetwork(options.tls);
   signal?.throwIfAborted();
   const measurements = new Measurements(options);
   // The path is resolved now, since the program may change its working directory.
   const nodeServer = { ...rest, dir: resolve(options.dir), profile: measurements.profile };
-  const records = log ?? standardErrorSink;
   const sink: LogSink = (record) => {
     measurements.logged(record);
-    records(record);
+    log(record);
   };
   const emitter = new NodeEmitter();
   const listener = (event: NodeEvent): void => {
     measurements.happened(event);
     emitter.emit(event);
   };
-  const isTemporary = options.temporary === true;
-  const leaveDirectory = isTemporary ? () => undefined : useDirectory(nodeServer.dir);
+  const leaveDirectory = options.temporary ? () => undefined : useDirectory(nodeServer.dir);
   emitter.on('stopped', leaveDirectory);
   let http: HttpPort | undefined;
   try {
-    http = await HttpPort.open(options, sink, () => measurements.read());
-    const startBackups = await prepareBackups({ ...nodeServer, backup }, sink);
+    const logger = recordingLogger(sink);
+    http = await HttpPort.open(options, logger, () => measurements.read());
+    // Programs without scheduled backups do not load their code.
+    const startBackups =
+      backup &&
+      (await (await import('./scheduled-backups.ts')).prepareBackups(backup, nodeServer, logger));
     // With threads, this thread needs neither consensus nor server, so their code is not loaded.
     const start =
       options.threads === false
@@ -126,17 +121,13 @@ class RunningNode implements QuorateNode {
   readonly #readiness = new CopyReadiness(systemClock);
   /** Resolves with the reason if the node has stopped by itself, so that nobody waits for it any longer. */
   readonly #ended: Promise<QuorateError>;
-  readonly #endBackups: (() => Promise<void>) | undefined;
+  readonly #backups: BackupTask | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(
-    parts: NodeParts,
-    network: Network,
-    { join = [], temporary = false, rows }: StartOptions,
-  ) {
+  constructor(parts: NodeParts, network: Network, options: StartOptions) {
     const { handle, emitter, http, startBackups } = parts;
     this.#parts = parts;
-    this.#rows = rows;
+    this.#rows = options.rows;
     this.id = handle.id;
     this.address = handle.address;
     this.#ended = new Promise((resolve) => {
@@ -148,14 +139,11 @@ class RunningNode implements QuorateNode {
       network,
       clock: systemClock,
       random: new SystemRandom(),
-      servers: join,
-      keepsAlive: !temporary,
+      servers: options.join ?? [],
+      keepsAlive: !options.temporary,
       who: programName(),
       inProcess: handle.inProcess,
-      localServer: {
-        address: handle.address,
-        dial: () => Promise.resolve(handle.dial()),
-      },
+      localServer: { address: handle.address, dial: () => Promise.resolve(handle.dial()) },
     };
     this.#client = createClient({
       ...reaching,
@@ -164,24 +152,17 @@ class RunningNode implements QuorateNode {
       warn: SCHEMA_PLATFORM.warn,
       openSchema: (database, schema) => {
         const identity = { id: String(handle.id), kind: 'node' } as const;
-        const pauses = temporary ? backgroundClock : undefined;
+        const pauses = options.temporary ? backgroundClock : undefined;
         const onReadiness = (): void => handle.tell({ readiness: this.#readiness.program });
-        const running = openSchema(database, schema, identity, {
-          ...SCHEMA_PLATFORM,
-          pauses,
-          onReadiness,
-        });
+        const platform = { ...SCHEMA_PLATFORM, pauses, onReadiness };
+        const running = openSchema(database, schema, identity, platform);
         this.#readiness.add({ database, schema: running, mode: schema.mode });
         return running;
       },
     });
-    http?.serve({
-      client: createClient(reaching),
-      address: handle.address,
-      status: () => handle.status(),
-      readiness: (status) => this.#readiness.of(status),
-    });
-    this.#endBackups = startBackups?.(createClient(reaching), handle);
+    const readiness = (): Promise<Readiness> => this.readiness();
+    http?.serve({ client: createClient(reaching), address: handle.address, readiness });
+    this.#backups = startBackups?.(createClient(reaching), handle);
   }
 
   get cluster(): Cluster {
@@ -253,7 +234,7 @@ class RunningNode implements QuorateNode {
     // A temporary node normally lets the process end. This timer keeps the process alive while the node closes.
     const timer = systemClock.after(CLOSE_MS_MAX, () => undefined);
     const { handle, leaveDirectory, http, measurements } = this.#parts;
-    await this.#endBackups?.();
+    await this.#backups?.close();
     await http?.close();
     await this.#client.close();
     await handle.close(handover);

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeStatusReport } from '../../client/index.ts';
 import {
   type BackupReport,
@@ -8,6 +9,7 @@ import {
 } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
+import { messageOf } from '../error-code.ts';
 import type { BackupSchedule } from '../options.ts';
 import { missingFile } from './catalogue.ts';
 import {
@@ -19,12 +21,13 @@ import {
   type Taken,
 } from './claims.ts';
 import { LogKeeper } from './log-keeper.ts';
-import { type BackupParts, makeBackup } from './make-backup.ts';
-import { backupName, MANIFEST, type Manifest, parseBackupName, parseManifest } from './manifest.ts';
+import { type BackupParts, makeBackup, savedDatabases } from './make-backup.ts';
+import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
+import { readManifest } from './place.ts';
 import { removeOld } from './retention.ts';
 import { isSealed } from './sealed-files.ts';
 
-export const KEEP = 24;
+const KEEP = 24;
 /** Pause between two looks. It limits how late a changed clock, or a new role of the node, is noticed. */
 const LOOK_MS = 10_000;
 /** Pause between two reports, and the silence after which another member takes over the backup. */
@@ -44,9 +47,6 @@ const COURTESY_MS = 1_000;
 const FAREWELL_MS = 1_000;
 /** Pause if there is no leader or no database. */
 const PAUSE_MS = 1_000;
-/** Time limit for a member that lags behind to learn which databases there are. */
-const BEHIND_MS = 10_000;
-const BEHIND_POLL_MS = 100;
 /** Time limit for asking another member for its status. */
 const ANSWER_MS = 5_000;
 /** A backup is late if it comes this long after two periods since the last one. */
@@ -114,6 +114,7 @@ export class BackupTask {
     clearInterval(this.#reporting);
     await Promise.race([this.#running, delay(CLOSE_MS, undefined, { ref: false })]);
     await this.#log?.close();
+    await this.#options.client.close();
   }
 
   async #run(): Promise<void> {
@@ -165,12 +166,10 @@ export class BackupTask {
     let taken = await this.#claims.take(period, this.#staleClaim(), signal);
     let making = period;
     const { last, claim } = taken;
-    if (isLogLost && last !== undefined && !taken.isOurs && claim.state === 'done') {
-      const { time = 0 } = parseBackupName(last.name) ?? {};
-      if (Math.abs(now - time) >= BESIDES_MS) {
-        making = besidesPeriod(last);
-        taken = await this.#claims.take(making, this.#staleClaim(), signal, [last.name, keep]);
-      }
+    const needsExtra = isLogLost && !taken.isOurs && claim.state === 'done';
+    if (needsExtra && last !== undefined && Math.abs(now - timeOf(last.name)) >= BESIDES_MS) {
+      making = besidesPeriod(last);
+      taken = await this.#claims.take(making, this.#staleClaim(), signal, [last.name, keep]);
     }
     this.#last = last;
     if (taken.isOurs) {
@@ -178,12 +177,13 @@ export class BackupTask {
       return await this.#make(making, taken, signal);
     }
     this.#note(taken.claim);
+    const isMade = taken.claim.state === 'done';
+    if (isMade) {
+      this.#failures = 0;
+      this.#donePeriod = period;
+    }
     this.#tell(last?.name ?? '', this.#failures > 0 ? this.#report.problem : '');
-    if (taken.claim.state !== 'done') return this.#restMs;
-    this.#failures = 0;
-    this.#donePeriod = period;
-    this.#tell(last?.name ?? '', '');
-    return this.#untilNext();
+    return isMade ? this.#untilNext() : this.#restMs;
   }
 
   /** Checks for a spare, which has no data, that another member makes the backups, and reports if none does. */
@@ -192,8 +192,7 @@ export class BackupTask {
     const leaders = await this.#statusOf(leader?.address);
     if (leaders === undefined || savedDatabases(leaders).length === 0) return;
     const { name = '' } = (await this.#claims.last(signal)) ?? {};
-    const { time = 0 } = parseBackupName(name) ?? {};
-    const isMade = Date.now() - time < 2 * this.#options.schedule.everyMs;
+    const isMade = Date.now() - timeOf(name) < 2 * this.#options.schedule.everyMs;
     if (isMade) this.#idleSince = undefined;
     else this.#idleSince ??= systemClock.now();
     const isIdle = systemClock.now() - (this.#idleSince ?? Number.POSITIVE_INFINITY) > STALE_MS;
@@ -281,23 +280,13 @@ export class BackupTask {
       const missing = await this.#lookForMount(last, signal);
       if (missing !== '') throw new QuorateError('FILE_FAILED', missing);
       const earlier = claim.beat === 0 ? undefined : await this.#find(period, cluster, signal);
-      made =
-        earlier ??
-        (await makeBackup(
-          {
-            ...this.#options,
-            cluster,
-            period,
-            keeper: this.#log,
-            databases: () => this.#databasesAt(index, signal),
-            confirm: () => this.#confirm(period, signal),
-          },
-          signal,
-        ));
+      const confirm = (): Promise<void> => this.#confirm(period, signal);
+      const job = { cluster, period, index, keeper: this.#log, confirm };
+      made = earlier ?? (await makeBackup(this.#options, job, signal));
     } catch (error) {
       this.#making = undefined;
       const reason: unknown = signal.aborted ? signal.reason : error;
-      await this.#claims.failed(period, textOf(reason), FAREWELL_MS).catch(() => undefined);
+      await this.#claims.failed(period, messageOf(reason), FAREWELL_MS).catch(() => undefined);
       if (closing.aborted) return 0;
       this.#failures++;
       const pauseMs = Math.min(RETRY_MS * 2 ** (this.#failures - 1), RETRY_MS_MAX);
@@ -354,29 +343,10 @@ export class BackupTask {
       const older = await removeOld(place, made, schedule.keep ?? KEEP, closing);
       if (place.encryptionKey === undefined && older.some(isSealed)) problem = PLAIN;
     } catch (error) {
-      if (!closing.aborted) problem = `old backups cannot be removed: ${textOf(error)}`;
+      if (!closing.aborted) problem = `old backups cannot be removed: ${messageOf(error)}`;
     }
     if (problem !== '') log('warn', problem);
     return problem;
-  }
-
-  /**
-   * Returns the databases of the cluster at an entry of the log. A member that lags behind does not know the newest
-   * ones, and its backup would lack them.
-   */
-  async #databasesAt(index: number, signal: AbortSignal): Promise<readonly string[]> {
-    const start = systemClock.now();
-    for (;;) {
-      const status = await this.#options.node.status();
-      if (status.applied >= index) return savedDatabases(status);
-      if (systemClock.now() - start > BEHIND_MS) {
-        throw new QuorateError(
-          'TIMEOUT',
-          `this node is ${index - status.applied} entries behind; another member may make the backup`,
-        );
-      }
-      await delay(BEHIND_POLL_MS, undefined, { signal });
-    }
   }
 
   /** Finds a finished backup of this period that no member could record. */
@@ -386,13 +356,9 @@ export class BackupTask {
       const { name, files } = folder;
       const { time = 0, cluster: its } = parseBackupName(name) ?? {};
       if (its !== cluster || time < period || !files.has(MANIFEST)) continue;
-      try {
-        const manifest = parseManifest(await place.text(name, MANIFEST, signal), name);
-        const isWhole = missingFile(folder, manifest) === undefined;
-        if (manifest.period === period && isWhole) return manifest;
-      } catch {
-        // A backup with an unreadable manifest does not count.
-      }
+      // A backup with an unreadable manifest does not count.
+      const manifest = await readManifest(place, name, signal).catch(() => undefined);
+      if (manifest?.period === period && !missingFile(folder, manifest)) return manifest;
     }
     return undefined;
   }
@@ -414,7 +380,7 @@ export class BackupTask {
   }
 
   #failed(error: unknown, pauseMs: number, last = this.#report.last): void {
-    const problem = `the backup to ${this.#options.place.url} failed: ${textOf(error)}`;
+    const problem = `the backup to ${this.#options.place.url} failed: ${messageOf(error)}`;
     if (problem !== this.#failure || pauseMs >= RETRY_MS) {
       this.#options.log('warn', `${problem}. Next attempt in ${Math.round(pauseMs / 1_000)} s`);
     }
@@ -435,9 +401,8 @@ export class BackupTask {
    */
   get #lateness(): string {
     const { place, schedule } = this.#options;
-    const { time = 0 } = parseBackupName(this.#report.last) ?? {};
     const ableMs = systemClock.now() - (this.#ableSince ?? Number.POSITIVE_INFINITY);
-    const lateMs = Math.min(Date.now() - time, ableMs) - 2 * schedule.everyMs;
+    const lateMs = Math.min(Date.now() - timeOf(this.#report.last), ableMs) - 2 * schedule.everyMs;
     if (lateMs < LATE_MS) return '';
     return `no backup was finished for more than two periods: check whether ${place.url} answers and is fast enough`;
   }
@@ -453,9 +418,8 @@ export class BackupTask {
       problem: problem || logProblem,
       ...(currentTo === undefined ? {} : { loggedTo: currentTo }),
     };
-    const before = this.#told;
-    const isNews = told.problem !== before.problem;
-    if (told.last === before.last && !isNews && told.loggedTo === before.loggedTo) return;
+    if (isDeepStrictEqual(told, this.#told)) return;
+    const isNews = told.problem !== this.#told.problem;
     if (isNews && problem === '' && logProblem !== '') this.#options.log('warn', logProblem);
     this.#told = told;
     this.#options.node.tell({ backup: told });
@@ -473,8 +437,9 @@ async function untilAnswered<T>(call: () => Promise<T>, signal: AbortSignal): Pr
   }
 }
 
-function savedDatabases({ databases }: Pick<NodeStatus, 'databases'>): readonly string[] {
-  return databases.filter((name) => name !== CLAIMS_DATABASE);
+/** Returns the time in the name of a backup; 0 = there is no backup. */
+function timeOf(name: string): number {
+  return parseBackupName(name)?.time ?? 0;
 }
 
 function overtaken(): QuorateError {
@@ -482,8 +447,4 @@ function overtaken(): QuorateError {
     'ABORTED',
     'this node did not report in time that it is making the backup, so another member has taken over',
   );
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,10 +1,14 @@
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, type FilePlace, wholeDatabase } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
+import type { NodeStatus } from '../../core/node/index.ts';
 import { inParallel } from '../in-parallel.ts';
-import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
+import type { RunningServer } from '../node-server/node-server.ts';
 import { checkFiles } from './check-files.ts';
+import { CLAIMS_DATABASE } from './claims.ts';
 import { writeDurable } from './directory-place.ts';
 import type { LogKeeper } from './log-keeper.ts';
 import { backupName, fileNames, MANIFEST, type Manifest, manifestText } from './manifest.ts';
@@ -16,28 +20,29 @@ const MEGABYTE = 1024 * 1024;
 const LOG_BYTES = 200 * MEGABYTE;
 /** Databases that are copied at a time: small ones mostly wait for the disk. */
 const PARALLEL = 8;
+/** Time limit for a member that lags behind to learn which databases there are. */
+const BEHIND_MS = 10_000;
+const BEHIND_POLL_MS = 100;
 
 /** The node whose databases are saved, and the place for them. */
 export interface BackupParts {
-  /** Closed by its owner, after the backups. */
+  /** Closed with the task. */
   readonly client: Client;
   readonly place: BackupPlace;
   /** Data directory of this node. */
   readonly dataDirectory: string;
-  readonly node: Pick<
-    NodeServerHandle,
-    'id' | 'address' | 'status' | 'readLog' | 'report' | 'tell'
-  >;
+  readonly node: RunningServer;
 }
 
-export interface BackupJob extends BackupParts {
+/** One backup that a node has claimed. */
+export interface BackupJob {
   /** Name of the cluster in the names of its backups. */
   readonly cluster: string;
   readonly period: number;
+  /** Position of the claim in the log. The backup has all databases that existed then. */
+  readonly index: number;
   /** Starts the log since this backup; undefined = no log. */
   readonly keeper: LogKeeper | undefined;
-  /** Returns the names of the databases to save. */
-  databases(): Promise<readonly string[]>;
   /** Called when everything is ready, before the backup counts. Throws if the backup must not count. */
   confirm(): Promise<void>;
 }
@@ -47,20 +52,24 @@ export interface BackupJob extends BackupParts {
  * manifest. Each database is as of one moment. A database deleted before its turn is left out, and the manifest names
  * it. A failed backup leaves nothing behind.
  */
-export async function makeBackup(job: BackupJob, signal: AbortSignal): Promise<Manifest> {
-  const { client, place, cluster, node } = job;
+export async function makeBackup(
+  parts: BackupParts,
+  job: BackupJob,
+  signal: AbortSignal,
+): Promise<Manifest> {
+  const { place, node } = parts;
+  const { cluster, period, keeper } = job;
   const key = `${cluster}-${node.id}`;
   const staged = await place.stage(key);
   try {
     // The log begins before the list of databases is read. So a database that is created later is in the log from its
     // first page.
-    const logAfter = await job.keeper?.begin(staged, signal);
-    const databases = await job.databases();
-    await requireRoom(job, staged);
+    const logAfter = await keeper?.begin(staged, signal);
+    const named = [...fileNames(await databasesAt(parts, job.index, signal))];
+    await requireRoom(parts, staged);
     const placeOf = await placesIn(staged, place.encryptionKey);
-    const named = [...fileNames(databases)];
     const copied = await inParallel(named, PARALLEL, ([name, file]) =>
-      copyUnlessDeleted(client, name, placeOf(file), node.address, signal),
+      copyUnlessDeleted(parts, name, placeOf(file), signal),
     );
     const files = named.filter((_, i) => copied[i]);
     const deleted = named.filter((_, i) => !copied[i]).map(([name]) => name);
@@ -79,45 +88,69 @@ export async function makeBackup(job: BackupJob, signal: AbortSignal): Promise<M
       time,
       index,
       cluster,
-      period: job.period,
+      period,
       node: node.address,
       databases: files.map(([name, file], i) => {
         const { bytes, sha256, problem } = checked[i];
         if (problem !== undefined) throw unsound(name, problem);
         return { name, file, bytes, sha256 };
       }),
-      ...(logAfter === undefined ? {} : { logAfter }),
-      ...(deleted.length === 0 ? {} : { deleted }),
+      logAfter,
+      deleted: deleted.length === 0 ? undefined : deleted,
     };
     await writeDurable(join(staged, MANIFEST), manifestText(manifest));
     const confirm = async (): Promise<void> => {
       await job.confirm();
       signal.throwIfAborted();
-      await job.keeper?.settle();
+      await keeper?.settle();
     };
     await place.publish(staged, manifest, confirm, signal);
-    await job.keeper?.published(backupName(manifest));
+    await keeper?.published(backupName(manifest));
     return manifest;
   } catch (error) {
-    await job.keeper?.drop();
+    await keeper?.drop();
     await place.removeStaged(key).catch(() => undefined);
     throw error;
   }
 }
 
+/**
+ * Returns the databases of the cluster at an entry of the log. A member that lags behind does not know the newest ones,
+ * and its backup would lack them.
+ */
+async function databasesAt(
+  { node }: BackupParts,
+  index: number,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const start = systemClock.now();
+  for (;;) {
+    const status = await node.status();
+    if (status.applied >= index) return savedDatabases(status);
+    if (systemClock.now() - start > BEHIND_MS) {
+      const why = `this node is ${index - status.applied} entries behind`;
+      throw new QuorateError('TIMEOUT', `${why}; another member may make the backup`);
+    }
+    await delay(BEHIND_POLL_MS, undefined, { signal });
+  }
+}
+
+export function savedDatabases({ databases }: Pick<NodeStatus, 'databases'>): readonly string[] {
+  return databases.filter((name) => name !== CLAIMS_DATABASE);
+}
+
 /** Resolves to false if the database, which existed when the backup began, has been deleted. */
 async function copyUnlessDeleted(
-  client: Client,
+  { client, node }: BackupParts,
   name: string,
   place: FilePlace,
-  node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
   const database = client.database(name);
   try {
     // The copy comes from this node, since another node might be ahead of the index that this one reports afterwards.
     // This node is as new as the claim, so its present state is enough; a C leader could not confirm more.
-    await wholeDatabase(database).copyFrom(node, place, signal);
+    await wholeDatabase(database).copyFrom(node.address, place, signal);
     return true;
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'DATABASE_NOT_FOUND') return false;
@@ -129,7 +162,7 @@ async function copyUnlessDeleted(
 
 /** Throws if the backup would fill a disk, above all the disk with the log of this node. */
 async function requireRoom(
-  { dataDirectory, place, node }: BackupJob,
+  { dataDirectory, place, node }: BackupParts,
   staged: string,
 ): Promise<void> {
   const { databases } = await node.report();

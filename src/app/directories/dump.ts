@@ -9,6 +9,7 @@ import {
   readDirectory,
   type StoredDatabase,
 } from '../../core/offline/index.ts';
+import { checkAborted } from '../abort.ts';
 import { checkFiles } from '../backups/check-files.ts';
 import { backupDestination } from '../files/backup-destination.ts';
 import { withStoredDirectory } from './stored-directory.ts';
@@ -56,16 +57,15 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
       `${file} would be in the data directory: name a file elsewhere`,
     );
   }
-  const check = (): void => {
-    if (signal?.aborted !== true) return;
-    throw new QuorateError('ABORTED', 'the dump was aborted', { cause: signal.reason });
-  };
+  const check = (): void => checkAborted(signal, 'the dump');
   return await withStoredDirectory(options, check, async ({ picture, owner }) => {
-    const found = await contentOf(picture, owner?.id, options);
+    const { replay, ...extent } = await contentOf(picture, owner?.id, options);
+    const database = wanted(picture, replay, options);
+    const { pages } = database;
     const target = await BackupFile.create(await open(), randomBytes(4).toString('hex'));
     try {
-      const { pages } = found.database;
-      for await (const { first, images } of found.images) {
+      const chunks = databaseImages(picture, replay, (each) => each === database);
+      for await (const { first, images } of chunks) {
         check();
         for (let at = 0; at < images.length; at += PAGE_SIZE_BYTES) {
           const image = images.subarray(at, at + PAGE_SIZE_BYTES);
@@ -76,7 +76,7 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
       }
       await target.finish(pages);
       const [checked] = await checkFiles({ integrity: true, files: [path] }, signal);
-      return { ...found.result, pages, problem: checked?.problem };
+      return { ...extent, pages, problem: checked?.problem };
     } catch (error) {
       await target.discard();
       throw error;
@@ -84,30 +84,28 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
   });
 }
 
-/** Selects what to write, and how far the log counts. */
-async function contentOf(picture: DirectoryPicture, id: bigint | undefined, options: DumpOptions) {
+type Replay = Awaited<ReturnType<typeof readDirectory>>['replay'];
+
+/** Reads the log as far as it counts. */
+async function contentOf(
+  picture: DirectoryPicture,
+  id: bigint | undefined,
+  options: DumpOptions,
+): Promise<Omit<DumpResult, 'pages' | 'problem'> & { readonly replay: Replay }> {
   let content = await readDirectory(picture, id);
   if ('damage' in content) {
     const { damage, replay } = content;
     if (options.untilDamage !== true) {
-      throw new QuorateError(
-        damage.code,
-        `${damage.message} To take what is there before the damage: --until-damage`,
-      );
+      const cure = 'To take what is there before the damage: --until-damage';
+      throw new QuorateError(damage.code, `${damage.message} ${cure}`);
     }
     const committed = replay.snapshot?.index ?? 0;
-    const result = {
-      index: replay.applied,
-      committed,
-      lastIndex: replay.applied,
-      damage: damage.message,
-      lost: undefined,
-    };
-    return { ...wanted(picture, replay, options), result };
+    const index = replay.applied;
+    return { replay, index, committed, lastIndex: index, damage: damage.message, lost: undefined };
   }
   const { committed, loaded } = content;
   if (options.committedOnly === true && committed < loaded.lastIndex) {
-    const { database } = wanted(picture, content.replay, options);
+    const database = wanted(picture, content.replay, options);
     content = await readDirectory(picture, id, committed);
     if (!content.replay.databases.some(({ name }) => name === database.name)) {
       throw new QuorateError(
@@ -120,24 +118,19 @@ async function contentOf(picture: DirectoryPicture, id: bigint | undefined, opti
   const { lastIndex } = loaded;
   const { replay } = content;
   const index = Math.min(lastIndex, replay.applied);
-  return {
-    ...wanted(picture, replay, options),
-    result: { index, committed, lastIndex, damage: undefined, lost: loaded.quarantineReason },
-  };
+  return { replay, index, committed, lastIndex, damage: undefined, lost: loaded.quarantineReason };
 }
 
 function wanted(
-  picture: DirectoryPicture,
-  replay: Awaited<ReturnType<typeof readDirectory>>['replay'],
-  { database: name }: DumpOptions,
-): { readonly database: StoredDatabase; readonly images: ReturnType<typeof databaseImages> } {
-  const database = replay.databases.find((each) => each.name === name);
-  if (database === undefined) {
-    const names = printable(namesText(replay.databases.map((each) => each.name)));
-    throw new QuorateError(
-      'DATABASE_NOT_FOUND',
-      `${picture.path} holds no database '${printable(name)}'; ${names === '' ? 'it holds none. Name the directory that the node was started with (--dir)' : `it has ${names}`}`,
-    );
-  }
-  return { database, images: databaseImages(picture, replay, (each) => each === database) };
+  { path }: DirectoryPicture,
+  { databases }: Replay,
+  options: DumpOptions,
+): StoredDatabase {
+  const database = databases.find(({ name }) => name === options.database);
+  if (database !== undefined) return database;
+  const names = printable(namesText(databases.map(({ name }) => name)));
+  throw new QuorateError(
+    'DATABASE_NOT_FOUND',
+    `${path} holds no database '${printable(options.database)}'; ${names === '' ? 'it holds none. Name the directory that the node was started with (--dir)' : `it has ${names}`}`,
+  );
 }

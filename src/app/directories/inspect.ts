@@ -19,14 +19,9 @@ export async function inspectDirectory(
   encryptionKey?: string,
 ): Promise<InspectedDirectory> {
   for (let look = 1; ; look++) {
-    const report = await withStoredDirectory(
-      { dir, encryptionKey },
-      progress,
-      async ({ picture, owner, usedBy }) => ({
-        ...(await inspect(picture, owner)),
-        usedBy,
-      }),
-    );
+    const report = await withStoredDirectory({ dir, encryptionKey }, progress, async (stored) => {
+      return { ...(await inspect(stored.picture, stored.owner)), usedBy: stored.usedBy };
+    });
     if (report.ok || report.usedBy === undefined || look === LOOKS) return report;
   }
 }

@@ -8,11 +8,12 @@ import {
   refused,
   type Survivor,
 } from '../../core/offline/index.ts';
-import { finishJoin, unmarkFresh } from '../start/flags.ts';
+import { checkAborted } from '../abort.ts';
+import { clearFlag } from '../start/flags.ts';
 import { leaveToOwner } from '../start/leave-to-owner.ts';
 import { LockedDisk } from '../start/locked-disk.ts';
 import { writeMembers } from '../start/membership-file.ts';
-import { silentServers } from '../start/silent-servers.ts';
+import { whySilent } from '../start/silent-servers.ts';
 import { type InspectedDirectory, inspectDirectory } from './inspect.ts';
 import type { ReadProgress } from './stored-directory.ts';
 
@@ -84,17 +85,9 @@ async function readSurvivor(
   const position = POSITION.exec(name);
   if (found === undefined && position !== null) {
     const [, given = name, lastTerm, lastIndex] = position;
-    return {
-      name: given,
-      dir: undefined,
-      id: undefined,
-      cluster: '',
-      lastTerm: Number(lastTerm),
-      lastIndex: Number(lastIndex),
-      members: [],
-      ok: true,
-      isDamaged: false,
-    };
+    const end = { lastTerm: Number(lastTerm), lastIndex: Number(lastIndex) };
+    const unknown = { dir: undefined, id: undefined, cluster: '', members: [] };
+    return { name: given, ...end, ...unknown, ok: true, isDamaged: false };
   }
   const report = await inspectDirectory(name, progress, encryptionKey);
   return { ...report, name, dir: name, id: report.owner?.id };
@@ -149,8 +142,9 @@ async function checkSilent(members: readonly Member[]): Promise<void> {
 
 /** Returns the first of these addresses where a process listens. */
 async function listening(addresses: readonly string[]): Promise<string | undefined> {
-  const silent = await silentServers(openNetwork(undefined), addresses);
-  return addresses.find((address) => !silent.some((each) => each.startsWith(`${address} (`)));
+  const network = openNetwork(undefined);
+  const reasons = await Promise.all(addresses.map((address) => whySilent(network, address)));
+  return addresses.find((_, i) => reasons[i] === undefined);
 }
 
 /**
@@ -167,8 +161,8 @@ export async function recoverCluster(
   const disk = await LockedDisk.hold(await openDisk(resolve(chosen.directory), options));
   try {
     // This flag may remain from a crash while the node joined. With it, the node would look for others to join.
-    await finishJoin(disk);
-    await unmarkFresh(disk);
+    await clearFlag(disk, 'joining');
+    await clearFlag(disk, 'fresh');
     const { lastTerm, lastIndex } = chosen;
     await refoundDirectory(disk, {
       member,
@@ -178,9 +172,7 @@ export async function recoverCluster(
       // wait for them.
       index: Date.now(),
       progress: (done, total) => {
-        if (signal.aborted) {
-          throw new QuorateError('ABORTED', 'the recovery was aborted', { cause: signal.reason });
-        }
+        checkAborted(signal, 'the recovery');
         progress(done, total);
       },
     });

@@ -69,13 +69,8 @@ async function checkDirectory(path: string): Promise<void> {
 }
 
 function unreadable(path: string, cause: DiskError): QuorateError {
-  const advice =
-    cause.code === 'EACCES' || cause.code === 'EPERM'
-      ? '. Run this as the user of the node, or as root'
-      : '';
-  return new QuorateError(
-    'DIRECTORY_UNUSABLE',
-    `${path} cannot be read: ${cause.message}${advice}`,
-    { cause },
-  );
+  const isForbidden = cause.code === 'EACCES' || cause.code === 'EPERM';
+  const advice = isForbidden ? '. Run this as the user of the node, or as root' : '';
+  const message = `${path} cannot be read: ${cause.message}${advice}`;
+  return new QuorateError('DIRECTORY_UNUSABLE', message, { cause });
 }

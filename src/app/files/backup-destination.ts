@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import type { FilePlace } from '../../client/index.ts';
 import { DiskError, QuorateError } from '../../common/base/index.ts';
 import { openDisk } from '../../common/platform/index.ts';
-import { codeOf } from '../error-code.ts';
+import { codeOf, messageOf } from '../error-code.ts';
 
 /** Error codes of file systems without hard links. */
 const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
@@ -15,25 +15,15 @@ const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTS
 export function backupDestination(path: string): () => Promise<FilePlace> {
   if (/[/\\]$/.test(path)) throw cannotWrite(path, new Error('it names a directory'));
   const whole = resolve(path);
-  return () => openPlace(path, whole);
-}
-
-/** `path` is the file's name in the caller's words, for messages. */
-async function openPlace(path: string, whole: string): Promise<FilePlace> {
-  const name = basename(whole);
   const directory = dirname(whole);
-  try {
-    const disk = await openDisk(directory);
-    return {
-      disk,
-      name,
-      isTaken: (other) => exists(join(directory, other)),
-      publish: (from) => publish(join(directory, from), whole),
-    };
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw cannotWrite(path, error);
-  }
+  return async () => ({
+    disk: await openDisk(directory).catch((error: unknown) => {
+      throw error instanceof DiskError ? cannotWrite(path, error) : error;
+    }),
+    name: basename(whole),
+    isTaken: (other) => exists(join(directory, other)).catch(failWithDiskError),
+    publish: (from) => publish(join(directory, from), whole).catch(failWithDiskError),
+  });
 }
 
 /** Whether anything has this name, including a device, a pipe or a link. */
@@ -43,7 +33,7 @@ async function exists(path: string): Promise<boolean> {
     return true;
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return false;
-    throw diskError(error);
+    throw error;
   }
 }
 
@@ -55,18 +45,15 @@ async function publish(from: string, to: string): Promise<boolean> {
     return true;
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false;
-    if (!WITHOUT_LINKS.has(codeOf(error))) throw diskError(error);
+    if (!WITHOUT_LINKS.has(codeOf(error))) throw error;
   }
   if (await exists(to)) return false;
-  await rename(from, to).catch((error: unknown) => {
-    throw diskError(error);
-  });
+  await rename(from, to);
   return true;
 }
 
-function diskError(error: unknown): DiskError {
-  const message = error instanceof Error ? error.message : String(error);
-  return new DiskError(codeOf(error), message, error);
+function failWithDiskError(error: unknown): never {
+  throw new DiskError(codeOf(error), messageOf(error), error);
 }
 
 function cannotWrite(path: string, cause: Error): QuorateError {

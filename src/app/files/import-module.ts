@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { QuorateError } from '../../common/base/index.ts';
-import { codeOf } from '../error-code.ts';
+import { codeOf, messageOf } from '../error-code.ts';
 
 /**
  * Loads a module and returns its exports. `refused` turns the reason of a failure into the error to throw. `built`
@@ -21,7 +21,6 @@ export async function importModule(
         cause,
       );
     }
-    const message = cause instanceof Error ? cause.message : String(cause);
-    throw refused(`cannot be loaded: ${message}`, cause);
+    throw refused(`cannot be loaded: ${messageOf(cause)}`, cause);
   }
 }

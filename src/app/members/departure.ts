@@ -1,5 +1,5 @@
 import type { Cluster } from '../../client/index.ts';
-import type { Member, NodeId, Role } from '../../common/base/index.ts';
+import { type Member, type Role, withResolvers } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { handoverRole, type Node, type RoleChange } from '../../core/node/index.ts';
 import { probeMembers } from './probe.ts';
@@ -19,15 +19,11 @@ export interface Departing {
  * leadership, and this node becomes a spare. Steps that take too long are left out, and the cluster recovers as after a
  * crash. Never rejects.
  */
-export function depart(departing: Departing): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = systemClock.after(DEPARTURE_MS, resolve);
-    const done = (): void => {
-      timer.cancel();
-      resolve();
-    };
-    handOver(departing).then(done, done);
-  });
+export async function depart(departing: Departing): Promise<void> {
+  const late = withResolvers<void>();
+  const timer = systemClock.after(DEPARTURE_MS, late.resolve);
+  await Promise.race([handOver(departing).catch(() => undefined), late.promise]);
+  timer.cancel();
 }
 
 async function handOver(departing: Departing): Promise<void> {
@@ -63,18 +59,14 @@ function mayInherit(role: Role, own: Role | undefined): boolean {
 
 /** Whether one of the candidates has taken the role. */
 async function give({ node, cluster }: Departing, change: RoleChange): Promise<boolean> {
-  for (const candidate of change.candidates) {
-    const taken = await assign(node, cluster, candidate, change.role).then(
-      () => true,
-      () => false,
-    );
-    if (taken) return true;
+  for (const id of change.candidates) {
+    try {
+      if (node.isLeader()) await node.assign(id, change.role);
+      else await cluster.assign(id, change.role, { timeoutMs: DEPARTURE_MS });
+      return true;
+    } catch {
+      // The next candidate may be able to.
+    }
   }
   return false;
-}
-
-function assign(node: Departing['node'], cluster: Cluster, id: NodeId, role: Role): Promise<void> {
-  return node.isLeader()
-    ? node.assign(id, role)
-    : cluster.assign(id, role, { timeoutMs: DEPARTURE_MS });
 }

@@ -7,8 +7,9 @@ import {
   type RoleTargets,
 } from '../../core/node/index.ts';
 import { type Asked, askAll, askMembers } from '../../health/index.ts';
+import { messageOf } from '../error-code.ts';
 import type { NodeOptions } from '../options.ts';
-import { unmarkFresh } from '../start/flags.ts';
+import { clearFlag } from '../start/flags.ts';
 import type { TaskContext } from '../start/join.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { askStarting } from '../start/starting-answer.ts';
@@ -18,9 +19,7 @@ import { PresenceNotice } from './presence-notice.ts';
 import { probeMembers } from './probe.ts';
 
 const ROUND_MS = 1_000;
-/**
- * A member must be offline this long before its role goes to another one, so that a restart does not count as a loss.
- */
+/** A member keeps its role this long while it is offline, so that a restart does not count as a loss. */
 const OFFLINE_MS = 10_000;
 /** Pause between two status checks of the members while nothing changes and raft hears everybody. */
 const CALM_MS = 10_000;
@@ -32,7 +31,6 @@ const REPLACEMENT_MS = 10_000;
  * its vote to another member, and then gives up its own.
  */
 const HANDOVER_MS = 1_000;
-const TARGETS: RoleTargets = { voters: 3, standBys: 3 };
 
 /**
  * Background work of a node: updates `cluster.yaml`, reports a missing leader, and on the leader assigns roles to
@@ -40,6 +38,7 @@ const TARGETS: RoleTargets = { voters: 3, standBys: 3 };
  */
 export class RoleManager {
   readonly #context: TaskContext;
+  /** Undefined if clients assign the roles. */
   readonly #targets: RoleTargets | undefined;
   readonly #leaderNotice: LeaderNotice;
   readonly #presence: PresenceNotice;
@@ -51,7 +50,6 @@ export class RoleManager {
   #calmUntil = 0;
   /** Counter of changes in members and leadership. If it has changed, the manager looks again. */
   #changes = 0;
-  #memberCount = 0;
   #removedAt = Number.NEGATIVE_INFINITY;
   #changedAt = Number.NEGATIVE_INFINITY;
   /** All checks share one client, so that connections stay open. */
@@ -83,26 +81,21 @@ export class RoleManager {
         node.isSpare = isSpare;
       },
     });
-    this.#targets =
-      roles === 'manual'
-        ? undefined
-        : {
-            voters: roles?.voters ?? TARGETS.voters,
-            standBys: roles?.standbys ?? TARGETS.standBys,
-          };
+    if (roles !== 'manual') {
+      this.#targets = { voters: roles?.voters ?? 3, standBys: roles?.standbys ?? 3 };
+    }
   }
 
   start(): void {
-    this.#memberCount = this.#context.node.status().members.length;
-    this.#context.node.on((event) => {
-      if (event.kind === 'role' && event.role === 'leader')
-        this.#leadingSince = this.#context.clock.now();
+    const { node, clock } = this.#context;
+    let memberCount = node.status().members.length;
+    node.on((event) => {
       if (event.kind !== 'members' && event.kind !== 'role') return;
       if (event.kind === 'members') {
-        this.#changedAt = this.#context.clock.now();
-        if (event.members.length < this.#memberCount) this.#removedAt = this.#changedAt;
-        this.#memberCount = event.members.length;
-      }
+        this.#changedAt = clock.now();
+        if (event.members.length < memberCount) this.#removedAt = this.#changedAt;
+        memberCount = event.members.length;
+      } else if (event.role === 'leader') this.#leadingSince = clock.now();
       this.#changes++;
       this.#calmUntil = 0;
       this.#wake?.();
@@ -119,49 +112,41 @@ export class RoleManager {
     this.#stopping.resolve(undefined);
     this.#wake?.();
     await this.#done;
-    if (handover) {
-      const { node } = this.#context;
-      const { cluster } = this.#client;
-      await depart({ node, cluster, givesRole: this.#targets !== undefined });
-    }
+    const { cluster } = this.#client;
+    const givesRole = this.#targets !== undefined;
+    if (handover) await depart({ node: this.#context.node, cluster, givesRole });
     await this.#client.close();
   }
 
   async #run(): Promise<void> {
+    const { node, log } = this.#context;
     while (!this.#stopped) {
       const changes = this.#changes;
       try {
         await this.#keepMembersFile();
-        const { node } = this.#context;
         this.#presence.look(node.status());
         if (hasMoved(node)) await this.#unlessStopped(node.announceAddress());
         await this.#unlessStopped(this.#leaderNotice.look(node.status(), node.freshness().ageMs));
-        if (this.#targets !== undefined && this.#context.node.isLeader()) {
-          await this.#adjust(this.#targets);
-        }
+        if (this.#targets !== undefined && node.isLeader()) await this.#adjust(this.#targets);
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
-        this.#context.log('debug', 'a round of care failed', { reason });
+        log('debug', 'a round of care failed', { reason: messageOf(error) });
       }
       if (!this.#stopped && changes === this.#changes) await this.#pause();
     }
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#context.clock.after(ROUND_MS, () => this.#wake?.());
-      this.#wake = () => {
-        this.#wake = undefined;
-        timer.cancel();
-        resolve();
-      };
-    });
+  async #pause(): Promise<void> {
+    const { promise, resolve } = withResolvers<void>();
+    const timer = this.#context.clock.after(ROUND_MS, resolve);
+    this.#wake = resolve;
+    await promise;
+    timer.cancel();
   }
 
   async #keepMembersFile(): Promise<void> {
     const { members } = this.#context.node.status();
     if (members.length === 0 || members === this.#members) return;
-    if (this.#isFresh) await unmarkFresh(this.#context.disk);
+    if (this.#isFresh) await clearFlag(this.#context.disk, 'fresh');
     this.#isFresh = false;
     await writeMembers(this.#context.disk, members);
     this.#members = members;
@@ -169,7 +154,7 @@ export class RoleManager {
 
   /** Changes the role of one member if not all are right. That changes the members, so another round follows at once. */
   async #adjust(targets: RoleTargets): Promise<void> {
-    const { node, log } = this.#context;
+    const { node, clock, log } = this.#context;
     if (this.#isCalm()) return;
     const { id, members } = node.status();
     const changes = this.#changes;
@@ -181,30 +166,28 @@ export class RoleManager {
     const states = seen.map((state) => this.#withPatience(state));
     const change = adjustRoles(states, id, targets);
     const isCurrent = changes === this.#changes;
-    if (isPairOfVoters(members) && !(isCurrent && this.#isPairToStay())) return;
+    const now = clock.now();
+    // A new leader may not have seen the removal.
+    const mayBeReplaced = now - Math.max(this.#removedAt, this.#leadingSince) < REPLACEMENT_MS;
+    if (isPairOfVoters(members) && (!isCurrent || mayBeReplaced)) return;
     if (change === undefined && isCurrent && seen.every(({ online }) => online)) {
-      this.#calmUntil = this.#context.clock.now() + CALM_MS;
+      this.#calmUntil = now + CALM_MS;
     }
     if (change === undefined || !node.isLeader() || this.#stopped) return;
-    const unchangedMs = this.#context.clock.now() - this.#changedAt;
-    if (change.role === 'spare' && unchangedMs < HANDOVER_MS) return;
+    if (change.role === 'spare' && now - this.#changedAt < HANDOVER_MS) return;
     for (const candidate of change.candidates) {
       try {
         await this.#unlessStopped(node.assign(candidate, change.role));
         if (!this.#stopped) log('info', 'role assigned', { id: candidate, role: change.role });
         return;
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
-        log('debug', 'role not accepted', { id: candidate, role: change.role, reason });
+        log('debug', 'role not accepted', {
+          id: candidate,
+          role: change.role,
+          reason: messageOf(error),
+        });
       }
     }
-  }
-
-  /** A new leader may not have seen the removal. */
-  #isPairToStay(): boolean {
-    return (
-      this.#context.clock.now() - Math.max(this.#removedAt, this.#leadingSince) >= REPLACEMENT_MS
-    );
   }
 
   #isCalm(): boolean {
@@ -236,11 +219,7 @@ export class RoleManager {
     const { network, random, clock } = this.#context;
     const client = createClient({ network, random, clock, servers });
     const starting = (address: string) => askStarting(network, clock, address);
-    try {
-      return await askMembers(client.cluster, servers, starting);
-    } finally {
-      await client.close();
-    }
+    return await askMembers(client.cluster, servers, starting).finally(() => client.close());
   }
 }
 

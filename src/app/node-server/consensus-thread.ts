@@ -1,20 +1,13 @@
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { type LogIndex, must, withResolvers } from '../../common/base/index.ts';
-import type { NodeReport } from '../../common/metrics/index.ts';
-import type {
-  LogPiece,
-  NodeEvent,
-  NodeStatus,
-  ProgramReport,
-  ReadQuestion,
-} from '../../core/node/index.ts';
-import { keepCurrent, SharedFreshness } from '../in-process/shared-freshness.ts';
+import type { NodeEvent, ReadQuestion } from '../../core/node/index.ts';
+import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
 import type { LogRecord } from '../options.ts';
 import type { Identity } from '../start/identity.ts';
 import { PipeConnection } from '../threads/pipe.ts';
 import { spawnSqlThreads } from '../threads/sql-threads.ts';
-import { type NodeServerOptions, startNodeServer } from './node-server.ts';
+import { type NodeServer, type NodeServerOptions, startNodeServer } from './node-server.ts';
 
 /** What the thread is started with. */
 export interface ConsensusThreadData {
@@ -25,34 +18,20 @@ export interface ConsensusThreadData {
   readonly freshness: SharedArrayBuffer;
 }
 
-/**
- * What the host can call on this thread, each with the types of its argument and answer. All calls wait until the node
- * has started, and fail if it does not start.
- */
-export interface ConsensusCalls {
-  readonly identity: [argument: undefined, answer: Identity];
-  /** See `NodeServer.joined`. */
-  readonly joined: [undefined, [code: string, message: string] | undefined];
-  readonly accept: [MessagePort, undefined];
-  readonly status: [undefined, NodeStatus];
-  readonly report: [undefined, NodeReport];
-  readonly readLog: [after: number | undefined, LogPiece | undefined];
-  readonly confirm: [ReadQuestion, LogIndex | undefined];
-  readonly tell: [ProgramReport, undefined];
-  readonly close: [handover: boolean, undefined];
+/** What the host can call on this thread. All calls wait until the node has started, and fail if it does not start. */
+export interface ConsensusCalls
+  extends Omit<NodeServer, keyof Identity | 'joined' | 'accept' | 'confirm'> {
+  identity(): Identity;
+  joined(): Promise<[code: string, message: string] | undefined>;
+  accept(port: MessagePort): void;
+  confirm(question: ReadQuestion): Promise<LogIndex | undefined>;
 }
-
-type Argument<K extends keyof ConsensusCalls> = ConsensusCalls[K][0];
-type Answer<K extends keyof ConsensusCalls> = ConsensusCalls[K][1];
-type Functions = {
-  readonly [K in keyof ConsensusCalls]: (argument: Argument<K>) => Answer<K> | Promise<Answer<K>>;
-};
 
 /** host → consensus thread. */
 export interface ToNodeServer {
   readonly request: number;
   readonly call: keyof ConsensusCalls;
-  readonly argument: Argument<keyof ConsensusCalls>;
+  readonly argument: unknown;
 }
 
 /** consensus thread → host. */
@@ -77,12 +56,13 @@ const post = (message: FromNodeServer, transfer: ArrayBuffer[] = []): void =>
 const fail = (error: Error): void =>
   post({ kind: 'event', event: { kind: 'stopped', reason: error.message } });
 
-async function start(data: ConsensusThreadData): Promise<Functions> {
+async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   const { options, hostDirectory, freshness } = data;
   const death = withResolvers<never>();
   const starting = startNodeServer(
     options,
     (limits) => spawnSqlThreads(hostDirectory, limits, options, death.reject),
+    new SharedFreshness(freshness),
     recordingLogger((record) => post({ kind: 'log', record })),
     (event) => post({ kind: 'event', event }),
   );
@@ -94,27 +74,13 @@ async function start(data: ConsensusThreadData): Promise<Functions> {
     starting.then((server) => server.close(false)).then(exit, exit);
   });
   const server = await Promise.race([starting, death.promise]);
-  const { node, id, address } = server;
-  keepCurrent(new SharedFreshness(freshness), node);
   return {
-    identity: () => ({ id, address }),
-    joined: async () => {
-      const refusal = await server.joined;
-      return refusal && [refusal.code, refusal.message];
-    },
-    accept: (port) => {
-      server.accept(new PipeConnection(port));
-    },
-    status: () => node.status(),
-    report: () => node.report(),
-    readLog: (after) => node.readLog(after),
-    confirm: (question) => new Promise((done) => node.confirm(question, done)),
-    tell: (report) => {
-      server.tell(report);
-    },
-    close: async (handover) => {
-      await server.close(handover).catch(fail);
-    },
+    ...server,
+    identity: () => ({ id: server.id, address: server.address }),
+    joined: () => server.joined.then((refusal) => refusal && [refusal.code, refusal.message]),
+    accept: (port) => server.accept(new PipeConnection(port)),
+    confirm: (question) => new Promise((done) => server.confirm(question, done)),
+    close: (handover) => server.close(handover).catch(fail),
   };
 }
 
@@ -126,23 +92,15 @@ function plainError(error: unknown): PlainError {
   return { code: isOurs ? String(error.code) : undefined, message };
 }
 
-async function run<K extends keyof ConsensusCalls>(
-  call: K,
-  argument: Argument<K>,
-): Promise<Answer<K>> {
-  const functions = await started;
-  return await functions[call](argument);
-}
-
 const started = start(workerData as ConsensusThreadData);
 // The host learns the reason of a failure as the answer to its first call.
 started.catch(() => undefined);
-host.on('message', ({ request, call, argument }: ToNodeServer) => {
-  run(call, argument).then(
-    (answer) => {
-      const isLog = typeof answer === 'object' && 'bytes' in answer;
-      post({ kind: 'answer', request, answer }, isLog ? [answer.bytes.buffer] : []);
-    },
-    (error: unknown) => post({ kind: 'failure', request, error: plainError(error) }),
-  );
+host.on('message', async ({ request, call, argument }: ToNodeServer) => {
+  try {
+    const answer = await Reflect.apply((await started)[call], undefined, [argument]);
+    const transfer = call === 'readLog' && answer !== undefined ? [answer.bytes.buffer] : [];
+    post({ kind: 'answer', request, answer }, transfer);
+  } catch (error) {
+    post({ kind: 'failure', request, error: plainError(error) });
+  }
 });

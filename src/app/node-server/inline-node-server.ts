@@ -1,4 +1,4 @@
-import { LIMITS, type Limits, must } from '../../common/base/index.ts';
+import { type Connection, type Limits, must } from '../../common/base/index.ts';
 import {
   localPorts,
   openTemporaryFile,
@@ -16,9 +16,7 @@ import {
 } from '../../core/machine/index.ts';
 import { type NodeEvent, timersOf } from '../../core/node/index.ts';
 import { SlotArena } from '../../core/pages/index.ts';
-import { HostedNode } from '../in-process/hosted-node.ts';
-import { NodePages } from '../in-process/pages.ts';
-import { keepCurrent, SharedFreshness } from '../in-process/shared-freshness.ts';
+import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
 import type { LogSink } from '../options.ts';
 import { pageMemory, SHARE } from '../threads/page-memory.ts';
@@ -26,7 +24,7 @@ import { localPipe } from '../threads/pipe.ts';
 import type { SqlSide } from '../threads/sql-threads.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
 import { type NodeServerOptions, startNodeServer } from './node-server.ts';
-import type { NodeServerHandle } from './node-server-handle.ts';
+import { handleOf, type NodeServerHandle } from './node-server-handle.ts';
 
 /** How long a statement of a temporary node may take, in ms. */
 const TEMPORARY_STATEMENT_MS = 30_000;
@@ -46,17 +44,19 @@ export async function startInline(
   const statementMs = temporary
     ? TEMPORARY_STATEMENT_MS
     : Math.floor(timersOf(options).electionTimeoutMs / 2);
-  const platform = {
-    clock: systemClock,
-    random: new SystemRandom(),
-    // A temporary node has no directory.
-    temporaryFile: temporary ? undefined : () => openTemporaryFile(options),
-  };
   let machine: Machine | undefined;
   const startSql = (limits: Limits): SqlSide => {
     const [machinePort, machineEnd] = localPorts<ToMachine, FromMachine>();
     const [readerPort, readerEnd] = localPorts<ToReader, FromReader>();
-    const shared = { ...platform, module: sqliteModule(), limits, statementMs };
+    const shared = {
+      module: sqliteModule(),
+      clock: systemClock,
+      random: new SystemRandom(),
+      // A temporary node has no directory.
+      temporaryFile: temporary ? undefined : () => openTemporaryFile(options),
+      limits,
+      statementMs,
+    };
     const pageFile = new PageFileReader(options);
     const writer = new Machine({
       ...shared,
@@ -74,48 +74,24 @@ export async function startInline(
       machine: machinePort,
       readers: [readerPort],
       directory,
-      close: () => {
-        machinePort.close();
-        readerPort.close();
-        reader.close();
-        writer.close();
-        pageFile.close();
-        return Promise.resolve();
+      close: async () => {
+        for (const part of [machinePort, readerPort, reader, writer, pageFile]) part.close();
       },
     };
   };
-  const nodeServer = await startNodeServer(options, startSql, recordingLogger(log), listener);
-  const { node, id, address } = nodeServer;
   const freshness = new SharedFreshness();
-  keepCurrent(freshness, node);
-  const published = {
-    ...platform,
-    module: sqliteModule,
-    directory: () => must(machine).directory,
+  const server = await startNodeServer(
+    options,
+    startSql,
     freshness,
-    engineBytes: { ...LIMITS, ...options.limits }.engineBytes,
+    recordingLogger(log),
+    listener,
+  );
+  const dial = (): Connection => {
+    const [own, other] = localPipe();
+    server.accept(other);
+    return own;
   };
-  const pages = new NodePages({ ...published, statementMs });
-  const inProcess = new HostedNode(id, address, {
-    ...published,
-    ask: (level, done) => node.confirm(level, done),
-  });
-  return {
-    ...nodeServer,
-    pages,
-    inProcess,
-    dial: () => {
-      const [client, server] = localPipe();
-      nodeServer.accept(server);
-      return client;
-    },
-    status: () => Promise.resolve(node.status()),
-    report: () => node.report(),
-    readLog: (after) => node.readLog(after),
-    close: (handover) => {
-      pages.close();
-      inProcess.close();
-      return nodeServer.close(handover);
-    },
-  };
+  const access = { directory: () => must(machine).directory, freshness, statementMs };
+  return handleOf({ ...server, dial }, options, access);
 }

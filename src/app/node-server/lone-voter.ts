@@ -1,4 +1,4 @@
-import type { Clock } from '../../common/base/index.ts';
+import { type Clock, withResolvers } from '../../common/base/index.ts';
 import type { Node } from '../../core/node/index.ts';
 
 /** Upper bound in ms. A voter that has lost something from its disk may have to ask others first. */
@@ -12,15 +12,12 @@ export async function untilLoneVoterLeads(node: Node, clock: Clock): Promise<voi
   const { members, id } = node.status();
   const voters = members.filter(({ role }) => role === 'voter');
   if (voters.length !== 1 || voters[0].id !== id || node.isLeader()) return;
-  await new Promise<void>((resolve) => {
-    const late = clock.after(PATIENCE_MS, () => end());
-    const stopListening = node.on((event) => {
-      if (event.kind === 'stopped' || (event.kind === 'role' && event.role === 'leader')) end();
-    });
-    const end = (): void => {
-      late.cancel();
-      stopListening();
-      resolve();
-    };
+  const { promise, resolve } = withResolvers<void>();
+  const late = clock.after(PATIENCE_MS, resolve);
+  const stopListening = node.on((event) => {
+    if (event.kind === 'stopped' || (event.kind === 'role' && event.role === 'leader')) resolve();
   });
+  await promise;
+  late.cancel();
+  stopListening();
 }

@@ -8,7 +8,6 @@ import {
   type Resolvers,
   withResolvers,
 } from '../../common/base/index.ts';
-import type { NodeReport } from '../../common/metrics/index.ts';
 import {
   openTemporaryFile,
   PageFileReader,
@@ -17,9 +16,9 @@ import {
   ThreadPort,
 } from '../../common/platform/index.ts';
 import { type DirectoryMessage, SharedDirectory } from '../../core/machine/index.ts';
-import type { LogPiece, NodeEvent, NodeStatus, ProgramReport } from '../../core/node/index.ts';
+import type { NodeEvent } from '../../core/node/index.ts';
 import { HostedNode } from '../in-process/hosted-node.ts';
-import { NodePages } from '../in-process/pages.ts';
+import { NodePages, type NodePagesOptions } from '../in-process/pages.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import type { LogSink } from '../options.ts';
 import { startThread } from '../shipped-file.ts';
@@ -33,24 +32,40 @@ import type {
   PlainError,
   ToNodeServer,
 } from './consensus-thread.ts';
-import type { NodeServerOptions } from './node-server.ts';
+import type { NodeServer, NodeServerOptions } from './node-server.ts';
 
-/** A core as the host sees it, on its own thread or on this one. */
-export interface NodeServerHandle extends Identity {
-  /** What this node has published, for reads on the caller's thread. */
+/** A node server as the program's thread sees it, with the parts of the node that always run there. */
+export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
+  /** What this node has published, for local reads. */
   readonly pages: NodePages;
   readonly inProcess: HostedNode;
-  /** Undefined once the node is a member, or if it does not join; else why the cluster will never accept it. */
-  readonly joined: Promise<QuorateError | undefined>;
   dial(): Connection;
-  status(): Promise<NodeStatus>;
-  /** May never resolve when the node is stuck. */
-  report(): Promise<NodeReport>;
-  /** See `CommittedLog.read` in the room `node`. May never resolve when the node is stuck or closed. */
-  readLog(after: number | undefined): Promise<LogPiece | undefined>;
-  /** For the status; what is not named stays. */
-  tell(report: ProgramReport): void;
-  close(handover: boolean): Promise<void>;
+}
+
+/** Adds local reads and transactions to a node server, on whichever thread that runs. */
+export function handleOf(
+  server: Omit<NodeServerHandle, 'pages' | 'inProcess'>,
+  options: NodeServerOptions,
+  access: Pick<NodePagesOptions, 'directory' | 'freshness' | 'statementMs'>,
+): NodeServerHandle {
+  const published = {
+    ...access,
+    module: sqliteModule,
+    engineBytes: options.limits?.engineBytes ?? LIMITS.engineBytes,
+    clock: systemClock,
+    random: new SystemRandom(),
+    // A temporary node has no directory.
+    temporaryFile: options.temporary ? undefined : () => openTemporaryFile(options),
+    ask: server.confirm,
+  };
+  const pages = new NodePages(published);
+  const inProcess = new HostedNode(server.id, server.address, published);
+  const close = (handover: boolean): Promise<void> => {
+    pages.close();
+    inProcess.close();
+    return server.close(handover);
+  };
+  return { ...server, pages, inProcess, close };
 }
 
 /** Starts a consensus thread with SQL and reader threads beside it. */
@@ -63,7 +78,7 @@ export async function startThreaded(
   const freshness = new SharedFreshness();
   const data = { options, hostDirectory, freshness: freshness.buffer };
   const thread = new ConsensusThread(data, log, listener);
-  const { id, address } = await thread.start();
+  const identity = await thread.start();
   let pageFile: PageFileReader | undefined;
   let directory: SharedDirectory | undefined;
   const openDirectory = (): SharedDirectory => {
@@ -75,28 +90,8 @@ export async function startThreaded(
     directoryPort.unref();
     return directory;
   };
-  const limits = { ...LIMITS, ...options.limits };
-  const shared = {
-    module: sqliteModule,
-    directory: openDirectory,
-    freshness,
-    engineBytes: limits.engineBytes,
-    clock: systemClock,
-    random: new SystemRandom(),
-    temporaryFile: () => openTemporaryFile(options),
-  };
-  const pages = new NodePages({ ...shared, statementMs: limits.transactionTotalMs });
-  const inProcess = new HostedNode(id, address, {
-    ...shared,
-    ask: (level, done) => {
-      thread.call('confirm', level).then(done, () => done(undefined));
-    },
-  });
-  return {
-    id,
-    address,
-    pages,
-    inProcess,
+  const server: Parameters<typeof handleOf>[0] = {
+    ...identity,
     joined: new Promise((resolve) => {
       // A node that ends before it is a member says `stopped`.
       thread.call('joined').then(
@@ -112,16 +107,16 @@ export async function startThreaded(
     status: () => thread.call('status'),
     report: () => thread.call('report'),
     readLog: (after) => thread.call('readLog', after),
-    tell: (report) => {
-      thread.call('tell', report).catch(() => undefined);
-    },
-    close: async (handover) => {
-      pages.close();
-      inProcess.close();
+    confirm: (question, done) =>
+      void thread.call('confirm', question).then(done, () => done(undefined)),
+    tell: (report) => void thread.call('tell', report).catch(() => undefined),
+    close: (handover) => {
       pageFile?.close();
-      await thread.close(handover);
+      return thread.close(handover);
     },
   };
+  const statementMs = options.limits?.transactionTotalMs ?? LIMITS.transactionTotalMs;
+  return handleOf(server, options, { directory: openDirectory, freshness, statementMs });
 }
 
 /** Calls functions on the thread. */
@@ -161,14 +156,14 @@ class ConsensusThread {
   /** Rejects if the thread has ended, or ends before it answers. */
   call<K extends keyof ConsensusCalls>(
     call: K,
-    argument?: ConsensusCalls[K][0],
+    argument?: Parameters<ConsensusCalls[K]>[0],
     transfer: MessagePort[] = [],
-  ): Promise<ConsensusCalls[K][1]> {
+  ): Promise<Awaited<ReturnType<ConsensusCalls[K]>>> {
     if (this.#ending) return Promise.reject(new QuorateError('NODE_STOPPED', 'the node is closed'));
     const answer = withResolvers<unknown>();
     const request = this.#calls.add(answer);
     this.#worker.postMessage({ request, call, argument } satisfies ToNodeServer, transfer);
-    return answer.promise as Promise<ConsensusCalls[K][1]>;
+    return answer.promise as Promise<Awaited<ReturnType<ConsensusCalls[K]>>>;
   }
 
   async close(handover: boolean): Promise<void> {

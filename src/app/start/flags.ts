@@ -1,54 +1,33 @@
 import type { Disk } from '../../common/base/index.ts';
 import { INFO, readText, removeText, replaceText } from './identity.ts';
 
-/** Empty file in the directory of a node that the cluster has not added yet (docs/spec/disk-format.md §12.1). */
-const JOINING = 'join';
-const ADD_SENT = 'add sent\n';
-/**
- * Empty file in the directory of a node that has an identity but has never had a log: it waits, joins or is a spare.
- * The file distinguishes such a node from a member that lost its log.
- */
-const FRESH = 'quorate-fresh';
+/** A small file that says how far a new node has come (docs/spec/disk-format.md §12.1). */
+const FLAGS = {
+  /** The cluster has not added the node yet. Without this flag the next start resumes. */
+  joining: { file: 'join', text: '' },
+  /** Set before Add is sent for the first time. From then on, a member with this id may be this node. */
+  addSent: { file: 'join', text: 'add sent\n' },
+  /**
+   * The node has never had a log: it waits, joins or is a spare. The flag distinguishes it from a member that lost its
+   * log, so it is set before the identity is written, and cleared when the log has begun.
+   */
+  fresh: { file: 'quorate-fresh', text: '' },
+};
 
-export interface StartFlags {
-  readonly joining: boolean;
-  /** Whether the node has ever asked to be added under its id. */
-  readonly addSent: boolean;
-  readonly fresh: boolean;
+type Flag = keyof typeof FLAGS;
+
+export async function readFlags(disk: Disk): Promise<Readonly<Record<Flag, boolean>>> {
+  const joining = await readText(disk, FLAGS.joining.file);
+  const fresh = (await readText(disk, FLAGS.fresh.file)) !== undefined;
+  return { joining: joining !== undefined, addSent: joining === FLAGS.addSent.text, fresh };
 }
 
-export async function readFlags(disk: Disk): Promise<StartFlags> {
-  const joining = await readText(disk, JOINING);
-  const fresh = await readText(disk, FRESH);
-  return {
-    joining: joining !== undefined,
-    addSent: joining === ADD_SENT,
-    fresh: fresh !== undefined,
-  };
+export function setFlag(disk: Disk, flag: Flag): Promise<void> {
+  return replaceText(disk, FLAGS[flag].file, FLAGS[flag].text);
 }
 
-/** Call this before the identity is written. */
-export async function markFresh(disk: Disk): Promise<void> {
-  await replaceText(disk, FRESH, '');
-}
-
-/** Call this when the log has begun. */
-export function unmarkFresh(disk: Disk): Promise<void> {
-  return removeText(disk, FRESH);
-}
-
-export async function markJoining(disk: Disk): Promise<void> {
-  await replaceText(disk, JOINING, '');
-}
-
-/** Call this before Add is sent for the first time. From then on, a member with this id may be this node. */
-export async function markAddSent(disk: Disk): Promise<void> {
-  await replaceText(disk, JOINING, ADD_SENT);
-}
-
-/** Records that the node is a member, so that the next start resumes. */
-export function finishJoin(disk: Disk): Promise<void> {
-  return removeText(disk, JOINING);
+export function clearFlag(disk: Disk, flag: 'joining' | 'fresh'): Promise<void> {
+  return removeText(disk, FLAGS[flag].file);
 }
 
 /**
@@ -57,6 +36,6 @@ export function finishJoin(disk: Disk): Promise<void> {
  */
 export async function forgetWaiting(disk: Disk): Promise<void> {
   await removeText(disk, INFO);
-  await disk.remove(JOINING);
-  await removeText(disk, FRESH);
+  await disk.remove(FLAGS.joining.file);
+  await clearFlag(disk, 'fresh');
 }

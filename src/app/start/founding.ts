@@ -1,33 +1,19 @@
 import { type Cluster, createClient } from '../../client/index.ts';
-import { type Network, QuorateError, type Random } from '../../common/base/index.ts';
+import { type Disk, type Network, QuorateError, type Random } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
+import type { DirectoryFacts } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
-import type { StartPlan } from './plan.ts';
-import { silentServers } from './silent-servers.ts';
+import type { StartOptions } from '../options.ts';
+import { isAlone, othersToJoin, type StartPlan } from './plan.ts';
+import { whySilent } from './silent-servers.ts';
 
 /** How long servers are asked again before the node gives up. */
-export interface Patience {
+interface Patience {
   /** For an address where no process listens. */
   readonly silentMs: number;
   /** For an address where a process listens but does not answer yet, such as a node that reads its directory. */
   startingMs(address: string): number;
 }
-
-/**
- * Patience of the node at this address before it founds a cluster. The other nodes of a compose file may start at the
- * same moment, and one may have restored data. If two nodes are both to found a cluster, one gives up waiting first,
- * and the other joins it.
- */
-export function foundingPatience(own: string): Patience {
-  const isFirst = (other: string): boolean => other.toLowerCase() < own.toLowerCase();
-  return { silentMs: 2_000, startingMs: (other) => (isFirst(other) ? 20_000 : 10_000) };
-}
-
-/**
- * Patience of a node that continues alone. It is shorter, since a node that is to found a cluster may be waiting for
- * this one. A process that listens but does not answer may be a busy member of a cluster.
- */
-export const LONE_PATIENCE: Patience = { silentMs: 500, startingMs: () => 3_000 };
 
 const LOOK_MS = 500;
 const RETRY_MS = 100;
@@ -36,6 +22,37 @@ const RETRY_MS = 100;
 export interface Found {
   readonly address: string;
   readonly state: 'member' | 'alone' | 'silent';
+}
+
+/** Asks the servers of `join` before a node founds a cluster or continues alone. Throws ALREADY_BOOTSTRAPPED. */
+export async function checkWithOthers(
+  plan: StartPlan,
+  facts: DirectoryFacts,
+  options: StartOptions,
+  { disk, network, random }: { disk: Disk; network: Network; random: Random },
+): Promise<StartPlan> {
+  const others = othersToJoin(options);
+  if (others.length === 0) return plan;
+  const { address } = plan.identity;
+  if (plan.mode === 'bootstrap') {
+    // The other nodes of a compose file may start at the same moment, and one may have restored data. If two nodes are
+    // both to found a cluster, one gives up waiting first, and the other joins it.
+    const startingMs = (other: string): number =>
+      other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
+    return joinInstead(
+      plan,
+      await lookAround(network, random, others, { silentMs: 2_000, startingMs }),
+    );
+  }
+  if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
+    // This wait is shorter, since a node that is to found a cluster may be waiting for this one. A process that
+    // listens but does not answer may be a busy member of a cluster.
+    const patience = { silentMs: 500, startingMs: () => 3_000 };
+    const isMeant = facts.isRestored || options.start === 'bootstrap';
+    const found = await lookAround(network, random, others, patience);
+    checkNotJoining({ directory: disk.path, address, isMeant }, found);
+  }
+  return plan;
 }
 
 /**
@@ -87,37 +104,30 @@ export function checkNotJoining(
 }
 
 /** Asks all these servers at once what they are, until one is a member or patience ends. Never rejects. */
-export async function lookAround(
+async function lookAround(
   network: Network,
   random: Random,
   servers: readonly string[],
   patience: Patience,
 ): Promise<readonly Found[]> {
-  if (servers.length === 0) return [];
   const client = createClient({ network, random, clock: systemClock, servers });
   const begin = systemClock.now();
   let isDecided = false;
-  const look = async (address: string): Promise<Found['state']> => {
+  const look = async (address: string): Promise<Found> => {
     for (;;) {
       const leftMs = begin + patience.silentMs - systemClock.now();
-      const [state, silent] = await Promise.all([
+      const [state, silence] = await Promise.all([
         lookAt(client.cluster, address, Math.max(LOOK_MS, leftMs)),
-        silentServers(network, [address]),
+        whySilent(network, address),
       ]);
       isDecided ||= state === 'member';
-      const patienceMs = silent.length === 0 ? patience.startingMs(address) : patience.silentMs;
+      const patienceMs = silence === undefined ? patience.startingMs(address) : patience.silentMs;
       const isLate = systemClock.now() + RETRY_MS >= begin + patienceMs;
-      if (state !== 'silent' || isDecided || isLate) return state;
+      if (state !== 'silent' || isDecided || isLate) return { address, state };
       await new Promise<void>((resolve) => systemClock.after(RETRY_MS, resolve));
     }
   };
-  try {
-    return await Promise.all(
-      servers.map(async (address) => ({ address, state: await look(address) })),
-    );
-  } finally {
-    await client.close();
-  }
+  return await Promise.all(servers.map(look)).finally(() => client.close());
 }
 
 /** Never rejects. */

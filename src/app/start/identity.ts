@@ -1,8 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type Disk, fromUtf8, QuorateError, utf8 } from '../../common/base/index.ts';
-import { openDisk } from '../../common/platform/index.ts';
-import { directoryUnusable } from './locked-disk.ts';
+import { openDirectory } from './locked-disk.ts';
 import { parseYaml, stringifyYaml } from './yaml-text.ts';
 
 /** Identity of a directory's node, as go-dqlite stores it in `info.yaml` (disk-format.md §12.1). */
@@ -12,9 +11,7 @@ export interface Identity {
 }
 
 export const INFO = 'info.yaml';
-/**
- * Size limit of these files, which hold a few lines. The time to read damaged YAML grows with the square of its length.
- */
+/** These files hold a few lines, and the time to read damaged YAML grows with the square of its length. */
 const TEXT_BYTES_MAX = 64 * 1024;
 
 /** Reads `info.yaml`; undefined = there is none. Throws IDENTITY_DAMAGED if it cannot be understood. */
@@ -46,9 +43,7 @@ export async function directoryAddress(
   const found = await stat(path).catch(() => undefined);
   // Opening a missing directory would create it.
   if (found?.isDirectory() !== true) return undefined;
-  const disk = await openDisk(path, { encryptionKey }).catch((error: unknown) => {
-    throw directoryUnusable(error);
-  });
+  const disk = await openDirectory({ dir: path, encryptionKey });
   return (await readIdentity(disk))?.address;
 }
 
@@ -58,9 +53,7 @@ export async function writeIdentity(disk: Disk, identity: Identity, name = INFO)
   await replaceText(disk, name, text);
 }
 
-/**
- * Reads a small text file of the directory. Returns '' if it is larger than 64 KiB, and undefined if it does not exist.
- */
+/** Reads a small text file. Returns '' if it is larger than 64 KiB, and undefined if it does not exist. */
 export async function readText(disk: Disk, name: string): Promise<string | undefined> {
   const entry = (await disk.list()).find((file) => file.name === name);
   if (entry === undefined) return undefined;

@@ -12,10 +12,10 @@ import {
 } from '../../common/base/index.ts';
 import type { Node } from '../../core/node/index.ts';
 import { askAll, newestMembers, statesOf } from '../../health/index.ts';
-import { markAddSent, readFlags } from './flags.ts';
+import { clearFlag, readFlags, setFlag } from './flags.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import type { Identity } from './identity.ts';
-import { silentServers } from './silent-servers.ts';
+import { whySilent } from './silent-servers.ts';
 
 /** What background tasks need from a node. */
 export interface TaskContext {
@@ -46,14 +46,13 @@ export interface Joining {
   stop(): void;
 }
 
-/** Asks the cluster to add this node until it is a member. Calls `joined` then. */
+/** Asks the cluster to add this node until it is a member. */
 export function joinCluster(
   context: TaskContext,
   identity: Identity,
   servers: readonly string[],
-  joined: () => Promise<void>,
 ): Joining {
-  const { network, random, clock, log } = context;
+  const { disk, network, random, clock, log } = context;
   const { id } = identity;
   const client = createClient({ network, random, clock, servers });
   const former = new FormerMember(client.cluster, clock, identity);
@@ -62,22 +61,23 @@ export function joinCluster(
   let isStopped = false;
   const run = async (): Promise<void> => {
     while (!isStopped) {
-      const silent = await silentServers(network, servers);
+      const reasons = await Promise.all(servers.map((address) => whySilent(network, address)));
+      const silent = reasons.flatMap((why, i) =>
+        why === undefined ? [] : `${servers[i]} (${why})`,
+      );
       const isAlone = silent.length === servers.length;
       // This attempt probably fails after some seconds. It is still made, since other members may be known by now.
       if (isAlone && !isStopped) notice.say(waitingFor(undefined, silent));
       try {
         await attempt(client.cluster, context, identity, former);
-        await joined();
+        await clearFlag(disk, 'joining');
         log('info', 'joined the cluster', { id });
-        end(undefined);
-        break;
+        return end(undefined);
       } catch (error) {
         if (isStopped) return;
         if (error instanceof JoinRefused) {
           log('error', error.message, { code: error.code, id });
-          end(error);
-          break;
+          return end(error);
         }
         const reason = isAlone ? undefined : await explain(client.cluster, servers, error);
         if (isStopped) return;
@@ -85,9 +85,8 @@ export function joinCluster(
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
       }
     }
-    await client.close();
   };
-  void run();
+  void run().finally(() => client.close());
   return {
     outcome,
     stop: () => {
@@ -97,9 +96,7 @@ export function joinCluster(
   };
 }
 
-/**
- * Finds the reason why there is no leader. There may be no cluster yet, if all nodes were started with the same list.
- */
+/** Finds out why there is no leader. If all nodes were started with the same list, there may be no cluster yet. */
 async function explain(
   cluster: Cluster,
   servers: readonly string[],
@@ -147,7 +144,7 @@ async function attempt(
     });
     await cluster.remove(former.id, options);
   }
-  if (!addSent) await markAddSent(disk);
+  if (!addSent) await setFlag(disk, 'addSent');
   await cluster.add(id, address, options);
 }
 

@@ -1,16 +1,11 @@
-import {
-  type Connection,
-  type Listener,
-  type Network,
-  QuorateError,
-} from '../../common/base/index.ts';
-import { codeOf } from '../error-code.ts';
+import { type Listener, type Network, QuorateError } from '../../common/base/index.ts';
+import { codeOf, messageOf } from '../error-code.ts';
 
 /** Does the same as `Network.listen`. Throws QuorateError: ADDRESS_IN_USE, CANNOT_LISTEN, BAD_ADDRESS. */
 export async function listen(
   network: Pick<Network, 'listen'>,
   address: string,
-  accept: (connection: Connection) => void,
+  accept: Parameters<Network['listen']>[1],
 ): Promise<Listener> {
   try {
     return await network.listen(address, accept);
@@ -19,7 +14,7 @@ export async function listen(
     if (codeOf(cause) === 'EADDRINUSE') {
       throw new QuorateError('ADDRESS_IN_USE', `another process listens on ${address}`, { cause });
     }
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new QuorateError('CANNOT_LISTEN', `cannot listen on ${address}: ${reason}`, { cause });
   }
 }

@@ -2,9 +2,13 @@ import {
   type Disk,
   DiskError,
   DiskLayer,
+  type Logger,
   QuorateError,
+  silent,
   withResolvers,
 } from '../../common/base/index.ts';
+import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
+import { isDiskFull, messageOf } from '../error-code.ts';
 
 const ADVICE: Readonly<Record<string, string>> = {
   EROFS: '. A node writes to its directory: mount the volume writable, or give another directory',
@@ -20,8 +24,9 @@ export class LockedDisk extends DiskLayer {
   /** Resolves when another process has taken the directory. */
   readonly lost: Promise<DiskError>;
   /** Number of parts that rely on the lock: the caller, and the log while it is open. */
-  #holders = 1;
-  readonly #own = this.#holder();
+  #holders = 0;
+  /** Releases the caller's share of the lock. Idempotent. */
+  readonly release = this.#share();
 
   private constructor(disk: Disk, lock: { release(): Promise<void> }, lost: Promise<DiskError>) {
     super(disk);
@@ -36,29 +41,19 @@ export class LockedDisk extends DiskLayer {
       return new LockedDisk(disk, await disk.lock(lost.resolve), lost.promise);
     } catch (cause) {
       if (!(cause instanceof DiskError)) throw cause;
-      if (cause.code === 'ELOCKED') {
-        throw new QuorateError(
-          'DIRECTORY_LOCKED',
-          `${cause.message}. Stop that process first, or give this node another directory`,
-          { cause },
-        );
-      }
-      throw directoryUnusable(cause);
+      if (cause.code !== 'ELOCKED') throw directoryUnusable(cause);
+      const cure = 'Stop that process first, or give this node another directory';
+      throw new QuorateError('DIRECTORY_LOCKED', `${cause.message}. ${cure}`, { cause });
     }
   }
 
   /** Shares the lock with the log. It ends only when both the log and the caller have released it. */
   override lock(): Promise<{ release(): Promise<void> }> {
+    return Promise.resolve({ release: this.#share() });
+  }
+
+  #share(): () => Promise<void> {
     this.#holders++;
-    return Promise.resolve({ release: this.#holder() });
-  }
-
-  /** Idempotent. */
-  release(): Promise<void> {
-    return this.#own();
-  }
-
-  #holder(): () => Promise<void> {
     let released: Promise<void> | undefined;
     return () => {
       released ??= --this.#holders === 0 ? this.#lock.release() : Promise.resolve();
@@ -67,15 +62,20 @@ export class LockedDisk extends DiskLayer {
   }
 }
 
-/** Returns DIRECTORY_UNUSABLE with advice. */
-export function directoryUnusable(cause: unknown): QuorateError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  const code = cause instanceof DiskError ? cause.code : '';
-  return new QuorateError(
-    'DIRECTORY_UNUSABLE',
-    `the data directory cannot be used: ${reason}${ADVICE[code] ?? ''}`,
-    { cause },
-  );
+/** Opens a data directory, and creates it if it is missing. Throws DIRECTORY_UNUSABLE with advice. */
+export function openDirectory(
+  { dir, encryptionKey }: DirectoryOptions,
+  log: Logger = silent,
+): Promise<Disk> {
+  return openDisk(dir, { encryptionKey, log }).catch((error: unknown) => {
+    throw directoryUnusable(error);
+  });
+}
+
+function directoryUnusable(cause: unknown): QuorateError {
+  const advice = cause instanceof DiskError ? (ADVICE[cause.code] ?? '') : '';
+  const message = `the data directory cannot be used: ${messageOf(cause)}${advice}`;
+  return new QuorateError('DIRECTORY_UNUSABLE', message, { cause });
 }
 
 /**
@@ -84,10 +84,6 @@ export function directoryUnusable(cause: unknown): QuorateError {
  */
 export function diskFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof DiskError)) return error;
-  const isFull = error.code === 'ENOSPC' || error.code === 'EDQUOT';
-  return new QuorateError(
-    isFull ? 'DISK_FULL' : 'DISK_FAILED',
-    `cannot ${doing}: ${error.message}`,
-    { cause: error },
-  );
+  const code = isDiskFull(error) ? 'DISK_FULL' : 'DISK_FAILED';
+  return new QuorateError(code, `cannot ${doing}: ${error.message}`, { cause: error });
 }

@@ -19,11 +19,9 @@ export async function writeMembers(disk: Disk, members: readonly Member[]): Prom
  * Writes the addresses of a cluster about which nothing else is known yet, as go-dqlite does. So a node that restarts
  * before it is a member finds the cluster again.
  */
-export async function writeAddresses(disk: Disk, addresses: readonly string[]): Promise<void> {
-  await writeMembers(
-    disk,
-    addresses.map((address) => ({ id: 0n, address, role: 'voter' })),
-  );
+export function writeAddresses(disk: Disk, addresses: readonly string[]): Promise<void> {
+  const members = addresses.map((address): Member => ({ id: 0n, address, role: 'voter' }));
+  return writeMembers(disk, members);
 }
 
 /**
@@ -31,10 +29,10 @@ export async function writeAddresses(disk: Disk, addresses: readonly string[]): 
  * other nodes.
  */
 export async function readAddresses(disk: Disk): Promise<string[]> {
-  return (await readRows(disk)).flatMap((row) => {
-    if (!('Address' in row)) return [];
-    return typeof row.Address === 'string' && row.Address !== '' ? [row.Address] : [];
-  });
+  const addresses = (await readRows(disk)).map((row) => row.Address);
+  return addresses.filter(
+    (address): address is string => typeof address === 'string' && address !== '',
+  );
 }
 
 /**
@@ -44,13 +42,11 @@ export async function readAddresses(disk: Disk): Promise<string[]> {
 export async function wasSpareOfC(disk: Disk, id: NodeId): Promise<boolean> {
   const isOurs = (await disk.list()).some(({ name }) => /^quorate-(?!lock)/.test(name));
   if (isOurs) return false;
-  const own = (await readRows(disk)).find((row) => 'ID' in row && row.ID === id);
-  return own !== undefined && 'Role' in own && own.Role === BigInt(ROLE_CODES.spare);
+  return (await readRows(disk)).find((row) => row.ID === id)?.Role === BigInt(ROLE_CODES.spare);
 }
 
-async function readRows(disk: Disk): Promise<object[]> {
+async function readRows(disk: Disk): Promise<Readonly<Record<string, unknown>>[]> {
   const text = await readText(disk, FILE);
   const rows = text === undefined ? [] : await parseYaml(text);
-  if (!Array.isArray(rows)) return [];
-  return rows.filter((row) => typeof row === 'object' && row !== null);
+  return Array.isArray(rows) ? rows.filter((row) => typeof row === 'object' && row !== null) : [];
 }

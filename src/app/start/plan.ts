@@ -30,6 +30,7 @@ export async function planStart(
   facts: DirectoryFacts,
   newId: () => bigint,
 ): Promise<StartPlan> {
+  const { address } = options;
   const known = await readIdentity(disk);
   if (known !== undefined) {
     const { joining, addSent, fresh } = await readFlags(disk);
@@ -38,7 +39,7 @@ export async function planStart(
     }
     if (joining && !addSent) {
       // No other node knows this one yet, so its id and address may still be corrected.
-      const identity = { id: options.id ?? known.id, address: options.address };
+      const identity = { id: options.id ?? known.id, address };
       const isUntouched = !facts.hasLog;
       if (isUntouched && options.start === 'bootstrap') {
         return { mode: 'bootstrap', identity, isNew: true };
@@ -47,23 +48,22 @@ export async function planStart(
         return { mode: 'join', identity, isNew: true };
       }
     }
-    checkSameId(disk, known, options);
+    if (options.id !== undefined && options.id !== known.id) {
+      throw ofAnotherNode(`${disk.path} belongs to node ${known.id}, not ${options.id}`);
+    }
     if (sameAddress(known.address, options.address)) {
       return { mode: joining ? 'join' : 'resume', identity: known, isNew: false };
     }
     checkMoved(disk, known, options, facts);
-    const { address } = options;
     const reason = `this node, the only voter of its cluster, was found at ${known.address} and is at ${address} from now on`;
     return { mode: 'resume', identity: { id: known.id, address }, isNew: true, reason };
   }
   await refuseUnfinished(disk);
-  const address = options.address;
   if (facts.hasLog) {
     const member = facts.members.find((each) => sameAddress(each.address, address));
     const id = options.id ?? member?.id;
     if (id === undefined) {
-      throw new QuorateError(
-        'DIRECTORY_OF_ANOTHER_NODE',
+      throw ofAnotherNode(
         `${disk.path} has a log in which nobody has the address ${address}; give the address it was made with, or its --id`,
       );
     }
@@ -77,9 +77,7 @@ export async function planStart(
   return { mode, identity: { id: options.id ?? newId(), address }, isNew: true };
 }
 
-/**
- * Plans the start of a directory with an identity but no log. Without the flag of a fresh node, there once was a log.
- */
+/** Plans the start of a directory that has lost its log: it has an identity, and no flag of a new node. */
 function planEmptied(
   disk: Disk,
   known: Identity,
@@ -109,14 +107,6 @@ function joins({ start = 'auto', join = [] }: StartOptions): boolean {
   return start === 'auto' && join.length > 0;
 }
 
-function checkSameId(disk: Disk, known: Identity, options: StartOptions): void {
-  if (options.id === undefined || known.id === options.id) return;
-  throw new QuorateError(
-    'DIRECTORY_OF_ANOTHER_NODE',
-    `${disk.path} belongs to node ${known.id}, not ${options.id}`,
-  );
-}
-
 /**
  * Checks a changed address. Members know each other by address, so a member that moves must join again. An only voter
  * need not tell anybody, and continues with its data, which may be the only copy. But the new address may also be a
@@ -128,22 +118,24 @@ function checkMoved(
   options: StartOptions,
   { members }: DirectoryFacts,
 ): void {
-  const isVoter = members.some(({ id, role }) => id === known.id && role === 'voter');
-  const isOnlyVoter = isVoter && members.filter(({ role }) => role === 'voter').length === 1;
-  if (!isOnlyVoter) throw ofAnotherAddress(disk, known, options);
+  const voters = members.filter(({ role }) => role === 'voter');
+  if (voters.length !== 1 || voters[0].id !== known.id)
+    throw ofAnotherAddress(disk, known, options);
   if (options.moved === true) return;
-  throw new QuorateError(
-    'DIRECTORY_OF_ANOTHER_NODE',
+  throw ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}. It is the only voter of its cluster: keep the directory, nobody else ` +
       'may have what it holds. If this machine has a new address, add --moved (moved: true) to this start, and the node goes on with all its data',
   );
 }
 
 function ofAnotherAddress(disk: Disk, known: Identity, options: StartOptions): QuorateError {
-  return new QuorateError(
-    'DIRECTORY_OF_ANOTHER_NODE',
+  return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}; the others know it by that address. To move it while they have a ` +
       `leader: remove that member (quorate cluster remove ${known.address}), rename ${disk.path}, and start again with --join. Keep the old directory ` +
       'until the cluster lists this node and its data is there',
   );
+}
+
+function ofAnotherNode(message: string): QuorateError {
+  return new QuorateError('DIRECTORY_OF_ANOTHER_NODE', message);
 }

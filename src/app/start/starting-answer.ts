@@ -21,9 +21,7 @@ export function answerWhileStarting(
   asked: Uint8Array,
   work: () => readonly WorkProgress[],
 ): void {
-  const isQuestion =
-    asked.length === QUESTION.length && QUESTION.every((byte, i) => byte === asked[i]);
-  if (isQuestion) connection.write(utf8(JSON.stringify(work())));
+  if (Buffer.compare(asked, QUESTION) === 0) connection.write(utf8(JSON.stringify(work())));
   // The connection ends in the regular way, so that TLS can first report that the certificate is accepted.
   connection.end();
 }
@@ -38,46 +36,35 @@ export async function askStarting(
   address: string,
   timeoutMs = ANSWER_MS,
 ): Promise<readonly WorkProgress[] | undefined> {
-  let connection: Connection;
   try {
-    connection = await network.dial(address, timeoutMs);
+    const connection = await network.dial(address, timeoutMs);
+    const text = await new Promise<string>((resolve) => {
+      const decoder = new TextDecoder();
+      let answer = '';
+      const timer = clock.after(timeoutMs, () => resolve(''));
+      connection.start({
+        data: (bytes) => {
+          answer += decoder.decode(bytes, { stream: true });
+          if (answer.length > ANSWER_BYTES) connection.destroy();
+        },
+        close: () => {
+          timer.cancel();
+          resolve(answer);
+        },
+      });
+      connection.write(QUESTION);
+    });
+    connection.destroy();
+    return parseWork(text);
   } catch {
     return undefined;
   }
-  const text = await new Promise<string>((resolve) => {
-    const decoder = new TextDecoder();
-    let answer = '';
-    const timer = clock.after(timeoutMs, () => resolve(''));
-    connection.start({
-      data: (bytes) => {
-        answer += decoder.decode(bytes, { stream: true });
-        if (answer.length > ANSWER_BYTES) connection.destroy();
-      },
-      close: () => {
-        timer.cancel();
-        resolve(answer);
-      },
-    });
-    connection.write(QUESTION);
-  });
-  connection.destroy();
-  return workIn(text);
 }
 
-/**
- * Asks the node at this address what it is doing while it starts. Undefined = no node is starting there. Never rejects.
- */
+/** Does the same as `askStarting`, for a caller without a network of its own. */
 export function startingWork(
   address: string,
   tls: TlsOptions | undefined,
 ): Promise<readonly WorkProgress[] | undefined> {
   return askStarting(openNetwork(tls), systemClock, address);
-}
-
-function workIn(text: string): readonly WorkProgress[] | undefined {
-  try {
-    return parseWork(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -62,6 +62,5 @@ async function undo(disk: Disk, wasUnfinished: boolean): Promise<void> {
   // The last step was done, but may not be durable yet.
   if ((await readIdentity(disk)) !== undefined) return;
   await removeLog(disk);
-  if (wasUnfinished) return;
-  await removeText(disk, UNFINISHED);
+  if (!wasUnfinished) await removeText(disk, UNFINISHED);
 }

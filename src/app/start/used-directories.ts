@@ -3,23 +3,17 @@ import { QuorateError } from '../../common/base/index.ts';
 const KEY = Symbol.for('quorate.used-directories');
 
 /**
- * Returns the directories with a node in this process. The list is on the global object, since a hot reload loads this
- * module again while the earlier node still runs.
+ * The directories with a node in this process. The set is on the global object, since a hot reload loads this module
+ * again while the earlier node still runs.
  */
-function usedDirectories(): Set<string> {
-  const known: unknown = Reflect.get(globalThis, KEY);
-  if (known instanceof Set) return known;
-  const created = new Set<string>();
-  Reflect.set(globalThis, KEY, created);
-  return created;
-}
+const used: Set<string> = Reflect.get(globalThis, KEY) ?? new Set();
+Reflect.set(globalThis, KEY, used);
 
 /**
  * Throws DIRECTORY_LOCKED if a node of this process uses the directory. Call the returned function when the node has
  * ended.
  */
 export function useDirectory(directory: string): () => void {
-  const used = usedDirectories();
   if (used.has(directory)) {
     throw new QuorateError(
       'DIRECTORY_LOCKED',
