@@ -6,7 +6,8 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { StoredFile, SystemRandom, systemClock } from '../../common/platform/index.ts';
 import { Engine } from '../../core/engine/index.ts';
-import { type PageSource, type Pin, SlotMemory, type Version } from '../../core/pages/index.ts';
+import type { PageSource } from '../../core/pages/index.ts';
+import { messageOf } from '../error-code.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
 import type { CheckedFile, CheckThreadData } from './check-files.ts';
 
@@ -16,58 +17,30 @@ import type { CheckedFile, CheckThreadData } from './check-files.ts';
 const chunk = new Uint8Array(256 * PAGE_SIZE_BYTES);
 const LOW_PRIORITY = 15;
 
-/** The number of a slot is the number of its page in the file. */
-class FileMemory extends SlotMemory {
-  readonly #file: StoredFile;
-
-  constructor(file: StoredFile) {
-    super();
-    this.#file = file;
-  }
-
-  override find(_root: number, pageNumber: number): number {
-    return pageNumber;
-  }
-
-  override page(entry: number): Uint8Array {
-    const image = new Uint8Array(PAGE_SIZE_BYTES);
-    this.copy(entry, image, 0);
-    return image;
-  }
-
-  override copy(entry: number, target: Uint8Array, offset: number): void {
-    const at = (entry - 1) * PAGE_SIZE_BYTES;
-    const count = this.#file.read(at, target.subarray(offset, offset + PAGE_SIZE_BYTES));
-    if (count < PAGE_SIZE_BYTES) {
-      throw new QuorateError('BACKUP_DAMAGED', `the file ends in page ${entry}`);
-    }
-  }
-}
-
-/** Lets the engine read a SQLite file page by page, so that the database need not fit into memory. */
-class FilePages implements PageSource {
-  readonly memory: SlotMemory;
-  readonly published: Version;
-
-  constructor(file: StoredFile) {
-    const pages = file.sizeBytes / PAGE_SIZE_BYTES;
-    this.memory = new FileMemory(file);
-    this.published = { generation: 1, root: 1, pages, change: 1, schema: 0, index: 0 };
-  }
-
-  pinPublished(): Pin {
-    return { version: this.published, usable: true, writes: false };
-  }
-
-  release(): void {}
-
-  isNewest(): boolean {
-    return true;
-  }
-
-  isHead(): boolean {
-    return true;
-  }
+/**
+ * Lets the engine read a SQLite file page by page, so that the database need not fit into memory. The file has one
+ * version and no page table: the entry of a page is its number.
+ */
+function pagesOf(file: StoredFile): PageSource {
+  const pages = file.sizeBytes / PAGE_SIZE_BYTES;
+  const version = { generation: 1, root: 1, pages, change: 1, schema: 0, index: 0 };
+  const read = (page: number, target: Uint8Array = new Uint8Array(PAGE_SIZE_BYTES)): Uint8Array => {
+    if (file.read((page - 1) * PAGE_SIZE_BYTES, target) === PAGE_SIZE_BYTES) return target;
+    throw new QuorateError('BACKUP_DAMAGED', `the file ends in page ${page}`);
+  };
+  return {
+    memory: {
+      find: (_root, page) => page,
+      page: read,
+      pageIn: (_root, page) => read(page),
+      copy: (page, target, at) => read(page, target.subarray(at, at + PAGE_SIZE_BYTES)),
+    },
+    published: version,
+    pinPublished: () => ({ version, usable: true, writes: false }),
+    release: () => undefined,
+    isNewest: () => true,
+    isHead: () => true,
+  };
 }
 
 /** One engine for all sound files, since each engine takes megabytes of memory. */
@@ -79,7 +52,7 @@ function problemOf(path: string): string | undefined {
   shared ??= new Engine(sqliteModule(), { clock: systemClock, random: new SystemRandom() });
   const engine = shared;
   try {
-    const connection = engine.open(new FilePages(file), { readOnly: true });
+    const connection = engine.open(pagesOf(file), { readOnly: true });
     const statement = must(connection.prepare('pragma integrity_check'));
     const told = statement.step() ? statement.text(0) : 'it says nothing';
     connection.close();
@@ -87,7 +60,7 @@ function problemOf(path: string): string | undefined {
   } catch (error) {
     engine.abandon();
     shared = undefined;
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   } finally {
     file.close();
   }

@@ -8,6 +8,7 @@ import {
   LOCK_BYTE_PAGE,
   pageOneProblem,
 } from '../../core/pages/index.ts';
+import { messageOf } from '../error-code.ts';
 import { fileKind, isPacked, shellQuoted, UNPACKING } from './file-kind.ts';
 
 const CHUNK_BYTES = 64 * PAGE_SIZE_BYTES;
@@ -183,6 +184,5 @@ function notUsable(path: string, why: string): QuorateError {
 }
 
 function cannotRead(path: string, cause: unknown): QuorateError {
-  const why = cause instanceof Error ? cause.message : String(cause);
-  return new QuorateError('FILE_FAILED', `${path} cannot be read: ${why}`, { cause });
+  return new QuorateError('FILE_FAILED', `${path} cannot be read: ${messageOf(cause)}`, { cause });
 }

@@ -38,11 +38,7 @@ export async function refuseUnusableObjects(
   module: WebAssembly.Module,
 ): Promise<void> {
   for (const file of files) {
-    const store = new PageStore(new SlotArena());
-    for await (const { number, image } of schemaPages(file.pages, (page) => file.page(page))) {
-      store.loadPage(number, image, 0);
-    }
-    store.finishLoad(file.pages, 0);
+    const store = await schemaStore(file);
     const engine = new Engine(module, { clock: systemClock, random: new SystemRandom() });
     const found = unusableObjects(engine, store);
     engine.closeAll();
@@ -56,30 +52,26 @@ export async function refuseUnusableObjects(
   }
 }
 
-/**
- * Yields the pages that describe a database's structure: those of its table sqlite_schema. `read` returns a page by its
- * number. Throws QuorateError NOT_A_DATABASE if the pages do not form a tree.
- */
-async function* schemaPages(
-  pages: number,
-  read: (pageNumber: number) => Promise<Uint8Array>,
-): AsyncGenerator<{ readonly number: number; readonly image: Uint8Array }> {
+/** Returns a store with only the pages of the table sqlite_schema. Throws NOT_A_DATABASE if they form no tree. */
+async function schemaStore(file: DatabaseFile): Promise<PageStore> {
+  const store = new PageStore(new SlotArena());
   const known = new Set<number>();
-  const take = async (number: number): Promise<Uint8Array> => {
-    if (!(number >= 1 && number <= pages) || known.has(number)) {
+  const load = async (number: number): Promise<Uint8Array> => {
+    if (!(number >= 1 && number <= file.pages) || known.has(number)) {
       throw new QuorateError(
         'NOT_A_DATABASE',
         `its schema is damaged: it refers to page ${number}`,
       );
     }
     known.add(number);
-    return await read(number);
+    const image = await file.page(number);
+    store.loadPage(number, image, 0);
+    return image;
   };
   const tree = [1];
   let usableBytes = PAGE_SIZE_BYTES;
   for (let number = tree.pop(); number !== undefined; number = tree.pop()) {
-    const image = await take(number);
-    yield { number, image };
+    const image = await load(number);
     if (number === 1) usableBytes -= image[RESERVED_BYTES_AT];
     const node = TreePage.read(image, number, usableBytes);
     if (node?.isOfTable !== true) {
@@ -88,18 +80,16 @@ async function* schemaPages(
     tree.push(...node.children);
     for (let [next, bytes] of node.overflows) {
       for (; bytes > 0; bytes -= usableBytes - 4) {
-        const overflow = await take(next);
-        yield { number: next, image: overflow };
+        const overflow = await load(next);
         next = new DataView(overflow.buffer, overflow.byteOffset).getUint32(0);
       }
     }
   }
+  store.finishLoad(file.pages, 0);
+  return store;
 }
 
-/**
- * Creates all objects in an empty database and compiles statements that use them. Returns a line for each object that
- * fails.
- */
+/** Creates all objects in an empty database and compiles statements on them. Returns a line for each failure. */
 function unusableObjects(engine: Engine, store: PageStore): string[] {
   let objects: readonly SchemaObject[];
   try {
@@ -109,11 +99,10 @@ function unusableObjects(engine: Engine, store: PageStore): string[] {
     throw error;
   }
   const trial = new Trial(engine.open(new PageStore(new SlotArena())));
-  const isVirtual = ({ sql }: SchemaObject): boolean => VIRTUAL.test(sql);
-  const of = (type: string) => objects.filter((object) => object.type === type);
+  const of = (type: string): SchemaObject[] => objects.filter((object) => object.type === type);
   // Virtual tables come before the tables that store their content.
-  for (const table of of('table').filter(isVirtual)) trial.table(table);
-  for (const table of of('table').filter((object) => !isVirtual(object))) trial.table(table);
+  for (const table of of('table')) if (VIRTUAL.test(table.sql)) trial.table(table);
+  for (const table of of('table')) if (!VIRTUAL.test(table.sql)) trial.table(table);
   for (const index of of('index')) {
     const isOfLibsql = objects.some(({ name }) => name === `${index.name}_shadow`);
     if (isOfLibsql && vectorFunction(index.sql) !== undefined) trial.tell(index, OF_LIBSQL);
