@@ -81,10 +81,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
   const target = JSON.stringify([servers, tls]);
   const known = [...sharedClients].filter((each) => each.target === target);
   const [used] = known.sort((one, other) => one.users - other.users);
-  if (used !== undefined && known.length >= CLIENTS_MAX) {
-    used.users++;
-    return used;
-  }
+  if (known.length >= CLIENTS_MAX) return used;
   const client = createClient({
     ...SCHEMA_PLATFORM,
     servers,
@@ -92,7 +89,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
     backupDestination,
     who: programName(),
   });
-  const created = { target, client, users: 1 };
+  const created = { target, client, users: 0 };
   sharedClients.add(created);
   return created;
 }
@@ -101,6 +98,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
 export function openClient(options: Pick<ConnectOptions, 'servers' | 'tls'>): ClusterClient {
   if (options.tls !== undefined) checkTlsForms(options.tls);
   const used = useClient(options);
+  used.users++;
   const { cluster } = used.client;
   let isClosed = false;
   return {

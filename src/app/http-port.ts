@@ -18,17 +18,11 @@ export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
   readonly client: Client;
 }
 
-/**
- * Time limit for an answer of the node, in ms. Load balancers often wait for a second, and a slower node is too busy to
- * serve.
- */
+/** Load balancers often wait for a second, so a node that needs longer than this counts as too busy to serve. */
 const ANSWER_MS = 500;
 const STARTING = 'the node is starting';
 
-/**
- * The HTTP port of a node. It opens before the node starts, so that a busy port fails the start before it has changed
- * anything.
- */
+/** The HTTP port opens before the node starts, so that a busy port fails the start before anything has changed. */
 export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;

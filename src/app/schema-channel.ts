@@ -10,16 +10,9 @@ export function publishSchemaEvent(database: string, event: SchemaEvent): void {
   if (SCHEMA.hasSubscribers) SCHEMA.publish({ database, event });
 }
 
-/**
- * Reports a mistake in the program that is not the error of a call. The process prints it to standard error and
- * continues.
- */
-export function warnOfMistake(error: QuorateError): void {
-  process.emitWarning(error.message, { code: error.code, detail: detailOf(error) });
-}
-
-function detailOf({ cause }: QuorateError): string {
-  return cause instanceof Error ? (cause.stack ?? '') : '';
+/** Reports a mistake in the program that no call can throw. The process prints it to standard error and continues. */
+export function warnOfMistake({ message, code, cause }: QuorateError): void {
+  process.emitWarning(message, { code, detail: cause instanceof Error ? (cause.stack ?? '') : '' });
 }
 
 /** What schemas need from the process that declares them. */

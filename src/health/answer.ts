@@ -29,9 +29,7 @@ export function statesOf(answers: Iterable<Answer>): readonly NodeStatusReport[]
   return [...answers].flatMap((answer) => (answer.kind === 'state' ? answer.state : []));
 }
 
-/**
- * Returns the members according to the node with the newest log; empty if no node that answers belongs to a cluster.
- */
+/** Returns the members that the node with the newest log knows; empty if no node that answers has a cluster. */
 export function newestMembers(answers: Iterable<Answer>): readonly Member[] {
   const known = statesOf(answers).filter(({ members }) => members.length > 0);
   return known.toSorted((one, other) => other.commit - one.commit)[0]?.members ?? [];

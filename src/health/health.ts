@@ -46,10 +46,7 @@ export interface ClusterHealth extends Verdict {
 /** A greater lag takes longer than moments to catch up, even under load. */
 const LAG_MAX = 10_000;
 
-/**
- * A clock that is further off puts wrong times into the data once its member leads. Answers may lie a few seconds
- * apart.
- */
+/** A clock that is further off writes wrong times once its member leads. Answers may be a few seconds apart. */
 const CLOCK_MS = 10_000;
 
 export function judge({ members, answers }: Asked): ClusterHealth {

@@ -3,9 +3,7 @@ import type { LogLevel } from '../common/base/index.ts';
 import type { ProfileReport } from '../common/metrics/index.ts';
 
 const DAY_MS = 86_400_000;
-/**
- * A certificate is mentioned this long before its end; one that is valid for less than three months, in its last third.
- */
+/** The warning comes this long before a certificate ends, or in the last third of a shorter validity. */
 const AHEAD_MS = 30 * DAY_MS;
 /**
  * A disk is short of room if less than this part of it is free, and also less than 1 GiB or than log and snapshots

@@ -6,10 +6,7 @@ import { joinAnew, refusal } from './hindrance.ts';
 
 /** What a node that hears no leader has learnt from the others. */
 export interface Standing {
-  /**
-   * Whether this node is a spare. The leader does not tell spares, and then all is well. Undefined if there is no
-   * leader.
-   */
+  /** Whether this node is a spare, which need not hear the leader; undefined = there is no leader. */
   readonly isSpare: boolean | undefined;
   /** Whether the reason is a wrong certificate, which no waiting will mend. */
   readonly isCertain: boolean;

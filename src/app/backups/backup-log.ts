@@ -17,10 +17,7 @@ const SHIP_MS = 5_000;
 /** A file is written again with new entries until it reaches this size, or the second one before compression. */
 const FILE_BYTES = 256 * 1024;
 const FILE_PLAIN_BYTES = 16 * 1024 * 1024;
-/**
- * Compression takes longer than all other work here. It is left out if a sample shows that it would save less than this
- * part.
- */
+/** Compression takes longer than all other work here, so a sample must shrink by at least this fraction. */
 const WORTH = 0.3;
 const SAMPLE_BYTES = 64 * 1024;
 /** Pause after a file could not be written. */

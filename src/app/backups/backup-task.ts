@@ -56,6 +56,8 @@ const CLOSE_MS = 5_000;
 /** A larger difference between two clocks causes a warning. */
 const CLOCK_MS = 5_000;
 const MEGABYTE = 1024 * 1024;
+const NOBODY =
+  'nobody makes the scheduled backups: this member cannot, because it has no data. Start the voters with --backup-every and --backup-to, too';
 const PLAIN =
   'this member writes backups that everybody can read beside encrypted ones: start it with --backup-key-file, as the others. To keep backups without a key from now on, move the encrypted ones to another place';
 
@@ -144,7 +146,6 @@ export class BackupTask {
     const isDone = this.#donePeriod === Math.floor(Date.now() / everyMs) * everyMs;
     if (isDone && !isLogLost) return this.#untilNext();
     const status = await this.#options.node.status();
-    const databases = savedDatabases(status);
     const hasData = status.memberRole === 'voter' || status.memberRole === 'stand-by';
     if (!hasData || status.quarantined) {
       this.#ableSince = undefined;
@@ -153,7 +154,7 @@ export class BackupTask {
     }
     this.#idleSince = undefined;
     // A node that has just started does not know its databases yet.
-    if (databases.length === 0) return PAUSE_MS;
+    if (savedDatabases(status).length === 0) return PAUSE_MS;
     this.#ableSince ??= systemClock.now();
     const others = status.members.filter(({ role }) => role !== 'spare').length - 1;
     if (others > 0 && this.#seen === undefined) {
@@ -193,12 +194,9 @@ export class BackupTask {
     if (leaders === undefined || savedDatabases(leaders).length === 0) return;
     const { name = '' } = (await this.#claims.last(signal)) ?? {};
     const isMade = Date.now() - timeOf(name) < 2 * this.#options.schedule.everyMs;
-    if (isMade) this.#idleSince = undefined;
-    else this.#idleSince ??= systemClock.now();
-    const isIdle = systemClock.now() - (this.#idleSince ?? Number.POSITIVE_INFINITY) > STALE_MS;
-    const problem = isIdle
-      ? 'nobody makes the scheduled backups: this member cannot, because it has no data. Start the voters with --backup-every and --backup-to, too'
-      : '';
+    const now = systemClock.now();
+    this.#idleSince = isMade ? undefined : (this.#idleSince ?? now);
+    const problem = now - (this.#idleSince ?? now) > STALE_MS ? NOBODY : '';
     if (problem !== '' && problem !== this.#report.problem) this.#options.log('warn', problem);
     this.#tell(name, problem);
   }
@@ -265,11 +263,8 @@ export class BackupTask {
     return systemClock.now() - since > STALE_MS ? claim : undefined;
   }
 
-  async #make(
-    period: number,
-    { cluster, claim, last, index }: Taken,
-    closing: AbortSignal,
-  ): Promise<number> {
+  async #make(period: number, taken: Taken, closing: AbortSignal): Promise<number> {
+    const { cluster, claim, last, index } = taken;
     const { log, node } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
@@ -411,13 +406,9 @@ export class BackupTask {
   #tellAll(): void {
     const { last, problem: failure } = this.#report;
     const problem = failure || this.#lateness;
-    const { currentTo, problem: writing = '' } = this.#log ?? {};
+    const { currentTo: loggedTo, problem: writing = '' } = this.#log ?? {};
     const logProblem = this.#missingMount || writing;
-    const told = {
-      last,
-      problem: problem || logProblem,
-      ...(currentTo === undefined ? {} : { loggedTo: currentTo }),
-    };
+    const told = { last, problem: problem || logProblem, ...(loggedTo && { loggedTo }) };
     if (isDeepStrictEqual(told, this.#told)) return;
     const isNews = told.problem !== this.#told.problem;
     if (isNews && problem === '' && logProblem !== '') this.#options.log('warn', logProblem);

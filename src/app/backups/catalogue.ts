@@ -68,9 +68,9 @@ export async function openSource(
   const [, parent, name] = /^(?:(.*)[/\\])?([^/\\]+)[/\\]*$/s.exec(from) ?? [];
   const one = parseBackupName(name ?? '');
   const isOne = one !== undefined;
-  const renamed = isOne || S3_URL.test(from) ? undefined : join(from, MANIFEST);
-  if (renamed !== undefined && existsSync(renamed)) {
-    const right = backupName(parseManifest(readFileSync(renamed, 'utf8'), renamed));
+  const manifest = join(from, MANIFEST);
+  if (!isOne && !S3_URL.test(from) && existsSync(manifest)) {
+    const right = backupName(parseManifest(readFileSync(manifest, 'utf8'), manifest));
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
       `the folder of the backup ${from} was renamed: rename it back to ${right}, and use that name`,

@@ -18,10 +18,7 @@ export interface CheckedFile {
   readonly problem: string | undefined;
 }
 
-/**
- * Reads files completely, on a thread of their own. Rejects if a file cannot be read, and with the reason of the
- * signal.
- */
+/** Reads files completely, on a separate thread. Rejects if a file cannot be read or the signal is aborted. */
 export async function checkFiles(
   data: CheckThreadData,
   signal: AbortSignal | undefined,
@@ -32,9 +29,5 @@ export async function checkFiles(
     thread.once('error', reject);
     thread.once('exit', (code) => reject(new Error(`the check ended with code ${code}`)));
   });
-  try {
-    return await unlessAborted(checked, signal);
-  } finally {
-    await thread.terminate();
-  }
+  return await unlessAborted(checked, signal).finally(() => thread.terminate());
 }

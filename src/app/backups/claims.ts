@@ -223,10 +223,7 @@ export class Claims {
   }
 }
 
-/**
- * Returns the period of an extra backup, made because the log beside this backup does not go on. All members compute
- * the same value.
- */
+/** Returns the period of the extra backup that follows a lost log. All members compute the same value. */
 export function besidesPeriod({ period }: LastBackup): number {
   return period + 1;
 }

@@ -59,6 +59,7 @@ export async function makeBackup(
 ): Promise<Manifest> {
   const { place, node } = parts;
   const { cluster, period, keeper } = job;
+  const { encryptionKey } = place;
   const key = `${cluster}-${node.id}`;
   const staged = await place.stage(key);
   try {
@@ -67,7 +68,7 @@ export async function makeBackup(
     const logAfter = await keeper?.begin(staged, signal);
     const named = [...fileNames(await databasesAt(parts, job.index, signal))];
     await requireRoom(parts, staged);
-    const placeOf = await placesIn(staged, place.encryptionKey);
+    const placeOf = await placesIn(staged, encryptionKey);
     const copied = await inParallel(named, PARALLEL, ([name, file]) =>
       copyUnlessDeleted(parts, name, placeOf(file), signal),
     );
@@ -80,10 +81,7 @@ export async function makeBackup(
     // The time is rounded up to a whole second, as in the name: nothing in the backup may be younger than its time.
     const time = Math.ceil(Date.now() / 1_000) * 1_000;
     const paths = files.map(([, file]) => join(staged, file));
-    const checked = await checkFiles(
-      { integrity: true, files: paths, encryptionKey: place.encryptionKey },
-      signal,
-    );
+    const checked = await checkFiles({ integrity: true, files: paths, encryptionKey }, signal);
     const manifest: Manifest = {
       time,
       index,
@@ -161,10 +159,8 @@ async function copyUnlessDeleted(
 }
 
 /** Throws if the backup would fill a disk, above all the disk with the log of this node. */
-async function requireRoom(
-  { dataDirectory, place, node }: BackupParts,
-  staged: string,
-): Promise<void> {
+async function requireRoom(parts: BackupParts, staged: string): Promise<void> {
+  const { dataDirectory, place, node } = parts;
   const { databases } = await node.report();
   const bytes = databases.reduce((sum, database) => sum + database.bytes, 0);
   const [{ dev: here }, { dev: data }] = await Promise.all([stat(staged), stat(dataDirectory)]);

@@ -12,9 +12,7 @@ export interface BackupFolder {
   readonly isForbidden?: boolean;
 }
 
-/**
- * Place where backups are kept: a directory, or a part of a bucket. Methods throw QuorateErrors that say what to do.
- */
+/** Where backups are kept: a directory, or a part of a bucket. Methods throw QuorateErrors that say what to do. */
 export interface BackupPlace {
   /** Absolute address without secrets. */
   readonly url: string;
@@ -63,17 +61,14 @@ export interface BackupPlace {
 
 /** Throws BACKUP_DAMAGED, and the errors of the place. */
 export async function readManifest(
-  place: BackupPlace,
+  place: Pick<BackupPlace, 'text'>,
   folder: string,
   signal: AbortSignal | undefined,
 ): Promise<Manifest> {
   return parseManifest(await place.text(folder, MANIFEST, signal), folder);
 }
 
-/**
- * Returns the files of a folder in the order of their removal. Without its manifest, the rest no longer counts as a
- * backup.
- */
+/** Orders the files of a folder for their removal. Without its manifest, the rest no longer counts as a backup. */
 export function manifestFirst(files: BackupFolder['files']): readonly string[] {
   const others = [...files.keys()].filter((name) => name !== MANIFEST);
   return files.has(MANIFEST) ? [MANIFEST, ...others] : others;

@@ -1,12 +1,7 @@
+import { codeOf } from '../error-code.ts';
 import { isLogFile } from './log-files.ts';
-import {
-  type BackupName,
-  MANIFEST,
-  type Manifest,
-  parseBackupName,
-  parseManifest,
-} from './manifest.ts';
-import type { BackupFolder, BackupPlace } from './place.ts';
+import { type BackupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
+import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';
 
 /** Files that SQLite leaves beside a database that somebody has opened. */
 const JOURNAL = /-(journal|wal|shm)$/;
@@ -34,8 +29,11 @@ export async function removeOld(
     // Backups are ordered by their log index, since clocks may be set back.
     .sort((one, other) => other.name.index - one.name.index || other.name.time - one.name.time);
   for (const { folder } of older.slice(keep - 1)) {
-    const text = await place.text(folder.name, MANIFEST, signal);
-    await place.remove(ownFiles(folder, manifestOf(text) ?? newest), signal);
+    const manifest = await readManifest(place, folder.name, signal).catch((error: unknown) => {
+      if (codeOf(error) !== 'BACKUP_DAMAGED') throw error;
+      return newest;
+    });
+    await place.remove(ownFiles(folder, manifest), signal);
   }
   // The databases of that time are no longer known, but are mostly the present ones.
   for (const { folder } of own) {
@@ -43,14 +41,6 @@ export async function removeOld(
   }
   await place.removeStaged(`${newest.cluster}-`);
   return older.slice(0, keep - 1).map(({ folder }) => folder);
-}
-
-function manifestOf(text: string): Manifest | undefined {
-  try {
-    return parseManifest(text, MANIFEST);
-  } catch {
-    return undefined;
-  }
 }
 
 function ownFiles({ name, files }: BackupFolder, { databases }: Manifest): BackupFolder {

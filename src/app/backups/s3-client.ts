@@ -47,10 +47,7 @@ export interface S3Object {
   readonly bytes: number;
 }
 
-/**
- * The few S3 calls that backups need, for any provider. Keys are relative to the prefix. Methods throw S3_FAILED with
- * advice.
- */
+/** The few S3 calls that backups need, for any provider. Keys are relative to the prefix. Methods throw S3_FAILED. */
 export class S3Client {
   readonly #settings: S3Settings;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
@@ -174,7 +171,7 @@ export class S3Client {
           if (at > furthest) attempt = 1;
           furthest = Math.max(at, furthest);
           if (attempt >= ATTEMPTS) throw this.#unreachable(error);
-          await this.#pause(attempt, signal);
+          await pause(attempt, signal);
         }
       }
     } finally {
@@ -203,7 +200,7 @@ export class S3Client {
         if (isLast || !isPassing(response.status, text))
           throw s3Failure(this.#settings, response, text);
       }
-      await this.#pause(attempt, options.signal);
+      await pause(attempt, options.signal);
     }
   }
 
@@ -245,11 +242,6 @@ export class S3Client {
     return { response, text: isStream && response.ok ? '' : await response.text() };
   }
 
-  async #pause(attempt: number, signal: AbortSignal | undefined): Promise<void> {
-    const pauseMs = FIRST_PAUSE_MS * 2 ** (attempt - 1) * (0.5 + Math.random());
-    await delay(pauseMs, undefined, { signal });
-  }
-
   #unreachable(error: unknown): QuorateError {
     if (error instanceof QuorateError) return error;
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
@@ -261,6 +253,10 @@ export class S3Client {
     const { bucket, prefix } = this.#settings;
     return new QuorateError('S3_FAILED', `s3://${bucket}/${prefix}: ${why}`, { retryable: true });
   }
+}
+
+function pause(attempt: number, signal: AbortSignal | undefined): Promise<void> {
+  return delay(FIRST_PAUSE_MS * 2 ** (attempt - 1) * (0.5 + Math.random()), undefined, { signal });
 }
 
 /** Returns the size of all parts but the last, since some providers demand equal parts. */

@@ -12,10 +12,7 @@ export class PresenceNotice {
     this.#log = log;
   }
 
-  /**
-   * Call this about once a second. It reports a member only after two looks, since a member that reconnects is not
-   * gone.
-   */
+  /** Call this about once a second. A member is reported only at the second look, since it may just reconnect. */
   look({ role, term, members, followers }: NodeStatus): void {
     // A new leader has not heard any member yet.
     if (role !== 'leader' || term !== this.#term) this.#silent.clear();

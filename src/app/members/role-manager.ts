@@ -32,10 +32,7 @@ const REPLACEMENT_MS = 10_000;
  */
 const HANDOVER_MS = 1_000;
 
-/**
- * Background work of a node: updates `cluster.yaml`, reports a missing leader, and on the leader assigns roles to
- * members.
- */
+/** Updates `cluster.yaml` in the background, reports a missing leader, and on the leader assigns roles to members. */
 export class RoleManager {
   readonly #context: TaskContext;
   /** Undefined if clients assign the roles. */

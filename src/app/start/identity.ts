@@ -31,10 +31,7 @@ export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
   );
 }
 
-/**
- * Returns the address of the node that a data directory belongs to; undefined = the directory has no node. Throws
- * IDENTITY_DAMAGED.
- */
+/** Returns the address of a data directory's node; undefined = it has no node. Throws IDENTITY_DAMAGED. */
 export async function directoryAddress(
   dir: string,
   encryptionKey?: string,

@@ -24,10 +24,7 @@ export function writeAddresses(disk: Disk, addresses: readonly string[]): Promis
   return writeMembers(disk, members);
 }
 
-/**
- * Returns the addresses in `cluster.yaml`. A missing or unreadable file counts as empty, since it only helps to find
- * other nodes.
- */
+/** A missing or unreadable file counts as empty, since its addresses only help to find other nodes. */
 export async function readAddresses(disk: Disk): Promise<string[]> {
   const addresses = (await readRows(disk)).map((row) => row.Address);
   return addresses.filter(

@@ -54,7 +54,13 @@ export async function planStart(
     if (sameAddress(known.address, options.address)) {
       return { mode: joining ? 'join' : 'resume', identity: known, isNew: false };
     }
-    checkMoved(disk, known, options, facts);
+    // Members know each other by address, so a member that moves must join again. An only voter need not tell anybody,
+    // and continues with its data, which may be the only copy.
+    const voters = facts.members.filter(({ role }) => role === 'voter');
+    if (voters.length !== 1 || voters[0].id !== known.id)
+      throw ofAnotherAddress(disk, known, options);
+    // The new address may be a mistake, and the directory may belong to another application.
+    if (options.moved !== true) throw ofOnlyVoter(disk, known, options);
     const reason = `this node, the only voter of its cluster, was found at ${known.address} and is at ${address} from now on`;
     return { mode: 'resume', identity: { id: known.id, address }, isNew: true, reason };
   }
@@ -107,22 +113,8 @@ function joins({ start = 'auto', join = [] }: StartOptions): boolean {
   return start === 'auto' && join.length > 0;
 }
 
-/**
- * Checks a changed address. Members know each other by address, so a member that moves must join again. An only voter
- * need not tell anybody, and continues with its data, which may be the only copy. But the new address may also be a
- * mistake, and the directory may belong to another application.
- */
-function checkMoved(
-  disk: Disk,
-  known: Identity,
-  options: StartOptions,
-  { members }: DirectoryFacts,
-): void {
-  const voters = members.filter(({ role }) => role === 'voter');
-  if (voters.length !== 1 || voters[0].id !== known.id)
-    throw ofAnotherAddress(disk, known, options);
-  if (options.moved === true) return;
-  throw ofAnotherNode(
+function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): QuorateError {
+  return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}. It is the only voter of its cluster: keep the directory, nobody else ` +
       'may have what it holds. If this machine has a new address, add --moved (moved: true) to this start, and the node goes on with all its data',
   );
