@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -80,6 +80,22 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     expect(said).toContain('table checked (no such function: REGEXP)');
     expect(said).toContain('view v (no such function: median_of)');
     expect(said).not.toMatch(/good|f_content/);
+  });
+
+  it('is no database if its schema refers to a page that it does not have', async () => {
+    const path = join(root, 'damaged.sqlite');
+    const tables = Array.from({ length: 200 }, (_, i) => `CREATE TABLE t${i}(a);`);
+    execFileSync('sqlite3', [path], { input: `BEGIN; ${tables.join('')} COMMIT;` });
+    const bytes = readFileSync(path);
+    // The rightmost child of page 1.
+    bytes.writeUInt32BE(9_999, 108);
+    writeFileSync(path, bytes);
+    const file = await openDatabaseFile('app', path, () => undefined);
+    await expect(refuseUnusableObjects([file], module)).rejects.toMatchObject({
+      code: 'NOT_A_DATABASE',
+      message: 'its schema is damaged: it refers to page 9999',
+    });
+    await file.close();
   });
 
   it('may have a schema of many pages, and definitions longer than a page', async () => {
