@@ -62,10 +62,7 @@ export async function planRecovery(
     );
   }
   const outside = members.filter(({ id }) => id !== owner.id);
-  if (!isOffline) {
-    await checkSilent(outside);
-    await checkUnused(name, owner.address);
-  }
+  if (!isOffline) await checkSilent(name, owner.address, outside);
   const member = { id: owner.id, address: owner.address };
   return { survivors, chosen, member, outside, encryptionKey };
 }
@@ -96,10 +93,6 @@ async function readSurvivor(
 function survivorInFile(name: string, text: string): Survivor {
   try {
     const { id, cluster, lastTerm, lastIndex, members, ok, isDamaged } = JSON.parse(text);
-    const known = members.map((member: { id: string; address: string; role: 'voter' }) => ({
-      ...member,
-      id: BigInt(member.id),
-    }));
     if (!Number.isSafeInteger(lastTerm) || !Number.isSafeInteger(lastIndex)) throw new Error();
     return {
       name,
@@ -108,7 +101,7 @@ function survivorInFile(name: string, text: string): Survivor {
       cluster: String(cluster),
       lastTerm,
       lastIndex,
-      members: known,
+      members: members.map((member: { id: string }) => ({ ...member, id: BigInt(member.id) })),
       ok: ok === true,
       isDamaged: isDamaged === true,
     };
@@ -121,30 +114,25 @@ function survivorInFile(name: string, text: string): Survivor {
   }
 }
 
-/** Refuses a copy of a directory whose node runs on the original. */
-async function checkUnused(name: string, address: string): Promise<void> {
-  if ((await listening([address])) === undefined) return;
+/**
+ * Refuses if another member still runs, since it may have a leader and more data than the named directories. Also
+ * refuses a copy of a directory whose node runs on the original.
+ */
+async function checkSilent(name: string, own: string, others: readonly Member[]): Promise<void> {
+  const network = openNetwork(undefined);
+  const reasons = await Promise.all(others.map(({ address }) => whySilent(network, address)));
+  const lives = others.find((_, i) => reasons[i] === undefined)?.address;
+  if (lives !== undefined) {
+    throw refused(
+      `somebody listens at ${lives}, the address of another member. If that runs, look at "quorate status -s ${lives}" first: the cluster may live. Else ` +
+        'stop it, and name its directory here, too, unless it is a new one that only waits to join. If it is another program: --offline',
+    );
+  }
+  if ((await whySilent(network, own)) !== undefined) return;
   throw refused(
-    `somebody listens at ${address}, the address of this node, and does not use ${name}: that is a copy, or an old directory. Stop the node, and name the ` +
+    `somebody listens at ${own}, the address of this node, and does not use ${name}: that is a copy, or an old directory. Stop the node, and name the ` +
       'directory that it uses. If it is another program: --offline',
   );
-}
-
-/** Refuses if a member still runs: it may have a leader, and more data than the named directories. */
-async function checkSilent(members: readonly Member[]): Promise<void> {
-  const lives = await listening(members.map(({ address }) => address));
-  if (lives === undefined) return;
-  throw refused(
-    `somebody listens at ${lives}, the address of another member. If that runs, look at "quorate status -s ${lives}" first: the cluster may live. Else ` +
-      'stop it, and name its directory here, too, unless it is a new one that only waits to join. If it is another program: --offline',
-  );
-}
-
-/** Returns the first of these addresses where a process listens. */
-async function listening(addresses: readonly string[]): Promise<string | undefined> {
-  const network = openNetwork(undefined);
-  const reasons = await Promise.all(addresses.map((address) => whySilent(network, address)));
-  return addresses.find((_, i) => reasons[i] === undefined);
 }
 
 /**
