@@ -6,7 +6,7 @@ import { defineMigrations } from '../define.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { Coordinator } from './coordinator.ts';
 
-test('without a leader a program ends within seconds, and says at least once that it leaves', async () => {
+function withoutLeader() {
   const clock = new TestClock();
   const asked: string[] = [];
   const access: SchemaAccess = {
@@ -40,8 +40,23 @@ test('without a leader a program ends within seconds, and says at least once tha
     outlook: { look: async () => SERVING, close: () => undefined },
   });
   coordinator.start();
+  return { clock, asked, coordinator };
+}
+
+test('without a leader a program ends within seconds, and says at least once that it leaves', async () => {
+  const { clock, asked, coordinator } = withoutLeader();
   const startedAt = clock.now();
   await clock.until(coordinator.close());
   expect(asked).toEqual(['register', 'leave']);
   expect(clock.now() - startedAt).toBeLessThan(5_000);
+});
+
+test('closing ends a wait for the schema, also before the first answer of a leader', async () => {
+  const { clock, coordinator } = withoutLeader();
+  let failure: unknown;
+  coordinator.ready().catch((error: unknown) => {
+    failure = error;
+  });
+  await clock.until(coordinator.close());
+  expect(failure).toMatchObject({ code: 'CLOSED' });
 });

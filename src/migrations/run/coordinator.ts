@@ -253,7 +253,7 @@ export class Coordinator {
     this.#options.migrationHooks?.close();
     this.#options.outlook.close();
     this.poke();
-    if (this.#verdict !== undefined) this.#settle(this.#verdict);
+    for (const wake of this.#waiters.splice(0)) wake();
     const { client, participant, clock } = this.#options;
     // Without a leader, a registration would delay the end of the program by its whole time limit.
     const late = clock.after(LEAVE_MS, () => this.#abandon.abort());
