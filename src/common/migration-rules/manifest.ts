@@ -131,35 +131,30 @@ export class Program {
       this.#ordinals.set(entry.name, this.base + this.#chains.length);
       this.#chains.push(chainOf(this.#chains.at(-1) ?? EMPTY_CHAIN, entry));
     }
-    this.min = this.#lowest();
+    const { servesFrom } = manifest;
+    const min = servesFrom === undefined ? this.max : this.#ordinals.get(servesFrom);
+    if (min === undefined) {
+      throw bad(manifest, `servesFrom names ${servesFrom}, which is missing or a contract`);
+    }
+    this.min = min;
     for (const entry of manifest.entries) {
-      this.#checkAfter(entry);
-      const { name, kind, tasks = [] } = entry;
-      if (tasks.length > 0 && kind !== 'contract' && kind !== 'breaking') {
-        throw bad(manifest, `${name} has tasks, so it must be contract or breaking`);
-      }
+      const problem = this.#badWait(entry);
+      if (problem !== undefined) throw bad(manifest, `${entry.name} ${problem}`);
     }
     this.digest = digestOf(canonicalText(manifest));
   }
 
-  #lowest(): number {
-    const { servesFrom } = this.manifest;
-    if (servesFrom === undefined) return this.max;
-    const ordinal = this.#ordinals.get(servesFrom);
-    if (ordinal === undefined) {
-      throw bad(this.manifest, `servesFrom names ${servesFrom}, which is missing or a contract`);
+  /** Returns why a migration cannot wait for the migrations or tasks that it names. */
+  #badWait({ name, kind, after, tasks = [] }: ManifestEntry): string | undefined {
+    if (after !== undefined && kind !== 'contract') return 'has "after", but is no contract';
+    for (const other of after ?? []) {
+      if (!this.#byName.has(other)) return `names ${other} in "after", which is unknown`;
+      if (other === name) return 'names itself in "after"';
     }
-    return ordinal;
-  }
-
-  #checkAfter({ name, kind, after }: ManifestEntry): void {
-    if (after === undefined) return;
-    if (kind !== 'contract') throw bad(this.manifest, `${name} has "after", but is no contract`);
-    for (const other of after) {
-      if (!this.#byName.has(other))
-        throw bad(this.manifest, `${name} names ${other} in "after", which is unknown`);
-      if (other === name) throw bad(this.manifest, `${name} names itself in "after"`);
-    }
+    const mayWait = kind === 'contract' || kind === 'breaking';
+    return tasks.length > 0 && !mayWait
+      ? 'has tasks, so it must be contract or breaking'
+      : undefined;
   }
 
   entry(name: string): ManifestEntry | undefined {
@@ -169,10 +164,8 @@ export class Program {
   /** Returns the checksum of a contract that the program has or had; undefined if it never knew it. */
   contract(name: string): string | undefined {
     const { contracts = {} } = this.manifest.base ?? {};
-    return (
-      this.#byName.get(name)?.checksum ??
-      (Object.hasOwn(contracts, name) ? contracts[name] : undefined)
-    );
+    const squashed = Object.hasOwn(contracts, name) ? contracts[name] : undefined;
+    return this.#byName.get(name)?.checksum ?? squashed;
   }
 
   /** Returns the ordinal of a migration or of the snapshot; undefined for contracts and unknown names. */

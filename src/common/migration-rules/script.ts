@@ -1,5 +1,11 @@
 import { QuorateError } from '../base/index.ts';
-import { firstKeyword, firstPlaceholder, splitStatements, wordsOf } from '../sql/index.ts';
+import {
+  firstKeyword,
+  firstPlaceholder,
+  sameName,
+  splitStatements,
+  wordsOf,
+} from '../sql/index.ts';
 import { bareSqlChecksum } from './checksum.ts';
 
 export interface SchemaScript {
@@ -28,6 +34,7 @@ export interface SchemaScript {
 const RECREATE = /^--[ \t]*quorate:[ \t]*recreate[ \t]*=[ \t]*(.*?)[ \t]*$/gim;
 const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 const WRITING = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH', 'ALTER', 'DROP']);
+const ON = new Set(['on', 'true', 'yes', '1']);
 const TRANSACTION = new Set(['BEGIN', 'COMMIT', 'END']);
 const OF_SQLITE = /^\s*create\s+table\s+["'`[]?sqlite_(?:sequence|stat[134])\b/i;
 /** These pragmas work only outside of a transaction, so they are removed from the text. */
@@ -57,21 +64,19 @@ export function schemaScript(sql: string): SchemaScript {
     if (WRITING.has(keyword)) for (const word of words) writes.add(word);
     // SQLite creates its own tables. Dumps, such as Rails' structure.sql, contain them nevertheless.
     if (TRANSACTION.has(keyword) || OF_SQLITE.test(statement)) continue;
+    // SQLite would use NULL for a parameter.
     const placeholder = firstPlaceholder(statement);
-    if (placeholder !== undefined) {
-      // SQLite would use NULL.
-      throw invalid(i, `a migration cannot have parameters, but this statement has ${placeholder}`);
-    }
-    const refusal = refusalIn(keyword);
-    if (refusal !== undefined) throw invalid(i, refusal);
-    if (keyword === 'PRAGMA') {
-      const name = words[1] ?? '';
-      if (LIFTED_PRAGMAS.has(name)) {
-        const on = isOn(words.slice(2));
-        if (name === 'foreign_keys' && !on) foreignKeysOff = true;
-        if (name === 'legacy_alter_table' && on) legacyAlterTable = true;
-        continue;
-      }
+    const refusal =
+      placeholder === undefined
+        ? refusalIn(keyword)
+        : `a migration cannot have parameters, but this statement has ${placeholder}`;
+    if (refusal !== undefined)
+      throw new QuorateError('MIGRATION_INVALID', refusal, { statementIndex: i });
+    if (keyword === 'PRAGMA' && LIFTED_PRAGMAS.has(words[1])) {
+      const isOn = words.slice(2).some((word) => ON.has(word));
+      if (words[1] === 'foreign_keys' && !isOn) foreignKeysOff = true;
+      if (words[1] === 'legacy_alter_table' && isOn) legacyAlterTable = true;
+      continue;
     }
     if (DEFINING.has(keyword)) definesSchema = true;
     if (keyword === 'DROP' && words[1] === 'table') {
@@ -84,8 +89,7 @@ export function schemaScript(sql: string): SchemaScript {
       const table = name === 'main' && !dropped.has(name) ? next : name;
       if (dropped.has(table)) remade.add(table);
     }
-    const to = words.indexOf('to');
-    if (keyword === 'ALTER' && words[3] === 'rename' && to === 4) {
+    if (keyword === 'ALTER' && words[3] === 'rename' && words.indexOf('to') === 4) {
       renames.set(words[2] ?? '', words[5] ?? '');
     }
     statements.push(statement);
@@ -120,11 +124,15 @@ export function refusalIn(keyword: string): string | undefined {
  * rows that refer to it. If the migration may lose the rows of that table, it may also lose those.
  */
 export function runsWithoutForeignKeys(
-  { foreignKeysOff, remade }: Pick<SchemaScript, 'foreignKeysOff' | 'remade'>,
+  script: SchemaScript,
   mayLoseRows: readonly string[],
 ): boolean {
-  const mayLose = new Set(mayLoseRows.map((name) => name.toLowerCase()));
-  return foreignKeysOff || (!mayLose.has('*') && [...remade].some((name) => !mayLose.has(name)));
+  return script.foreignKeysOff || [...script.remade].some((table) => !mayLose(mayLoseRows, table));
+}
+
+/** Whether the option `mayLoseRows` names a table, or all with '*'. */
+export function mayLose(mayLoseRows: readonly string[], table: string): boolean {
+  return mayLoseRows.some((name) => name === '*' || sameName(name, table));
 }
 
 const NAMING = new Set(['word', 'number', 'quoted', 'text']);
@@ -144,12 +152,4 @@ function withoutSchema(words: string[]): string[] {
   const at = words[0] === 'pragma' ? 1 : 2;
   const known = words[0] === 'pragma' || (words[0] === 'alter' && words[3] !== 'rename');
   return known && words[at] === 'main' ? words.toSpliced(at, 1) : words;
-}
-
-function isOn(words: readonly string[]): boolean {
-  return words.some((word) => word === 'on' || word === 'true' || word === 'yes' || word === '1');
-}
-
-function invalid(index: number, what: string): QuorateError {
-  return new QuorateError('MIGRATION_INVALID', what, { statementIndex: index });
 }

@@ -1,4 +1,12 @@
-import { find, findOutside, isAt, nameAt, partsIn, type Word } from '../../common/sql/index.ts';
+import {
+  find,
+  findOutside,
+  isAt,
+  nameAt,
+  partsIn,
+  partsOf,
+  type Word,
+} from '../../common/sql/index.ts';
 
 /** Effect of a statement on one table, as far as rules need it. */
 export type Change =
@@ -69,20 +77,13 @@ export function changeOf(words: readonly Word[]): Change {
 
 function update(words: readonly Word[], at: number): Change {
   const { name, end } = nameAt(words, isAt(words, at, 'or') ? at + 2 : at);
-  const where = findOutside(words, ['where'], end);
-  const from = findOutside(words, ENDS_OF_SET, end);
-  const overwritten: string[] = [];
-  for (let start = findOutside(words, ['set'], end) + 1; start > 0; ) {
-    const next = findOutside(words, [','], start);
-    const last = Math.min(...[next, from, words.length].filter((each) => each >= 0));
-    // A list of columns in parentheses gets its values from a query, so only single columns count.
-    const isColumn = isAt(words, start + 1, '=');
-    if (isColumn && isConstant(words.slice(start + 2, last))) {
-      overwritten.push(words[start]?.text ?? '');
-    }
-    start = next >= 0 && next === last ? next + 1 : 0;
-  }
-  return { kind: 'update', table: name, where: where >= 0, overwritten };
+  const where = findOutside(words, ['where'], end) >= 0;
+  const set = findOutside(words, ['set'], end);
+  const last = findOutside(words, ENDS_OF_SET, end);
+  const assignments = set < 0 ? [] : partsOf(words.slice(set + 1, last < 0 ? undefined : last));
+  // A list of columns in parentheses gets its values from a query, so only single columns count.
+  const constant = assignments.filter((part) => isAt(part, 1, '=') && isConstant(part.slice(2)));
+  return { kind: 'update', table: name, where, overwritten: constant.map(([{ text }]) => text) };
 }
 
 const LITERALS = new Set(['null', 'true', 'false', 'select', 'where', 'not', 'and', 'or']);

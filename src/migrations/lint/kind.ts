@@ -9,7 +9,7 @@ import {
   wordsOf,
 } from '../../common/sql/index.ts';
 import { type ChangeOf, changeOf } from './change.ts';
-import { hindrances, mayFail, refusesRows } from './older-writes.ts';
+import { hindrance, mayFail, refusesRows } from './older-writes.ts';
 
 /** Kind of a migration according to its statements, and the reason. */
 export interface JudgedKind {
@@ -55,7 +55,7 @@ interface Effect {
   /** What the statement adds; undefined if that is not worth a mention. */
   readonly adds?: string;
   /** Why older code may notice the change. */
-  readonly doubt?: string;
+  readonly doubt?: string | undefined;
 }
 
 /** `own` contains tables that the migration itself has certainly made, which no other code knows. */
@@ -68,12 +68,21 @@ function effectOf(words: readonly Word[], own: Set<string>): Effect {
       const { table, definition } = change;
       // With IF NOT EXISTS, the table may be one that older code uses.
       if (find(words.slice(0, 6), ['if', 'not', 'exists']) < 0) own.add(table);
-      return refers(table, partsIn(definition, 0), own) ?? { adds: `table ${table}` };
+      return { adds: `table ${table}`, doubt: hindrance(table, partsIn(definition, 0), own) };
     }
-    case 'create-object':
-      return createdObject(change, words, own);
-    case 'add-column':
-      return own.has(change.table) ? {} : addedColumn(change, own);
+    case 'create-object': {
+      const doubt = own.has(change.table) ? undefined : doubtOfObject(change, words);
+      return { adds: `${change.object} ${change.name}`, doubt };
+    }
+    case 'add-column': {
+      const { table, column, definition } = change;
+      if (own.has(table)) return {};
+      const name = `${table}.${column}`;
+      const refused = refusesRows(column, definition);
+      if (refused !== undefined) return { doubt: `column ${name} ${refused}` };
+      const whole = [...wordsOf(quoteIdentifier(column)), ...definition];
+      return { adds: `column ${name}`, doubt: hindrance(name, [whole], own) };
+    }
     case 'drop-object':
       return { doubt: `it drops ${change.name}, which older code may rely on` };
     case 'pragma':
@@ -98,43 +107,15 @@ const VERBS = {
   delete: 'deletes rows of',
 } as const;
 
-/** Returns a doubt if a reference to another table may make writes of older code to that table fail. */
-function refers(
-  child: string,
-  parts: readonly (readonly Word[])[],
-  own: ReadonlySet<string>,
-): Effect | undefined {
-  const found = hindrances(parts).find(({ parent }) => parent !== child && !own.has(parent));
-  return found && { doubt: `${child} refers to ${found.parent} ${found.reason}` };
-}
-
-function createdObject(
-  { object, name, table }: ChangeOf<'create-object'>,
+/** Returns why older code may notice a new index or trigger on one of its tables. */
+function doubtOfObject(
+  change: ChangeOf<'create-object'>,
   words: readonly Word[],
-  own: ReadonlySet<string>,
-): Effect {
-  const adds = { adds: `${object} ${name}` };
-  if (own.has(table)) return adds;
-  switch (object) {
-    case 'index': {
-      const { end } = nameAt(words, find(words, ['on']) + 1);
-      if (!mayFail(words.slice(end))) return adds;
-      return { doubt: `the expression of ${name} may refuse what older code writes to ${table}` };
-    }
-    case 'unique index':
-      return { doubt: `older code may write rows to ${table} that are not unique` };
-    case 'trigger':
-      return { doubt: `a trigger runs when older code writes to ${table}` };
-  }
-}
-
-function addedColumn(
-  { table, column, definition }: ChangeOf<'add-column'>,
-  own: ReadonlySet<string>,
-): Effect {
-  const name = `${table}.${column}`;
-  const refused = refusesRows(column, definition);
-  if (refused !== undefined) return { doubt: `column ${name} ${refused}` };
-  const itself = wordsOf(quoteIdentifier(column));
-  return refers(name, [[...itself, ...definition]], own) ?? { adds: `column ${name}` };
+): string | undefined {
+  const { object, name, table } = change;
+  if (object === 'trigger') return `a trigger runs when older code writes to ${table}`;
+  if (object === 'unique index') return `older code may write rows to ${table} that are not unique`;
+  const { end } = nameAt(words, find(words, ['on']) + 1);
+  if (!mayFail(words.slice(end))) return undefined;
+  return `the expression of ${name} may refuse what older code writes to ${table}`;
 }

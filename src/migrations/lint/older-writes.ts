@@ -55,31 +55,28 @@ function isNullWithColumn(column: string, definition: readonly Word[], start: nu
     );
 }
 
-/** A reference that may make writes of older code to the table `parent` fail. */
-export interface Hindrance {
-  readonly parent: string;
-  readonly reason: string;
-}
-
 /**
- * Returns which writes of older code the references may make fail. `parts` are the columns and constraints of a table.
+ * Returns how a reference may make writes of older code to the referenced table fail; undefined = none does. `parts`
+ * are the columns and constraints of `child`. `own`: tables that older code does not know.
  */
-export function hindrances(parts: readonly (readonly Word[])[]): readonly Hindrance[] {
-  return parts.flatMap((part) => {
+export function hindrance(
+  child: string,
+  parts: readonly (readonly Word[])[],
+  own: ReadonlySet<string>,
+): string | undefined {
+  for (const part of parts) {
     const at = find(part, ['references']);
-    if (at < 0) return [];
     const { name: parent, end } = nameAt(part, at + 1);
+    if (at < 0 || parent === child || own.has(parent)) continue;
     const key = find(part, ['foreign', 'key']);
-    const own = namesOf(key < 0 ? part.slice(0, 1) : partsIn(part, key + 2).flat());
-    const isRequired = parts.some((each) => own.includes(each[0]?.text ?? '') && mustBeSet(each));
-    const reason =
-      deletion(part, at, isRequired) ?? naturalKey(parent, namesOf(partsIn(part, end).flat()));
-    return reason === undefined ? [] : [{ parent, reason }];
-  });
-}
-
-function namesOf(words: readonly Word[]): readonly string[] {
-  return words.map(({ text }) => text);
+    const columns = key < 0 ? part.slice(0, 1) : partsIn(part, key + 2).flat();
+    const isRequired = parts.some(
+      (each) => columns.some(({ text }) => text === each[0]?.text) && mustBeSet(each),
+    );
+    const reason = deletion(part, at, isRequired) ?? naturalKey(parent, partsIn(part, end).flat());
+    if (reason !== undefined) return `${child} refers to ${parent} ${reason}`;
+  }
+  return undefined;
 }
 
 function mustBeSet(column: readonly Word[]): boolean {
@@ -98,8 +95,8 @@ function deletion(part: readonly Word[], at: number, isRequired: boolean): strin
 }
 
 /** Returns the reason if a reference uses a column other than an id. Ids are unique and do not change. */
-function naturalKey(parent: string, columns: readonly string[]): string | undefined {
-  const other = columns.find((column) => !column.endsWith('id'));
+function naturalKey(parent: string, columns: readonly Word[]): string | undefined {
+  const other = columns.find(({ text }) => !text.endsWith('id'))?.text;
   if (other === undefined) return undefined;
   return `by ${other}: older code could not write to ${parent} if that changes or is not unique`;
 }

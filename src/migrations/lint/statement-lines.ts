@@ -1,24 +1,12 @@
-import { skipBlank, splitStatements } from '../../common/sql/index.ts';
+import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
 
-/** A statement and its first line, from 1. */
-export interface PlacedStatement {
-  readonly text: string;
-  readonly line: number;
-}
-
-/** Splits a migration into statements. `file` is the whole file if the text is only a part of it. */
-export function placedStatements(sql: string, file = sql): readonly PlacedStatement[] {
-  const lines = linesIn(sql, file);
-  let at = 0;
-  let line = 0;
-  let counted = 0;
-  return splitStatements(sql).map((text) => {
-    at = skipBlank(sql, at);
-    while (sql[at] === ';') at = skipBlank(sql, at + 1);
-    for (; counted < at; counted++) if (sql[counted] === '\n') line++;
-    at += text.length;
-    return { text, line: (lines[line] ?? line) + 1 };
-  });
+/** Splits a migration into statements, with their lines from 1. `file` is the whole file if the text is a part of it. */
+export function placedStatements(text: string, file = text): readonly FoundStatement[] {
+  const inFile = linesIn(text, file);
+  const reader = new StatementReader();
+  const found = text.split('\n').flatMap((line, i) => reader.add(line, i));
+  const all = found.concat(reader.end() ?? []);
+  return all.map(({ sql, line }) => ({ sql, line: (inFile[line] ?? line) + 1 }));
 }
 
 /**
