@@ -90,16 +90,16 @@ export class Migrations {
     const snapshot = base?.snapshot;
     const all = snapshot === undefined ? entries : [snapshot, ...entries];
     this.#steps = new Map(all.map((step) => [step.name, step]));
-    const recorded = (name: string): Recorded | undefined => variant.recorded?.get(name);
-    const checksum = snapshot && (recorded(snapshot.name)?.checksum ?? checksumOf(snapshot));
+    const { recorded } = variant;
+    const snapshotEntry = snapshot && {
+      name: snapshot.name,
+      checksum: recorded?.get(snapshot.name)?.checksum ?? checksumOf(snapshot),
+    };
     this.program = new Program({
       namespace,
-      entries: entries.map((step) => asApplied(entryOf(step, tasks), recorded(step.name))),
+      entries: entries.map((step) => asApplied(entryOf(step, tasks), recorded?.get(step.name))),
       servesFrom,
-      base: base && {
-        ...base,
-        snapshot: snapshot && { name: snapshot.name, checksum: checksum ?? '' },
-      },
+      base: base && { ...base, snapshot: snapshotEntry },
     });
   }
 
@@ -117,13 +117,9 @@ export class Migrations {
     const version = program.base + squashed.filter(inLine).length;
     const chain = program.chain(version);
     if (last < 0 || version === 0 || chain === undefined) throw bad(`no history ends with ${name}`);
-    const contracts = squashed.filter((entry) => !inLine(entry)).map((e) => [e.name, e.checksum]);
-    return {
-      version,
-      chain,
-      contracts: { ...base?.contracts, ...Object.fromEntries(contracts) },
-      release,
-    };
+    const own = squashed.filter((entry) => !inLine(entry)).map((e) => [e.name, e.checksum]);
+    const contracts = { ...base?.contracts, ...Object.fromEntries(own) };
+    return { version, chain, contracts, release };
   }
 
   /** The repeatable texts, joined; '' = none. */

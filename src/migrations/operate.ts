@@ -1,6 +1,10 @@
 import { type AnyDatabase, type CallOptions, schemaAccess } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
-import { type ControlAction, OPERATOR } from '../common/migration-rules/index.ts';
+import {
+  type ControlAction,
+  OPERATOR,
+  type SchemaRequest,
+} from '../common/migration-rules/index.ts';
 import { refuseToForgetProgress } from './leader-of-release-1.ts';
 import { SchemaClient } from './schema-client.ts';
 
@@ -19,15 +23,8 @@ const WITHOUT_VALUE: ReadonlySet<ControlAction> = new Set([
   'accept-drift',
 ]);
 
-/** An operator's decision about migrations, which is stored with its author and reason. */
-export interface Decision {
-  readonly action: ControlAction;
-  readonly namespace: string;
-  /** A participant, a migration or a policy, depending on the action. */
-  readonly value: string;
-  readonly by: string;
-  readonly reason: string;
-}
+/** An operator's decision, stored with its author and reason. `value`: a participant, a migration or a policy. */
+export type Decision = Omit<SchemaRequest<'control'>, 'op'>;
 
 /**
  * Carries out an operator's decision, even while no program can serve. Throws QuorateError: INVALID_ARGUMENT,

@@ -1,7 +1,6 @@
 import type { NamespaceStatus, SchemaEvent } from '../client/index.ts';
 import type { Clock } from '../common/base/index.ts';
 import { exposition, type MetricFamily, type Sample } from '../common/metrics/index.ts';
-import type { Remaining } from './inspect/backfill-remaining.ts';
 
 /** Counts of one program since its start. */
 export interface SchemaCounts {
@@ -78,19 +77,18 @@ export class SchemaMeter {
 export function schemaMetrics(
   statuses: readonly NamespaceStatus[],
   counts: SchemaCounts,
-  remaining: readonly Remaining[] = [],
+  remaining: Sample[] = [],
 ): string {
   const of = (value: (status: NamespaceStatus) => number): Sample[] =>
     statuses.map((status) => ({ labels: { namespace: status.namespace }, value: value(status) }));
   const total = (value: number): Sample[] => [{ value }];
-  const left = remaining.map(({ rows, ...labels }) => ({ labels, value: rows }));
   const samples: readonly (readonly [name: string, help: string, samples: Sample[]])[] = [
     ['version', 'Applied migrations.', of(({ version }) => version)],
     ['floor', 'Number of the newest breaking migration.', of(({ floor }) => floor)],
     ['pending', 'Migrations that come next.', of(({ pending }) => pending.length)],
     ['participants', 'Programs that take part, by state.', statuses.flatMap(participantsOf)],
     ['backfill_rows', 'Rows that current backfills have changed.', statuses.flatMap(backfillsOf)],
-    ['backfill_remaining', 'Rows that current backfills have before them.', left],
+    ['backfill_remaining', 'Rows that current backfills have before them.', remaining],
     ['serving', 'Whether this program may use the database.', total(counts.serving ? 1 : 0)],
     ['blocked_seconds_total', 'Time that migrations have waited.', total(counts.blockedSeconds)],
     ['migrations_total', 'Migrations of this program.', total(counts.migrations)],

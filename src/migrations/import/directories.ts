@@ -22,12 +22,10 @@ function numberIn(directory: string, name: string, format: DirectoryFormat): rea
   const isTimed = format === 'drizzle-v1';
   const number = isTimed && !TIMED.test(name) ? undefined : numberOf(name);
   if (number !== undefined) return number;
-  throw folderError(
-    `${directory}/${name}`,
-    isTimed
-      ? `no directory of drizzle-kit, whose names begin with 14 digits; if Prisma made it, restore ${PRISMA_LOCK}`
-      : "no number is at its beginning; name it like '0001_name', or move it elsewhere",
-  );
+  const why = isTimed
+    ? `no directory of drizzle-kit, whose names begin with 14 digits; if Prisma made it, restore ${PRISMA_LOCK}`
+    : "no number is at its beginning; name it like '0001_name', or move it elsewhere";
+  throw folderError(`${directory}/${name}`, why);
 }
 
 /** Returns the migrations that have a directory each: Prisma, drizzle-kit 1, and up.sql (Diesel, Hasura, …). */
@@ -38,7 +36,7 @@ export async function placesInDirectories(
   const { directory, names, directories } = contents;
   if (format === 'prisma' && names.includes(PRISMA_LOCK)) await checkPrisma(contents);
   const text = format === 'diesel' ? 'up.sql' : 'migration.sql';
-  /** A directory with a number must have the file. Reading it reports an error. */
+  // A directory named after a time counts even without the file, so that reading it reports the missing file.
   const own = [...directories.keys()].filter((name) => {
     return directories.get(name)?.includes(text) || TIMED.test(name);
   });

@@ -29,29 +29,25 @@ export function flywayPlaces(directory: string, paths: readonly string[]): Place
     if (again !== undefined) {
       repeatable.push({ name: again, file, named: kind, isRepeatable: true });
     } else if (name === undefined || digits === undefined) {
-      throw folderError(
-        `${directory}/${file}`,
-        CALLBACK.test(base)
-          ? 'a callback of Flyway is not run; make it a hook (docs/migrations-reference.md), and move the file elsewhere'
-          : "not a name of Flyway; name it like 'V1__name.sql', or move it elsewhere",
-      );
+      const why = CALLBACK.test(base)
+        ? 'a callback of Flyway is not run; make it a hook (docs/migrations-reference.md), and move the file elsewhere'
+        : "not a name of Flyway; name it like 'V1__name.sql', or move it elsewhere";
+      throw folderError(`${directory}/${file}`, why);
     } else {
       const number = flywayVersion(digits);
       if (letter === 'U') undo.set(number.join('.'), file);
       else versioned.push({ name, file, named, number });
     }
   }
-  const places = inOrder(versioned).map((each) => {
-    const version = each.number.join('.');
-    const back = undo.get(version);
-    undo.delete(version);
-    return { ...each, back };
-  });
+  const places = inOrder(versioned).map((each) => ({
+    ...each,
+    back: undo.get(each.number.join('.')),
+  }));
   for (const file of undo.values()) {
-    throw folderError(
-      `${directory}/${file}`,
-      'it undoes a version that has no file: restore that; or, if it is a migration of refinery, let its name begin with V',
-    );
+    if (places.some(({ back }) => back === file)) continue;
+    const why =
+      'it undoes a version that has no file: restore that; or, if it is a migration of refinery, let its name begin with V';
+    throw folderError(`${directory}/${file}`, why);
   }
   return [...repeatable, ...places];
 }
@@ -59,9 +55,8 @@ export function flywayPlaces(directory: string, paths: readonly string[]): Place
 /** Throws MIGRATION_FOLDER for a script that Flyway would change, or would not always run. */
 export async function refuseSettings(files: MigrationFiles, script: FolderText): Promise<void> {
   const { source } = script;
-  const settings = new TextDecoder().decode(
-    await files.read(`${source}.conf`).catch(() => new Uint8Array()),
-  );
+  const bytes = await files.read(`${source}.conf`).catch(() => new Uint8Array());
+  const settings = new TextDecoder().decode(bytes);
   const condition = settingOf(settings, 'shouldExecute');
   if (condition !== undefined && condition.toLowerCase() !== 'true') {
     const why = `Flyway does not always run it, since ${source}.conf says shouldExecute=${condition}; move it elsewhere, or take out that setting`;

@@ -46,7 +46,7 @@ interface Source {
   /** What the table must have to be this tool's. */
   readonly columns: string;
   readonly order: string;
-  /** A row of the table's lock with a value other than 0 in `is_locked` says that a run is under way, or was killed. */
+  /** Whether the tool has a table `…_lock`, in which `is_locked` is set while it runs, and after it was killed. */
   readonly hasLock?: boolean;
   read(rows: readonly Row[]): ForeignMigration[];
 }

@@ -1,5 +1,6 @@
 import type { AnyDatabase, NamespaceStatus } from '../../client/index.ts';
 import type { Value } from '../../common/base/index.ts';
+import type { Sample } from '../../common/metrics/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { ignoring } from '../ignoring.ts';
@@ -8,23 +9,16 @@ import { ignoring } from '../ignoring.ts';
 const REMAINING_MAX = 100_000;
 const CURSOR = 'select after_key as after from __quorate_schema_job where ns = ?1 and name = ?2';
 
-/** Number of rows that the current pass of a backfill has not reached yet. */
-export interface Remaining {
-  readonly namespace: string;
-  readonly migration: string;
-  readonly rows: number;
-}
-
 /**
- * Returns this for each pending backfill that the program knows and whose table exists. Throws QuorateError of the
- * cluster.
+ * Returns the number of rows that the current pass has not reached yet, for each pending backfill that the program
+ * knows and whose table exists. Throws QuorateError of the cluster.
  */
 export async function backfillRemaining(
   database: AnyDatabase,
   migrations: readonly Migrations[],
   statuses: readonly NamespaceStatus[],
-): Promise<readonly Remaining[]> {
-  const found: Remaining[] = [];
+): Promise<Sample[]> {
+  const found: Sample[] = [];
   for (const { namespace, pending } of statuses) {
     const own = migrations.find((each) => each.namespace === namespace);
     for (const { name } of pending) {
@@ -37,7 +31,8 @@ export async function backfillRemaining(
       const query = `select count(*) as n from (select 1 from ${quoteIdentifier(step.table)}${where} limit ${REMAINING_MAX})`;
       // An earlier migration may still have to create the table.
       const row = await database.first(query, args).catch(ignoring('SQLITE_ERROR'));
-      if (row !== undefined) found.push({ namespace, migration: name, rows: Number(row.n) });
+      if (row !== undefined)
+        found.push({ labels: { namespace, migration: name }, value: Number(row.n) });
     }
   }
   return found;

@@ -46,7 +46,7 @@ export interface Look {
   readonly waits: readonly Wait[];
 }
 
-/** The tables of migrations and who is there, as one node says. */
+/** The tables of migrations and the presence of participants, according to one node. */
 export interface Sight {
   readonly tables: SchemaTables;
   readonly presence: Presence;
@@ -73,7 +73,7 @@ export async function readTables(
   return { tables, presence: presence ?? UNKNOWN_PRESENCE };
 }
 
-/** `ask` sees one version; the tables exist in it. */
+/** Reads the tables with `ask`, which must see one version in which they exist. */
 export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promise<SchemaTables> {
   const tables: unknown[][] = [];
   for (const [table, sql] of Object.entries(TABLE_QUERIES)) {
@@ -83,8 +83,8 @@ export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promi
 }
 
 /**
- * Where the migrations of a database stand, of all namespaces or one, and what the next ones wait for; works on any
- * node, and with the consistency 'local' without a leader. Throws QuorateError.
+ * Returns the status of all namespaces or of one, and what the next migrations wait for. Works on any node, and with
+ * the consistency 'local' also without a leader. Throws QuorateError.
  */
 export async function lookAt(
   database: AnyDatabase,

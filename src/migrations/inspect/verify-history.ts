@@ -6,8 +6,8 @@ export interface HistoryRow extends RecordedMigration {
 }
 
 /**
- * What is wrong with a history in itself: each link follows from the one before it, and the state is its end. Rows in
- * the order in which they were applied. Empty = nothing.
+ * Returns the inconsistencies of a history: each link must follow from the one before it, and the state must be its
+ * end. `rows` are in the order of application.
  */
 export function brokenHistory(
   rows: readonly HistoryRow[],
@@ -41,7 +41,7 @@ export interface Difference {
   readonly command?: readonly string[];
 }
 
-/** Where declared migrations differ from those that were applied. Empty = nowhere. */
+/** Returns the differences between the declared migrations and the applied ones. */
 export function differences(
   migrations: Migrations,
   rows: readonly HistoryRow[],

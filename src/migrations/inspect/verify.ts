@@ -27,8 +27,8 @@ const SHOWN = 10;
 const VERSIONS = 'select ns, version from __quorate_schema_state order by ns';
 
 /**
- * Looks whether a database is as its migrations made it: the chain of the history, the declared migrations, changes
- * past them, foreign keys, the pages (integrity_check, which reads all of them), tasks, and how far each node is.
+ * Checks that a database is as its migrations made it: the chain of the history, the declared migrations, drift,
+ * foreign keys, the pages (integrity_check, which reads all of them), tasks, and the progress of each node.
  * Changes nothing. Throws QuorateError when the database cannot be asked.
  * @example const bad = (await verifySchema(database, { migrations: [migrations] })).filter(({ ok }) => !ok);
  */
@@ -92,7 +92,7 @@ async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
   return findings;
 }
 
-/** Where nothing was applied nothing can be right: perhaps another database, or namespace, is meant. */
+/** Reports expected namespaces without any applied migration, since the user may have named the wrong database. */
 function missing(applied: readonly string[], { migrations, namespace }: Wanted): Finding[] {
   const declared = migrations
     .filter((each) => knownEntries(each).length > 0)
@@ -108,7 +108,7 @@ function missing(applied: readonly string[], { migrations, namespace }: Wanted):
   return subjects.map((subject) => finding('history', subject, [text], ''));
 }
 
-/** Names the declared migrations that are not applied yet. They are no fault, but nobody should take them for done. */
+/** Names the declared migrations that are not applied yet. They are no fault, but must not look applied. */
 function declaredText(migrations: Migrations, applied: readonly HistoryRow[]): string {
   const names = new Set(applied.map(({ name }) => name));
   const open = migrations.program.manifest.entries.filter(({ name }) => !names.has(name));

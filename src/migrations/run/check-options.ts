@@ -19,13 +19,14 @@ const HOOKS: OptionRules<NonNullable<SchemaOptions['hooks']>> = {
   afterAll: A_FUNCTION,
   onReady: A_FUNCTION,
 };
-function isLateRule(value: unknown): boolean {
-  const { waitMs, then } = Object(value);
-  return Number(waitMs) >= 0 && typeof waitMs === 'number' && THEN.includes(then);
-}
-
 const THEN: readonly unknown[] = ['alert', 'exclude', 'fail-start'];
-const LATE: OptionRule = ["{ waitMs, then: 'alert', 'exclude' or 'fail-start' }", isLateRule];
+const LATE: OptionRule = [
+  "{ waitMs, then: 'alert', 'exclude' or 'fail-start' }",
+  (value) => {
+    const { waitMs, then } = Object(value);
+    return typeof waitMs === 'number' && waitMs >= 0 && THEN.includes(then);
+  },
+];
 const POLICY: OptionRules<SchemaPolicy> = {
   lagging: LATE,
   absent: LATE,
@@ -50,23 +51,14 @@ export function checkSchemaOptions(
   options: SchemaOptions,
   warn: (error: QuorateError) => void,
 ): void {
-  const { hooks, policy } = options;
-  check('schema', options, OPTIONS, warn);
-  check('schema.hooks', hooks, HOOKS, warn);
-  check('schema.policy', policy, POLICY, warn);
-}
-
-function check(
-  place: string,
-  given: object = {},
-  rules: Readonly<Record<string, OptionRule>>,
-  warn: (error: QuorateError) => void,
-): void {
-  for (const [name, value] of Object.entries(given)) {
-    const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
-    if (value !== undefined && rule !== undefined) checkOption(`${place}.${name}`, value, rule);
-    else if (rule === undefined) {
-      warn(new QuorateError('INVALID_ARGUMENT', `there is no option ${place}.${name}`));
+  const check = (place: string, rules: Record<string, OptionRule>, given: object = {}): void => {
+    for (const [name, value] of Object.entries(given)) {
+      if (!Object.hasOwn(rules, name)) {
+        warn(new QuorateError('INVALID_ARGUMENT', `there is no option ${place}.${name}`));
+      } else if (value !== undefined) checkOption(`${place}.${name}`, value, rules[name]);
     }
-  }
+  };
+  check('schema', OPTIONS, options);
+  check('schema.hooks', HOOKS, options.hooks);
+  check('schema.policy', POLICY, options.policy);
 }

@@ -16,9 +16,7 @@ import { readTables } from '../inspect/status.ts';
 import { claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
 
-/**
- * A trial's result is valid for this time, or for nine times its duration if that is longer, because the data changes.
- */
+/** The data changes, so a trial is valid only for this time, or for nine times its duration if that is longer. */
 const HOLDS_MS = 15_000;
 const HOLDS_TIMES = 9;
 const CALL = { timeoutMs: 10_000 };
@@ -47,17 +45,16 @@ export class CopyOutlook {
     if (sight === undefined) return notReady('its migrations are not registered yet');
     const { tables, presence } = sight;
     const nowMs = presence.nowMs ?? clock.wallMs();
-    return overallReadiness(
-      migrations.map((each) => {
-        const { program, namespace } = each;
-        const situation = tables.of(namespace);
-        const blocked = keptByOlderCode(program, situation, presence) ?? '';
-        const recorded = situation.jobs.get(blocked)?.trials[program.digest];
-        const trial = recorded ?? this.#trials.get(program.digest);
-        if (blocked !== '' && !holds(trial, nowMs)) void this.#try(each, blocked);
-        return schemaReadiness(program, situation, presence, trial);
-      }),
-    );
+    const parts = migrations.map((list) => {
+      const { program, namespace } = list;
+      const situation = tables.of(namespace);
+      const blocked = keptByOlderCode(program, situation, presence) ?? '';
+      const recorded = situation.jobs.get(blocked)?.trials[program.digest];
+      const trial = recorded ?? this.#trials.get(program.digest);
+      if (blocked !== '' && !holds(trial, nowMs)) void this.#try(list, blocked);
+      return schemaReadiness(program, situation, presence, trial);
+    });
+    return overallReadiness(parts);
   }
 
   async #try(migrations: Migrations, blocked: string): Promise<void> {
@@ -98,7 +95,7 @@ function holds(trial: Trial | undefined, nowMs: number): boolean {
   return nowMs < trial.at + Math.max(HOLDS_MS, trial.ms * HOLDS_TIMES);
 }
 
-/** For how long the migrations take that the program needs. A backfill pauses between its batches. */
+/** Returns the duration of the migrations that the program needs, in ms, with the pauses of backfills. */
 function outageIn({ migrations }: DryRunReport, declared: Migrations): number {
   const { program } = declared;
   const times = migrations.map(({ name, ms, stallMs, batches }) => {

@@ -6,6 +6,8 @@ const KEPT = 1000;
 /** Maximum number of different listener errors that are reported to the process. */
 const WARNINGS_MAX = 100;
 
+type Listener = (event: SchemaEvent) => unknown;
+
 interface Reader {
   readonly waiting: SchemaEvent[];
   wake: () => void;
@@ -16,7 +18,7 @@ interface Reader {
  * event of its own, and ends neither the migrations nor the process.
  */
 export class EventHub {
-  readonly #listeners: readonly ((event: SchemaEvent) => unknown)[];
+  readonly #listeners: readonly Listener[];
   readonly #warn: (error: QuorateError) => void;
   readonly #readers = new Set<Reader>();
   /** Errors already reported, so that a listener that always fails does not flood the output. */
@@ -24,16 +26,17 @@ export class EventHub {
   #closed = false;
 
   /** `warn` is called once for each different error of a listener, since no other listener may report it. */
-  constructor(
-    listeners: readonly ((event: SchemaEvent) => unknown)[],
-    warn: (error: QuorateError) => void,
-  ) {
+  constructor(listeners: readonly Listener[], warn: (error: QuorateError) => void) {
     this.#listeners = listeners;
     this.#warn = warn;
   }
 
   tell(event: SchemaEvent): void {
-    this.#publish(event);
+    for (const reader of this.#readers) {
+      if (reader.waiting.length >= KEPT) reader.waiting.shift();
+      reader.waiting.push(event);
+      reader.wake();
+    }
     for (const listener of this.#listeners) {
       try {
         const result = listener(event);
@@ -55,14 +58,6 @@ export class EventHub {
       this.#warn(failure);
     }
     this.tell({ kind: 'hook', hook: 'listener', name: '', error: failure });
-  }
-
-  #publish(event: SchemaEvent): void {
-    for (const reader of this.#readers) {
-      if (reader.waiting.length >= KEPT) reader.waiting.shift();
-      reader.waiting.push(event);
-      reader.wake();
-    }
   }
 
   /** Yields events from now on. */

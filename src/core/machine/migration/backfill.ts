@@ -5,7 +5,7 @@ import {
   namesOf,
 } from '../../../common/migration-rules/index.ts';
 import { formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
-import { type BatchProgress, BEGINNING, type EarlierBatches, type MigrationJob } from './job.ts';
+import { type BatchEffect, type BatchProgress, BEGINNING, type MigrationJob } from './job.ts';
 import { changeRows, queryRows, statementFailure } from './query.ts';
 import { countAllRows, mayDelete, triggersOf } from './row-counts.ts';
 import type { SchemaSql } from './sql.ts';
@@ -15,6 +15,8 @@ import type { SchemaStore } from './store.ts';
 const ROWS_MAX = 100_000;
 /** A value before every number. For texts, the empty text is that. */
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
+/** No value comes before NULL and the empty text, so no range could begin with them. */
+const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'the empty text' };
 
 export interface BatchReport {
   /** True if the backfill is complete and verified. Its migration then counts as applied. */
@@ -124,10 +126,6 @@ function changeRange(
   return count;
 }
 
-interface Resumed extends Pick<EarlierBatches, 'changed' | 'writes'> {
-  readonly progress: BatchProgress;
-}
-
 /**
  * Returns where a backfill continues. A corrected text begins at the first key if it treats rows that were changed
  * before like all others. Throws MIGRATION_STUCK if that is uncertain and no operator has allowed it.
@@ -137,7 +135,7 @@ function resume(
   job: MigrationJob,
   name: string,
   { table, step }: BatchSpecification,
-): Resumed {
+): BatchEffect & { readonly progress: BatchProgress } {
   const effect = knownEffect(sql, table, step);
   const { earlier } = job;
   if (earlier === undefined || (!earlier.sameText && !earlier.changed)) {
@@ -159,31 +157,24 @@ function resume(
   throw new QuorateError('MIGRATION_STUCK', message);
 }
 
-/** Also returns undefined if the step may read written data under another name, from a generated column or a view. */
+/** Returns undefined if a trigger, a generated column or a view may hide what the step reads or writes. */
 function knownEffect(sql: SchemaSql, table: string, step: string): StepEffect | undefined {
   const effect = stepEffect(step);
-  if (effect === undefined || hasUpdateTrigger(sql, table)) return undefined;
+  const hasUpdateTrigger = triggersOf(sql).some((trigger) => {
+    const [event = ''] = trigger.sql.split(/\bon\b/);
+    return trigger.table === table.toLowerCase() && /\bupdate\b/.test(event);
+  });
+  if (effect === undefined || hasUpdateTrigger) return undefined;
   const derived = sql.texts`select name from pragma_table_xinfo(${table}) where hidden in (2, 3)
      union all select name from sqlite_schema where type = 'view'`;
   return derived.some(([name]) => effect.reads.has(name.toLowerCase())) ? undefined : effect;
 }
 
-function hasUpdateTrigger(sql: SchemaSql, table: string): boolean {
-  return triggersOf(sql).some((trigger) => {
-    const [event = ''] = trigger.sql.split(/\bon\b/);
-    return trigger.table === table.toLowerCase() && /\bupdate\b/.test(event);
-  });
-}
-
-/** No value comes before NULL and the empty text, so no range could begin with them. */
 function refuseKeys(sql: SchemaSql, name: string, { table, key }: BatchSpecification): void {
   const column = quoteIdentifier(key);
   const from = quoteIdentifier(table);
-  for (const [condition, what] of [
-    [`${column} is null`, 'NULL'],
-    [`${column} = ''`, 'the empty text'],
-  ]) {
-    if (!sql.has(`select 1 from ${from} where ${condition} limit 1`)) continue;
+  for (const [condition, what] of Object.entries(UNREACHABLE_KEYS)) {
+    if (!sql.has(`select 1 from ${from} where ${column} ${condition} limit 1`)) continue;
     const why =
       `${name}: a row of ${table} has ${what} in ${key}, which a backfill cannot reach: name ` +
       'another key, for example the primary key';

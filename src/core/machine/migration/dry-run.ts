@@ -64,11 +64,16 @@ export function* rehearse(
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
   // Both orders start from the same version, so concurrent writes cause no difference between them.
-  const tryAll = (order: Order): Generator<undefined, Outcome> => {
+  function* tryAll(order: Order): Generator<undefined, Outcome> {
     const copy = new ForkStore(source.memory, LIMITS.rehearsalBytes / PAGE_SIZE_BYTES);
     copy.begin(pin.version, pin);
-    return new OrderedDryRun(platform, copy, request).run(order);
-  };
+    const dryRun = new OrderedDryRun(platform, copy, request);
+    try {
+      return yield* dryRun.run(order);
+    } finally {
+      dryRun.connection.close();
+    }
+  }
   try {
     const { index, version, migrations, sum } = yield* tryAll('early');
     const late = canFloat(migrations) ? differences(sum, (yield* tryAll('late')).sum) : undefined;
@@ -84,7 +89,7 @@ class OrderedDryRun {
   readonly #clock: Clock;
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
-  readonly #connection: Connection;
+  readonly connection: Connection;
   readonly #sql: SchemaSql;
   readonly #store: SchemaStore;
   /** Pages of the last commit. */
@@ -99,22 +104,13 @@ class OrderedDryRun {
       return 0;
     };
     const hooks = { progress: platform.interrupted, beforeCommit };
-    this.#connection = platform.engine.open(copy, { hooks });
-    this.#connection.pinPolicy = 'head';
-    this.#sql = new SchemaSql(this.#connection);
+    this.connection = platform.engine.open(copy, { hooks });
+    this.connection.pinPolicy = 'head';
+    this.#sql = new SchemaSql(this.connection);
     this.#store = new SchemaStore(this.#sql, request.manifest.manifest.namespace);
   }
 
-  /** To be called once, since the copy ends with it. */
   *run(order: Order): Generator<undefined, Outcome> {
-    try {
-      return yield* this.#all(order);
-    } finally {
-      this.#connection.close();
-    }
-  }
-
-  *#all(order: Order): Generator<undefined, Outcome> {
     const { index } = this.#copy.head;
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
     const { version } = this.#store.stateFor(this.#request.manifest);
@@ -177,7 +173,7 @@ class OrderedDryRun {
     } catch (error) {
       Object.assign(result, { outcome: 'failed' }, this.#failure(error));
     }
-    this.#connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
+    this.connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
     return {
       ...result,
       ms: this.#clock.now() - started,
@@ -194,7 +190,9 @@ class OrderedDryRun {
 
   /** Runs the text of a migration, or one batch of a backfill, and counts it in `result`. True = nothing is left. */
   #step(entry: ManifestEntry, step: DryRunStep, result: Result): boolean {
-    const [store, sql, clock] = [this.#store, this.#sql, this.#clock];
+    const store = this.#store;
+    const clock = this.#clock;
+    const { sql } = store;
     const program = this.#request.manifest;
     const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
@@ -214,7 +212,7 @@ class OrderedDryRun {
     };
     const older = { statements: this.#olderStatements(entry), tell };
     sql.transaction(() => store.job(entry).attempt(''));
-    prepare(this.#connection, script, step);
+    prepare(this.connection, script, step);
     const { statements, pages } = sql.transaction(() => carryOut({ ...turn, older }, script));
     Object.assign(result, { statements, pages });
     return true;
@@ -240,7 +238,7 @@ class OrderedDryRun {
     }
     const { code, message, rawCode, retryable } = failureOf(error);
     if (rawCode === RAW_CODE.interrupt || retryable) throw error;
-    if (!this.#connection.tooLarge) return { code, message };
+    if (!this.connection.tooLarge) return { code, message };
     const why = 'it exceeds the size limit of a transaction: do it in batches';
     return { code: 'MIGRATION_TOO_LARGE', message: why };
   }

@@ -18,14 +18,17 @@ export interface BatchProgress {
   readonly batches: number;
 }
 
-/** Known effects of earlier batches of a backfill on the table. */
-export interface EarlierBatches {
-  /** Whether the migration had the same text then. */
-  readonly sameText: boolean;
+/** What the batches of a backfill have done to its table. */
+export interface BatchEffect {
   /** Whether a row was changed in this pass or an earlier one. */
   readonly changed: boolean;
   /** Columns that were written, in lower case; undefined = not known. */
-  readonly writes: readonly string[] | undefined;
+  readonly writes?: readonly string[] | undefined;
+}
+
+interface EarlierBatches extends BatchEffect {
+  /** Whether the migration had the same text then. */
+  readonly sameText: boolean;
   /** Whether an operator allows another text to start again at the first key. */
   readonly mayBeginAnew: boolean;
 }
@@ -40,14 +43,10 @@ interface Details {
   readonly trials?: Readonly<Record<string, Trial>>;
 }
 
-interface Filled {
+/** If `done` or `batches` differ from the counters of the row, an older release has continued since. */
+interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
+  /** Checksum of the text. */
   readonly text: string;
-  readonly changed: boolean;
-  readonly writes?: readonly string[] | undefined;
-  readonly end?: string | undefined;
-  /** Counters of the row when this was written. Other values in the row mean that an older release has continued. */
-  readonly done: number;
-  readonly batches: number;
 }
 
 /** Number of texts of a migration whose attempts are kept. */
@@ -152,7 +151,7 @@ export class MigrationJob {
   /** Records a batch. `effect` describes what this and all earlier batches have done to the table. */
   putProgress(
     { after, end, done, batches }: BatchProgress,
-    { changed, writes }: Pick<EarlierBatches, 'changed' | 'writes'>,
+    { changed, writes }: BatchEffect,
   ): void {
     const { details } = this.#read();
     const texts = withNewest(details.texts, this.#checksum, NO_ATTEMPTS, TEXTS_MAX);

@@ -170,7 +170,6 @@ export function forget(
   const unused =
     'from __quorate_schema_manifest where digest not in (select manifest from __quorate_schema_member)';
   if (sql.count(`select count(*) ${unused}`) > UNUSED_MAX) sql.rows(`delete ${unused}`);
-  const unknown = `from __quorate_schema_declaration where exists (
+  sql.rows`delete from __quorate_schema_declaration where exists (
     select 1 from json_each(body) where value not in (select digest from __quorate_schema_manifest))`;
-  sql.rows(`delete ${unknown}`);
 }

@@ -1,6 +1,6 @@
 import { failureOf, QuorateError } from '../../../common/base/index.ts';
-import { isInternalName } from '../../../common/migration-rules/index.ts';
-import { quoteIdentifier } from '../../../common/sql/index.ts';
+import { isInternalName, mayLose } from '../../../common/migration-rules/index.ts';
+import { quoteIdentifier, sameName } from '../../../common/sql/index.ts';
 import { RAW_CODE } from '../statement/failure.ts';
 import type { SchemaSql } from './sql.ts';
 
@@ -29,10 +29,9 @@ export function countAllRows(
   names: ReadonlySet<string> | undefined,
   mayLoseRows: readonly string[],
 ): (renames?: ReadonlyMap<string, string>) => void {
-  const mayLose = new Set(mayLoseRows.map((name) => name.toLowerCase()));
-  if (mayLose.has('*')) return () => undefined;
+  if (mayLoseRows.includes('*')) return () => undefined;
   const before = (names === undefined ? userTables(sql) : reachable(sql, names))
-    .filter(({ name }) => !mayLose.has(name.toLowerCase()))
+    .filter(({ name }) => !mayLose(mayLoseRows, name))
     .map((table) => [table.name, countRows(sql, table) ?? 0] as const);
   return (renames) => {
     const now = new Map(userTables(sql).map((table) => [table.name.toLowerCase(), table]));
@@ -89,21 +88,16 @@ export function triggersOf(sql: SchemaSql): { readonly table: string; readonly s
 function reachable(sql: SchemaSql, names: ReadonlySet<string>): readonly UserTable[] {
   const all = userTables(sql);
   const triggers = triggersOf(sql);
-  const referring = all.map(({ name }) => ({
-    name,
-    parents: sql
-      .texts('select "table" from pragma_foreign_key_list(?1)', name)
-      .map(([parent]) => parent.toLowerCase()),
-  }));
+  const references = sql.texts`select m.name, f."table" from sqlite_schema m
+    join pragma_foreign_key_list(m.name) f where m.type = 'table'`;
   const views = sql.texts`select name from sqlite_schema where type = 'view'`;
   const everything = [...all.map(({ name }) => name), ...views.flat()];
   const seen = new Set(everything.filter((name) => names.has(name.toLowerCase())));
   // The loop also visits the names that it adds.
   for (const name of seen) {
-    const lowered = name.toLowerCase();
-    for (const child of referring) if (child.parents.includes(lowered)) seen.add(child.name);
+    for (const [child, parent] of references) if (sameName(parent, name)) seen.add(child);
     for (const trigger of triggers) {
-      if (trigger.table !== lowered) continue;
+      if (!sameName(trigger.table, name)) continue;
       for (const other of everything)
         if (trigger.sql.includes(other.toLowerCase())) seen.add(other);
     }

@@ -1,5 +1,10 @@
 import { QuorateError, type Value } from '../../../common/base/index.ts';
-import { type Check, passes, type SchemaScript } from '../../../common/migration-rules/index.ts';
+import {
+  type Check,
+  mayLose,
+  passes,
+  type SchemaScript,
+} from '../../../common/migration-rules/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
 import { queryRows } from './query.ts';
 import { countAllRows, mayDelete, namesRemoval, userTables } from './row-counts.ts';
@@ -149,16 +154,15 @@ function countReferences(
   { names, writes }: SchemaScript,
   mayLoseRows: readonly string[],
 ): (() => void) | undefined {
-  const mayLose = new Set(mayLoseRows.map((name) => name.toLowerCase()));
-  if (mayLose.has('*') || !namesRemoval(names)) return undefined;
+  if (!namesRemoval(names)) return undefined;
   const counted = userTables(sql).flatMap(({ name: child }) => {
-    if (writes.has(child.toLowerCase()) || mayLose.has(child.toLowerCase())) return [];
+    if (writes.has(child.toLowerCase()) || mayLose(mayLoseRows, child)) return [];
     const keys = sql.texts`select f.[from], f."table", f.on_delete,
         iif(f.on_delete = 'SET NULL', 'null', ifnull(c.dflt_value, 'null'))
       from pragma_foreign_key_list(${child}) f join pragma_table_info(${child}) c on c.name = f.[from] collate nocase
       where f.on_delete in ('SET NULL', 'SET DEFAULT')`;
     return keys.flatMap(([column, parent, action, empty]) => {
-      if (!names.has(parent.toLowerCase()) || mayLose.has(parent.toLowerCase())) return [];
+      if (!names.has(parent.toLowerCase()) || mayLose(mayLoseRows, parent)) return [];
       const query = `select count(*) from main.${quoteIdentifier(child)} where ${quoteIdentifier(column)} is not (${empty})`;
       return { child, column, parent, action, query, before: sql.count(query) };
     });
