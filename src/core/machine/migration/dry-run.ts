@@ -220,8 +220,8 @@ class OrderedDryRun {
 
   /** Statements of older code that may run beside the migration. If it waits for older code, there are none. */
   #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
-    if (hasBarrier(entry)) return [];
     const { statements } = this.#request;
+    if (statements.length === 0 || hasBarrier(entry)) return [];
     const older = olderParticipants(this.#store.situation(), entry).map(({ manifest }) => manifest);
     const declarations = [...new Set(statements.map(({ declaration }) => declaration))];
     const wanted = declarations.filter((each) => older.includes(this.#store.manifestOf(each)));
