@@ -3,7 +3,6 @@ import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { QuorateError } from '../common/base/index.ts';
 import { VERSION } from './version.ts';
@@ -87,12 +86,9 @@ function installedPackage(place: string | undefined): InstalledPackage | undefin
   }
 }
 
-/** True if the user has chosen V8's memory for new objects. That choice is kept. */
-const HAS_CHOSEN = /semi.space/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
-
 /**
  * Maximum memory of a thread for new objects, in MB: an eighth of V8's default in Node 20. Throughput is the same, and
- * unused buffers are found sooner.
+ * unused buffers are found sooner. An option of V8 for its minimum would make each thread compile Node's own code anew.
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 
@@ -112,9 +108,6 @@ export function startThread(
   // A thread inherits the options of its process. `--input-type` is for programs without a file, such as
   // `node --input-type=module -e`, and Node refuses it for a file.
   const isInline = process.execArgv.some((option) => option.startsWith('--input-type'));
-  // Minimum memory for new objects in later threads, in MB. V8's default is 1, which a start fills ten times;
-  // collecting them takes a tenth of the start's processor time.
-  if (!HAS_CHOSEN) setFlagsFromString('--min-semi-space-size=2');
   const execArgv = isInline ? { execArgv: [] } : {};
   const all = { resourceLimits, ...options, ...execArgv };
   return typeof from === 'string'
