@@ -1,12 +1,76 @@
-/**
- * A part of WebAssembly's binary format (https://webassembly.github.io/spec/core/binary/), just enough for a small
- * function. Code is an array of bytes. Operands come first, so nested calls read like expressions.
- */
-export type Code = readonly number[];
+import { assert, must } from './assert.ts';
 
-export const I32 = 0x7f;
+/*
+ * An assembler for one small WebAssembly function (https://webassembly.github.io/spec/core/binary/). Source code is
+ * written like the folded text format: `(set length (+ length 4))`. A name is a variable, a number is a constant, and
+ * `;` begins a comment. Values have 32 bits and no sign, unless the name of an instruction says otherwise.
+ */
+
+type Code = readonly number[];
+
+const I32 = 0x7f;
 const NO_RESULT = 0x40;
-export const END = 0x0b;
+const LOOP = 0x03;
+const IF = 0x04;
+const ELSE = 0x05;
+const END = 0x0b;
+const BRANCH_IF = 0x0d;
+const GET = 0x20;
+const SET = 0x21;
+const CONSTANT = 0x41;
+
+/** Instructions whose bytes follow their operands. */
+const INSTRUCTIONS: Readonly<Record<string, Code>> = {
+  '+': [0x6a],
+  '-': [0x6b],
+  '*': [0x6c],
+  '&': [0x71],
+  '<<': [0x74],
+  '>>': [0x76],
+  '==': [0x46],
+  '<': [0x49],
+  '>': [0x4b],
+  '>=': [0x4f],
+  '<signed': [0x48],
+  add64: [0x7c],
+  equal64: [0x51],
+  to32: [0xa7],
+  to64: [0xad],
+  load8: [0x2d, 0, 0],
+  load16: [0x2f, 0, 0],
+  load32: [0x28, 0, 0],
+  load64: [0x29, 0, 0],
+  store8: [0x3a, 0, 0],
+  store16: [0x3b, 0, 0],
+  store32: [0x36, 0, 0],
+  store64: [0x37, 0, 0],
+  /** `(copy to from length)`; the ranges may overlap. */
+  copy: [0xfc, 0x0a, 0, 0],
+  /** `(select value otherwise condition)` computes both values, whatever the condition is. */
+  select: [0x1b],
+  /** Calls the function itself. */
+  recurse: [0x10, 0],
+  return: [0x0f],
+};
+
+/** Assignments and control flow, which arrange the code of their operands themselves. */
+const FORMS: Readonly<Record<string, (...operands: Code[]) => Code>> = {
+  set: ([, variable], value) => join(value, SET, variable),
+  '+=': (variable, value) => FORMS.set(variable, join(variable, value, INSTRUCTIONS['+'])),
+  if: (condition, ...body) => join(condition, IF, NO_RESULT, ...body, END),
+  'if-else': (condition, then, other) => join(condition, IF, NO_RESULT, then, ELSE, other, END),
+  'if-value': (condition, then, other) => join(condition, IF, I32, then, ELSE, other, END),
+  /** Runs its body once before it checks the condition. */
+  'do-while': (condition, ...body) => join(LOOP, NO_RESULT, ...body, condition, BRANCH_IF, 0, END),
+  while: (condition, ...body) => FORMS.if(condition, FORMS['do-while'](condition, ...body)),
+  /** Groups statements. */
+  do: join,
+};
+
+function join(...parts: readonly (Code | number)[]): Code {
+  const empty: Code = [];
+  return empty.concat(...parts);
+}
 
 function unsigned(value: number): Code {
   return value < 128 ? [value] : [(value & 127) | 128, ...unsigned(value >>> 7)];
@@ -19,119 +83,66 @@ function signed(value: number): Code {
   return isLast ? [low] : [low | 128, ...signed(rest)];
 }
 
-const binary =
-  (operation: number) =>
-  (left: Code, right: Code): Code => [...left, ...right, operation];
-const load =
-  (operation: number) =>
-  (address: Code): Code => [...address, operation, 0, 0];
-const store =
-  (operation: number) =>
-  (address: Code, value: Code): Code => [...address, ...value, operation, 0, 0];
+/** Translates the next expression, and removes its tokens. `tokens` are in reverse order. */
+function translate(tokens: string[], variables: readonly string[]): Code {
+  const token = must(tokens.pop(), 'a parenthesis is not closed');
+  if (/^-?\d/.test(token)) return [CONSTANT, ...signed(Number(token) | 0)];
+  if (token !== '(') {
+    assert(variables.includes(token), () => `${token} is not a variable`);
+    return [GET, variables.indexOf(token)];
+  }
+  const name = must(tokens.pop());
+  // `(times 3 code)` stands for three copies of the code.
+  const copies = name === 'times' ? Number(tokens.pop()) : undefined;
+  const operands: Code[] = [];
+  while (tokens.at(-1) !== ')') operands.push(translate(tokens, variables));
+  tokens.pop();
+  if (copies !== undefined) return join(...new Array<Code>(copies).fill(operands[0]));
+  if (name in FORMS) return FORMS[name](...operands);
+  return join(...operands, must(INSTRUCTIONS[name], `${name} is no instruction`));
+}
 
-export const constant = (value: number): Code => [0x41, ...signed(value)];
-export const get = (local: number): Code => [0x20, ...unsigned(local)];
-export const set = (local: number, value: Code): Code => [...value, 0x21, ...unsigned(local)];
-export const add = binary(0x6a);
-export const subtract = binary(0x6b);
-export const multiply = binary(0x6c);
-export const and = binary(0x71);
-export const shiftLeft = binary(0x74);
-export const shiftRight = binary(0x76);
-export const equal = binary(0x46);
-export const isLess = binary(0x49);
-export const isGreater = binary(0x4b);
-export const isAtLeast = binary(0x4f);
-export const isEqual64 = binary(0x51);
-export const load8 = load(0x2d);
-export const load16 = load(0x2f);
-export const load32 = load(0x28);
-export const load64 = load(0x29);
-export const store8 = store(0x3a);
-export const store16 = store(0x3b);
-export const store32 = store(0x36);
-const store64 = store(0x37);
-/** Both values are computed, whatever the condition is. */
-export const either = (condition: Code, value: Code, otherwise: Code): Code =>
-  [value, otherwise, condition, [0x1b]].flat();
-/** Copies `length` bytes; the ranges may overlap. */
-const copy = (to: Code, from: Code, length: Code): Code =>
-  [to, from, length, [0xfc, 0x0a, 0, 0]].flat();
-export const returns = (value: Code): Code => [...value, 0x0f];
-export const when = (condition: Code, then: Code, otherwise?: Code): Code => {
-  const other = otherwise === undefined ? [] : [0x05, ...otherwise];
-  return [condition, [0x04, NO_RESULT], then, other, [END]].flat();
-};
-/** Runs `body`, and repeats it while `condition` holds. */
-export const repeatWhile = (condition: Code, body: Code): Code =>
-  [[0x03, NO_RESULT], body, condition, [0x0d, 0, END]].flat();
-/** Like `repeatWhile`, but checks `condition` before the first time, too. */
-export const loop = (condition: Code, body: Code): Code =>
-  when(condition, repeatWhile(condition, body));
+/** A function with one result. */
+export interface WasmFunction {
+  readonly parameters: readonly string[];
+  readonly locals: readonly string[];
+  readonly source: string;
+}
 
-export const advance = (local: number, bytes: number): Code =>
-  set(local, add(get(local), constant(bytes)));
+/** Returns a module with the function `run` over the imported memory `env.memory`. */
+function assemble({ parameters, locals, source }: WasmFunction): Uint8Array<ArrayBuffer> {
+  const tokens = `(do ${source.replace(/;.*/g, '')})`.match(/[()]|[^\s()]+/g) ?? [];
+  const body = translate(tokens.reverse(), [...parameters, ...locals]);
+  const sized = (...parts: (Code | number)[]): Code => {
+    const content = join(...parts);
+    return join(unsigned(content.length), content);
+  };
+  const name = (text: string): Code => sized(...new TextEncoder().encode(text));
+  const header = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
+  const types = join(1, sized(1, 0x60, sized(parameters.map(() => I32)), 1, I32));
+  const imports = join(2, sized(1, name('env'), name('memory'), 2, 0, 0));
+  const functions = join(3, sized(1, 0));
+  const exports = join(7, sized(1, name('run'), 0, 0));
+  const code = join(10, sized(1, sized(1, locals.length, I32, body, END)));
+  return Uint8Array.from(join(header, types, imports, functions, exports, code));
+}
 
-/** Above this, one instruction copies faster than a loop. */
-const LOOP_BYTES_MAX = 64;
-/** Copies up to `stop`. It may read and write up to seven bytes more. All three are locals; `to` and `from` advance. */
-export const copyWords = (to: number, from: number, stop: number): Code =>
-  repeatWhile(isLess(get(to), get(stop)), [
-    ...store64(get(to), load64(get(from))),
-    ...advance(to, 8),
-    ...advance(from, 8),
-  ]);
-/** Copies any length between ranges that do not overlap. */
-export const copyBytes = (to: number, from: number, stop: number): Code => {
-  const length = subtract(get(stop), get(to));
-  return when(
-    isGreater(length, constant(LOOP_BYTES_MAX)),
-    copy(get(to), get(from), length),
-    copyWords(to, from, stop),
-  );
-};
-
-const section = (id: number, content: Code): Code => [id].concat(unsigned(content.length), content);
-const name = (text: string): Code => [text.length, ...new TextEncoder().encode(text)];
-
-/** A function that works on a memory of its own. */
-export interface Program<Run> {
+/** An instance of a function, with a memory of its own. */
+export interface WasmProgram {
   readonly memory: ArrayBuffer;
-  readonly run: Run;
+  readonly run: (...parameters: number[]) => number;
 }
 
 const WASM_PAGE_BYTES = 65_536;
 
-/**
- * Returns a function that creates programs with so many bytes of memory. `body` has `parameters` 32-bit parameters,
- * `locals` further ones, and one result. It is compiled once, for the first program.
- */
-export function programOf<Run>(
-  parameters: number,
-  locals: number,
-  body: Code,
-): (bytes: number) => Program<Run> {
+/** Returns a factory of programs with `bytes` of memory. The function is compiled once, for the first program. */
+export function wasmProgram(definition: WasmFunction): (bytes: number) => WasmProgram {
   let compiled: WebAssembly.Module | undefined;
   return (bytes) => {
     const pages = Math.ceil(bytes / WASM_PAGE_BYTES);
     const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
-    compiled ??= new WebAssembly.Module(moduleOf(parameters, locals, body));
+    compiled ??= new WebAssembly.Module(assemble(definition));
     const { exports } = new WebAssembly.Instance(compiled, { env: { memory } });
-    return { memory: memory.buffer, run: exports.run as Run };
+    return { memory: memory.buffer, run: exports.run as WasmProgram['run'] };
   };
-}
-
-/** A module with the function `run` over the imported memory `env.memory`. */
-function moduleOf(parameters: number, locals: number, body: Code): Uint8Array<ArrayBuffer> {
-  const types = Array.from({ length: parameters }, () => I32);
-  const code = [1, unsigned(locals), I32, body, END].flat();
-  const parts: readonly Code[] = [
-    [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    section(1, [1, 0x60, parameters, ...types, 1, I32]),
-    section(2, [1, ...name('env'), ...name('memory'), 2, 0, 0]),
-    section(3, [1, 0]),
-    section(7, [1, ...name('run'), 0, 0]),
-    section(10, [1].concat(unsigned(code.length), code)),
-  ];
-  return Uint8Array.from(parts.flat());
 }

@@ -1,108 +1,63 @@
-import { assert, DecodeError, wasm } from '../../base/index.ts';
-
-const {
-  add,
-  advance,
-  and,
-  constant,
-  copyBytes,
-  copyWords,
-  equal,
-  get,
-  isAtLeast,
-  isGreater,
-  isLess,
-  load8,
-  load16,
-  programOf,
-  repeatWhile,
-  returns,
-  set,
-  shiftRight,
-  store8,
-  subtract,
-  when,
-} = wasm;
-type Code = wasm.Code;
-
-/** Eight bytes are copied at a time: up to seven too many are written behind the content and read behind the block. */
-const SPARE_BYTES = 8;
-
-// Parameters, then locals, by number.
-const [SOURCE, SOURCE_END, OUT, BASE, LIMIT, TOKEN, LENGTH, BYTE, DISTANCE, FROM, STOP] =
-  Array.from({ length: 11 }, (_, i) => i);
-const PARAMETERS = 5;
-const LOCALS = 6;
-
-const refuse = returns(constant(-1));
+import { assert, DecodeError, type WasmProgram, wasmProgram } from '../../base/index.ts';
+import { copyBytes, copyWords, SPARE_BYTES } from './copy.ts';
 
 /** Reads the remaining bytes of a length that did not fit into the token. */
-const restOfLength: Code = repeatWhile(equal(get(BYTE), constant(255)), [
-  ...when(isAtLeast(get(SOURCE), get(SOURCE_END)), refuse),
-  ...set(BYTE, load8(get(SOURCE))),
-  ...advance(SOURCE, 1),
-  ...set(LENGTH, add(get(LENGTH), get(BYTE))),
-]);
+const REST_OF_LENGTH = `
+  (do-while (== byte 255)
+    (if (>= source sourceEnd) (return -1))
+    (set byte (load8 source))
+    (+= source 1)
+    (+= length byte))`;
 
-const literals: Code = [
-  ...set(LENGTH, shiftRight(get(TOKEN), constant(4))),
-  ...when(equal(get(LENGTH), constant(15)), restOfLength),
-  ...when(isGreater(get(LENGTH), subtract(get(SOURCE_END), get(SOURCE))), refuse),
-  ...when(isGreater(get(LENGTH), subtract(get(LIMIT), get(OUT))), refuse),
-  ...set(STOP, add(get(OUT), get(LENGTH))),
-  ...set(FROM, get(SOURCE)),
-  ...copyBytes(OUT, FROM, STOP),
-  ...set(OUT, get(STOP)),
-  ...set(SOURCE, add(get(SOURCE), get(LENGTH))),
-];
+const LITERALS = `
+  (set length (>> token 4))
+  (if (== length 15) ${REST_OF_LENGTH})
+  (if (> length (- sourceEnd source)) (return -1))
+  (if (> length (- limit out)) (return -1))
+  (set stop (+ out length))
+  (set from source)
+  ${copyBytes('from')}
+  (set out stop)
+  (+= source length)`;
 
-const match: Code = [
-  ...when(isLess(subtract(get(SOURCE_END), get(SOURCE)), constant(2)), refuse),
-  ...set(DISTANCE, load16(get(SOURCE))),
-  ...advance(SOURCE, 2),
-  ...set(LENGTH, add(and(get(TOKEN), constant(15)), constant(4))),
-  ...when(equal(get(LENGTH), constant(19)), restOfLength),
-  ...when(equal(get(DISTANCE), constant(0)), refuse),
-  ...when(isGreater(get(DISTANCE), subtract(get(OUT), get(BASE))), refuse),
-  ...when(isGreater(get(LENGTH), subtract(get(LIMIT), get(OUT))), refuse),
-  ...set(STOP, add(get(OUT), get(LENGTH))),
-  ...set(FROM, subtract(get(OUT), get(DISTANCE))),
-  // A match may overlap its own copy. Then it is copied byte by byte.
-  ...when(
-    isLess(get(DISTANCE), constant(8)),
-    repeatWhile(isLess(get(OUT), get(STOP)), [
-      ...store8(get(OUT), load8(get(FROM))),
-      ...advance(OUT, 1),
-      ...advance(FROM, 1),
-    ]),
-    copyWords(OUT, FROM, STOP),
-  ),
-  ...set(OUT, get(STOP)),
-];
+const MATCH = `
+  (if (< (- sourceEnd source) 2) (return -1))
+  (set distance (load16 source))
+  (+= source 2)
+  (set length (+ (& token 15) 4))
+  (if (== length 19) ${REST_OF_LENGTH})
+  (if (== distance 0) (return -1))
+  (if (> distance (- out base)) (return -1))
+  (if (> length (- limit out)) (return -1))
+  (set stop (+ out length))
+  (set from (- out distance))
+  ; A match may overlap its own copy. Then it is copied byte by byte.
+  (if-else (< distance 8)
+    (do-while (< out stop) (store8 out (load8 from)) (+= out 1) (+= from 1))
+    ${copyWords('from')})
+  (set out stop)`;
 
 /** The result is the end of the content, or -1 for anything that the format does not allow. */
-const CODE: Code = [
-  ...repeatWhile(constant(1), [
-    ...when(isAtLeast(get(SOURCE), get(SOURCE_END)), refuse),
-    ...set(TOKEN, load8(get(SOURCE))),
-    ...advance(SOURCE, 1),
-    ...literals,
-    ...when(equal(get(SOURCE), get(SOURCE_END)), returns(get(OUT))),
-    ...match,
-  ]),
-  ...constant(-1),
-];
-
-const newProgram = programOf<
-  (source: number, end: number, at: number, base: number, limit: number) => number
->(PARAMETERS, LOCALS, CODE);
+const newProgram = wasmProgram({
+  parameters: ['source', 'sourceEnd', 'out', 'base', 'limit'],
+  locals: ['token', 'length', 'byte', 'distance', 'from', 'stop'],
+  source: `
+    (do-while 1
+      (if (>= source sourceEnd) (return -1))
+      (set token (load8 source))
+      (+= source 1)
+      ${LITERALS}
+      (if (== source sourceEnd) (return out))
+      ${MATCH})
+    -1`,
+});
 
 /** Decompresses single blocks, in WebAssembly. */
 export class Lz4BlockDecoder {
   /** Where blocks are decoded to. Matches reach back to its beginning. */
   readonly target: Uint8Array;
   readonly #source: Uint8Array;
-  readonly #run: ReturnType<typeof newProgram>['run'];
+  readonly #run: WasmProgram['run'];
 
   /** For blocks of up to `sourceBytes` that decode into `targetBytes`. */
   constructor(sourceBytes: number, targetBytes: number) {

@@ -1,34 +1,5 @@
-import { assert, wasm } from '../../base/index.ts';
-
-const {
-  add,
-  advance,
-  and,
-  constant,
-  copyBytes,
-  either,
-  equal,
-  get,
-  isAtLeast,
-  isEqual64,
-  isGreater,
-  isLess,
-  load8,
-  load32,
-  load64,
-  loop,
-  multiply,
-  programOf,
-  set,
-  shiftLeft,
-  shiftRight,
-  store8,
-  store16,
-  store32,
-  subtract,
-  when,
-} = wasm;
-type Code = wasm.Code;
+import { assert, type WasmProgram, wasmProgram } from '../../base/index.ts';
+import { copyBytes, SPARE_BYTES } from './copy.ts';
 
 /** Matches reach back at most this far. */
 export const LZ4_WINDOW_BYTES = 65_536;
@@ -42,107 +13,70 @@ const LAST_LITERALS = 5;
 const MATCH_START_LIMIT = 12;
 /** After 64 failed searches the step grows by one, to skip incompressible data quickly. */
 const SEARCHES_BITS = 6;
-/** Eight bytes are copied at a time, so up to seven too many are read and written. */
-const SPARE_BYTES = 8;
 
-// Parameters, then locals, by number. ANCHOR: end of the last match.
-const [SOURCE, SOURCE_END, OUT, ANCHOR, POSITION, SEARCHES, SLOT, DISTANCE, END, REST, STOP] =
-  Array.from({ length: 11 }, (_, i) => i);
-const PARAMETERS = 3;
-const LOCALS = 8;
-
-const leavesBehind = (local: number, bytes: number): Code =>
-  isAtLeast(get(SOURCE_END), add(get(local), constant(bytes)));
-const putByte = (value: Code): Code => [...store8(get(OUT), value), ...advance(OUT, 1)];
+/** Whether the source has `bytes` left at a position. */
+const hasBytes = (at: string, bytes: number): string => `(>= sourceEnd (+ ${at} ${bytes}))`;
+const putByte = (value: string): string => `(store8 out ${value}) (+= out 1)`;
 /** The part of a length that fits into half of a token. */
-const half = (length: Code): Code => either(isLess(length, constant(15)), length, constant(15));
+const half = (length: string): string => `(select ${length} 15 (< ${length} 15))`;
 
-/** Writes the part of the length in REST that did not fit into the token. */
-const putRest: Code = when(isAtLeast(get(REST), constant(15)), [
-  ...advance(REST, -15),
-  ...loop(isAtLeast(get(REST), constant(255)), [...putByte(constant(255)), ...advance(REST, -255)]),
-  ...putByte(get(REST)),
-]);
+/** Writes the part of the length in `rest` that did not fit into the token. */
+const PUT_REST = `
+  (if (>= rest 15)
+    (+= rest -15)
+    (while (>= rest 255) ${putByte('255')} (+= rest -255))
+    ${putByte('rest')})`;
 
-/** Writes a token and the literals from ANCHOR on. Of the following match, only the length in the token is written. */
-const putLiterals = (end: Code, matchLength: Code): Code => [
-  ...set(REST, subtract(end, get(ANCHOR))),
-  ...putByte(add(shiftLeft(half(get(REST)), constant(4)), half(matchLength))),
-  ...putRest,
-  ...set(STOP, add(get(OUT), subtract(end, get(ANCHOR)))),
-  ...copyBytes(OUT, ANCHOR, STOP),
-  ...set(OUT, get(STOP)),
-];
+/** Writes a token and the literals from `anchor` on. Of the following match, only the length in the token is written. */
+const putLiterals = (end: string, matchLength: string): string => `
+  (set rest (- ${end} anchor))
+  ${putByte(`(+ (<< ${half('rest')} 4) ${half(matchLength)})`)}
+  ${PUT_REST}
+  (set stop (+ out (- ${end} anchor)))
+  ${copyBytes('anchor')}
+  (set out stop)`;
 
-const before = (local: number): Code => subtract(get(local), get(DISTANCE));
-const matchLength = subtract(subtract(get(END), get(POSITION)), constant(MATCH_BYTES_MIN));
+const MATCH_LENGTH = `(- (- end position) ${MATCH_BYTES_MIN})`;
 
-/** Extends the match at POSITION in both directions, and writes it. */
-const putMatch: Code = [
-  ...set(END, add(get(POSITION), constant(MATCH_BYTES_MIN))),
-  ...loop(
-    and(leavesBehind(END, LAST_LITERALS + 8), isEqual64(load64(get(END)), load64(before(END)))),
-    advance(END, 8),
-  ),
-  ...loop(
-    and(leavesBehind(END, LAST_LITERALS + 1), equal(load8(get(END)), load8(before(END)))),
-    advance(END, 1),
-  ),
-  ...loop(
-    and(
-      and(isGreater(get(POSITION), get(ANCHOR)), isGreater(before(POSITION), get(SOURCE))),
-      equal(
-        load8(subtract(get(POSITION), constant(1))),
-        load8(subtract(before(POSITION), constant(1))),
-      ),
-    ),
-    advance(POSITION, -1),
-  ),
-  ...putLiterals(get(POSITION), matchLength),
-  ...store16(get(OUT), get(DISTANCE)),
-  ...advance(OUT, 2),
-  ...set(REST, matchLength),
-  ...putRest,
-  ...set(POSITION, get(END)),
-  ...set(ANCHOR, get(END)),
-  ...set(SEARCHES, constant(1 << SEARCHES_BITS)),
-];
+/** Extends the match at `position` in both directions, and writes it. */
+const PUT_MATCH = `
+  (set end (+ position ${MATCH_BYTES_MIN}))
+  (while (& ${hasBytes('end', LAST_LITERALS + 8)} (equal64 (load64 end) (load64 (- end distance))))
+    (+= end 8))
+  (while (& ${hasBytes('end', LAST_LITERALS + 1)} (== (load8 end) (load8 (- end distance))))
+    (+= end 1))
+  (while (& (& (> position anchor) (> (- position distance) source))
+            (== (load8 (- position 1)) (load8 (- (- position distance) 1))))
+    (+= position -1))
+  ${putLiterals('position', MATCH_LENGTH)}
+  (store16 out distance)
+  (+= out 2)
+  (set rest ${MATCH_LENGTH})
+  ${PUT_REST}
+  (set position end)
+  (set anchor end)
+  (set searches ${1 << SEARCHES_BITS})`;
 
-const hash = shiftRight(
-  multiply(load32(get(POSITION)), constant(0x9e3779b1 | 0)),
-  constant(32 - HASH_BITS),
-);
+const HASH = `(>> (* (load32 position) 0x9e3779b1) ${32 - HASH_BITS})`;
 
-/** Greedy, as LZ4's fast mode. */
-const CODE: Code = [
-  ...set(POSITION, get(SOURCE)),
-  ...set(ANCHOR, get(SOURCE)),
-  ...set(SEARCHES, constant(1 << SEARCHES_BITS)),
-  ...loop(leavesBehind(POSITION, MATCH_START_LIMIT), [
-    ...set(SLOT, shiftLeft(hash, constant(2))),
-    ...set(DISTANCE, subtract(get(POSITION), load32(get(SLOT)))),
-    ...store32(get(SLOT), get(POSITION)),
-    ...when(
-      and(
-        isLess(get(DISTANCE), constant(LZ4_WINDOW_BYTES)),
-        equal(load32(get(POSITION)), load32(before(POSITION))),
-      ),
-      putMatch,
-      [
-        ...set(POSITION, add(get(POSITION), shiftRight(get(SEARCHES), constant(SEARCHES_BITS)))),
-        ...advance(SEARCHES, 1),
-      ],
-    ),
-  ]),
-  ...putLiterals(get(SOURCE_END), constant(0)),
-  ...get(OUT),
-];
-
-const newProgram = programOf<(source: number, end: number, out: number) => number>(
-  PARAMETERS,
-  LOCALS,
-  CODE,
-);
+/** Greedy, like the fast mode of LZ4. `anchor` is the end of the last match. The result is the end of the block. */
+const newProgram = wasmProgram({
+  parameters: ['source', 'sourceEnd', 'out'],
+  locals: ['anchor', 'position', 'searches', 'slot', 'distance', 'end', 'rest', 'stop'],
+  source: `
+    (set position source)
+    (set anchor source)
+    (set searches ${1 << SEARCHES_BITS})
+    (while ${hasBytes('position', MATCH_START_LIMIT)}
+      (set slot (<< ${HASH} 2))
+      (set distance (- position (load32 slot)))
+      (store32 slot position)
+      (if-else (& (< distance ${LZ4_WINDOW_BYTES}) (== (load32 position) (load32 (- position distance))))
+        (do ${PUT_MATCH})
+        (do (+= position (>> searches ${SEARCHES_BITS})) (+= searches 1))))
+    ${putLiterals('sourceEnd', '0')}
+    out`,
+});
 
 /** Greatest size of a compressed block of `length` bytes. */
 function compressedBytesMax(length: number): number {
@@ -155,11 +89,11 @@ export class Lz4BlockEncoder {
   readonly source: Uint8Array;
   readonly #table: Uint8Array;
   readonly #target: Uint8Array;
-  readonly #run: ReturnType<typeof newProgram>['run'];
+  readonly #run: WasmProgram['run'];
 
   /** `sourceBytes`: greatest length of a block before compression. */
   constructor(sourceBytes: number) {
-    assert(TABLE_BYTES >= LZ4_WINDOW_BYTES, 'lz4: nowhere is too near');
+    assert(TABLE_BYTES >= LZ4_WINDOW_BYTES, 'lz4: position 0 is within the window of the source');
     const targetAt = TABLE_BYTES + sourceBytes + SPARE_BYTES;
     const targetBytes = compressedBytesMax(sourceBytes) + SPARE_BYTES;
     const { memory, run } = newProgram(targetAt + targetBytes);
