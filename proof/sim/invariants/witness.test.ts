@@ -108,7 +108,7 @@ class Subject {
   stores(version: number, of: number, votedFor: NodeId): void {
     this.disk.put(
       `metadata${2 - (version % 2)}`,
-      encodeMetadata({ version, term: term(of), votedFor }),
+      encodeMetadata({ version, term: term(of), vote: votedFor }),
     );
   }
 }

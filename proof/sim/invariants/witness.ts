@@ -516,7 +516,7 @@ export class Witness implements ConsensusWatch, Holder {
       const found = decodeMetadata(bytes);
       if (found.version <= version) continue;
       version = found.version;
-      newest = { term: found.term, vote: found.votedFor };
+      newest = { term: found.term, vote: found.vote };
     }
     return newest;
   }

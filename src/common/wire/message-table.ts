@@ -1,6 +1,6 @@
 import {
   type ByteReader,
-  type ByteWriter,
+  ByteWriter,
   DecodeError,
   type LogIndex,
   logIndex,
@@ -24,9 +24,6 @@ type Optional<F extends Fields> = {
 export type Values<F extends Fields> = {
   readonly [K in Exclude<keyof F, Optional<F>>]: ValueOf<F[K]>;
 } & { readonly [K in Optional<F>]?: ValueOf<F[K]> };
-
-/** The fields of a type that is declared elsewhere. */
-export type FieldsOf<T> = { readonly [K in keyof T]-?: Field<T[K]> };
 
 type Messages = Readonly<Record<string, readonly [code: number, fields: Fields]>>;
 
@@ -70,6 +67,13 @@ export function struct<F extends Fields>(fields: F): Field<Values<F>> {
     // Each value is what its field reads.
     read: (reader) => readFields(reader, all, {}) as Values<F>,
   };
+}
+
+/** Returns a value as bytes of its own. */
+export function encodeField<T>(field: Field<T>, value: T): Uint8Array<ArrayBuffer> {
+  const writer = new ByteWriter();
+  field.write(writer, value);
+  return writer.copy();
 }
 
 /** The messages that one side of a protocol sends: by name, with type numbers and fields in the order of the bytes. */
@@ -138,7 +142,7 @@ export const INTEGER: Field<number> = {
   read: (reader) => reader.safe(),
 };
 export const INDEX: Field<LogIndex> = {
-  write: (writer, value) => writer.safe(value),
+  write: INTEGER.write,
   read: (reader) => logIndex(reader.safe()),
 };
 /** The rest of the message. What is read shares memory with it. */
@@ -153,6 +157,23 @@ export const INTEGER_IF_ANY: Field<number | undefined> = {
 };
 
 export const TERM: Field<Term> = { write: INTEGER.write, read: (reader) => term(reader.safe()) };
+
+/** A text that ends with NUL and is padded to whole words. */
+export const TEXT: Field<string> = {
+  write: (writer, text) => writer.text(text),
+  read: (reader) => reader.text(),
+};
+
+/** The version with which a format begins. Other versions are refused. `name`: of the content, for messages. */
+export function format(name: string, version: number): Field<undefined> {
+  return {
+    write: (writer) => writer.safe(version),
+    read: (reader) => {
+      const found = reader.u64();
+      if (found !== BigInt(version)) throw new DecodeError(`${name} format ${found} is not known`);
+    },
+  };
+}
 
 /** The first bit of some bytes, whose other bits are reserved. */
 export function flag(bytes: number): Field<boolean> {

@@ -38,11 +38,8 @@ export function encodeMessageHeader(
   bodyBytes: number,
 ): Uint8Array<ArrayBuffer> {
   assert(bodyBytes > 0 && bodyBytes % 8 === 0 && bodyBytes / 8 < 2 ** 32, 'a bad body length');
-  const writer = new ByteWriter(MESSAGE_HEADER_BYTES);
-  return writer
-    .u32(bodyBytes / 8)
-    .u32(type | (schema << 8))
-    .finish();
+  const writer = beginMessage(new ByteWriter(MESSAGE_HEADER_BYTES), type, schema);
+  return writer.patchU32(0, bodyBytes / 8).finish();
 }
 
 /** Cuts the bytes of a connection into messages. */

@@ -10,9 +10,7 @@ import {
   batchHeaderBytes,
   crc32,
   ENTRY_HEADER_BYTES,
-  entriesDataBytes,
   entriesFromPayload,
-  headersDataBytes,
   readBatchHeader,
   writeBatchHeader,
 } from '../../common/wire/index.ts';
@@ -39,7 +37,9 @@ export function split(batch: AppendBatch): AppendBatch[] {
 }
 
 export function batchBytes(entries: readonly Entry[]): number {
-  return CHECKSUM_BYTES + batchHeaderBytes(entries.length) + entriesDataBytes(entries);
+  let bytes = CHECKSUM_BYTES + batchHeaderBytes(entries.length);
+  for (const { data } of entries) bytes += data.length;
+  return bytes;
 }
 
 /**
@@ -111,7 +111,7 @@ export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
   if (crc32(bytes.subarray(start, dataStart)) !== headerSum) return bad('its header is damaged');
   try {
     const headers = readBatchHeader(new ByteReader(bytes, start), BATCH_ENTRIES_MAX);
-    const end = dataStart + headersDataBytes(headers);
+    const end = headers.reduce((at, { dataBytes }) => at + dataBytes, dataStart);
     const payload = bytes.subarray(dataStart, end);
     if (crc32(payload) !== dataSum) return { kind: 'bad-data', end };
     const mark = markAt(bytes, offset);

@@ -8,12 +8,13 @@ import {
   type Term,
   term,
 } from '../../common/base/index.ts';
+import type { Metadata } from '../../common/wire/index.ts';
 import type { PersistOperation, SnapshotInfo } from '../raft/index.ts';
 import { type CommittedEntry, positionOf, storeCommit } from './commit-file.ts';
 import type { CountingDisk, DiskCounters } from './counting-disk.ts';
 import { EntryReader } from './entry-reader.ts';
 import { diskFailure, isFull, neverFull, reported } from './errors.ts';
-import { FloorFile, type FloorMetadata } from './floor-file.ts';
+import { FloorFile } from './floor-file.ts';
 import type { LoadedDirectory } from './load-directory.ts';
 import { storeMetadata } from './metadata-file.ts';
 import type { PageFile } from './page-file.ts';
@@ -60,7 +61,7 @@ export interface SnapshotWriter {
 export class DurableLog {
   readonly #disk: CountingDisk;
   /** The durable term and vote; version 0 = nothing was ever written. */
-  #metadata: FloorMetadata;
+  #metadata: Metadata;
   readonly #floor: FloorFile;
   readonly #segments: SegmentWriter;
   readonly #entries: EntryReader;

@@ -1,5 +1,5 @@
-import type { Disk, NodeId } from '../../common/base/index.ts';
-import { INTEGER, struct, U64 } from '../../common/wire/index.ts';
+import type { Disk } from '../../common/base/index.ts';
+import { INTEGER, METADATA_FIELDS, type Metadata, struct } from '../../common/wire/index.ts';
 import { format, readRecord, writeRecord } from './record-file.ts';
 
 export const FLOOR_NAME = 'quorate-floor';
@@ -7,7 +7,7 @@ const RECORD = struct({
   format: format(2),
   index: INTEGER,
   term: INTEGER,
-  metadata: struct({ version: INTEGER, term: INTEGER, vote: U64 }),
+  metadata: struct(METADATA_FIELDS),
 });
 
 /** A durable log position. A log that ends before it has lost entries (M15). */
@@ -15,14 +15,7 @@ export interface Floor {
   readonly index: number;
   readonly term: number;
   /** The floor counts only for this version of the metadata. A C node that truncates the log raises the version. */
-  readonly metadata: FloorMetadata;
-}
-
-/** Metadata that was durable then. The files that contain it have no checksum. */
-export interface FloorMetadata {
-  readonly version: number;
-  readonly term: number;
-  readonly vote: NodeId;
+  readonly metadata: Metadata;
 }
 
 /**

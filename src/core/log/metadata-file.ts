@@ -14,16 +14,12 @@ import {
   metadataFileName,
 } from '../../common/wire/index.ts';
 import { formatUnsupported, logDamaged } from './errors.ts';
-import type { FloorMetadata } from './floor-file.ts';
 import { readWhole, writeInPlace } from './whole-file.ts';
 
 const AFFECTED = 'the term and the vote of this node';
 
-export interface LoadedMetadata {
-  /** 0 = none was found. */
-  readonly version: number;
-  readonly term: Term;
-  readonly vote: NodeId;
+/** Version 0 = none was found. */
+export interface LoadedMetadata extends Metadata {
   /** Why a newer copy of the metadata may be lost, and with it a vote (M15). */
   readonly doubt: string | undefined;
 }
@@ -47,13 +43,13 @@ export async function loadMetadata(
     throw logDamaged(place, `metadata2 has the same version ${newest.version}`, AFFECTED);
   }
   if (other !== undefined) checkOrder(disk, other, newest);
-  const { version, term, votedFor } = newest;
+  const { version, term, vote } = newest;
   const expected = version - 1;
   const doubt =
     (other?.version ?? 0) === expected
       ? undefined
       : `metadata version ${version} stands beside ${other?.version ?? 'nothing'}, not beside ${expected}`;
-  return { version, term, vote: votedFor, doubt };
+  return { version, term, vote, doubt };
 }
 
 /** The files have no checksum. But terms never fall, and a vote does not change within a term. */
@@ -63,14 +59,14 @@ function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
     const what = `its term ${newer.term} is lower than term ${older.term} of the version before it, or that one is damaged`;
     throw logDamaged(place, what, AFFECTED);
   }
-  if (newer.term === older.term && older.votedFor !== 0n && newer.votedFor !== older.votedFor) {
-    const what = `in term ${newer.term} it votes for ${newer.votedFor}, the version before it for ${older.votedFor}`;
+  if (newer.term === older.term && older.vote !== 0n && newer.vote !== older.vote) {
+    const what = `in term ${newer.term} it votes for ${newer.vote}, the version before it for ${older.vote}`;
     throw logDamaged(place, what, AFFECTED);
   }
 }
 
 /** Checks that the metadata equals what the durable floor has for this version. Throws LOG_DAMAGED. */
-export function checkAgainstFloor(disk: Disk, found: LoadedMetadata, floor: FloorMetadata): void {
+export function checkAgainstFloor(disk: Disk, found: LoadedMetadata, floor: Metadata): void {
   if (floor.version !== found.version || found.version === 0) return;
   if (floor.term === found.term && floor.vote === found.vote) return;
   const place = { directory: disk.path, file: metadataFileName(found.version) };
@@ -106,13 +102,13 @@ async function loadCopy(
 /** Writes term and vote alternately to the two files. Returns the new metadata. */
 export async function storeMetadata(
   disk: Disk,
-  current: FloorMetadata,
+  current: Metadata,
   term: Term,
   vote: NodeId,
-): Promise<FloorMetadata> {
+): Promise<Metadata> {
   const version = current.version + 1;
   assert(Number.isSafeInteger(version), 'metadata versions are used up');
-  const bytes = encodeMetadata({ version, term, votedFor: vote });
+  const bytes = encodeMetadata({ version, term, vote });
   await writeInPlace(disk, metadataFileName(version), bytes);
   return { version, term, vote };
 }

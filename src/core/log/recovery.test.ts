@@ -57,7 +57,7 @@ function putSnapshot(snapshotTerm: number, index: number, content = CONTENT, sta
 }
 
 function putMetadata(version: number, metadataTerm = version, vote = 0n): void {
-  const bytes = encodeMetadata({ version, term: term(metadataTerm), votedFor: vote });
+  const bytes = encodeMetadata({ version, term: term(metadataTerm), vote });
   disk.put(version % 2 === 1 ? 'metadata1' : 'metadata2', bytes);
 }
 

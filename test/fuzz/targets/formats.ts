@@ -82,7 +82,7 @@ export const configurationTarget: Target = {
 export const metadataTarget: Target = {
   name: 'metadata',
   corpus: () => [
-    encodeMetadata({ version: 3, term: term(7), votedFor: 2n }),
+    encodeMetadata({ version: 3, term: term(7), vote: 2n }),
     ...directories().flatMap((files) =>
       [...files].flatMap(([name, bytes]) => (name.startsWith('metadata') ? [bytes] : [])),
     ),

@@ -142,12 +142,11 @@ export function readDatabaseName(reader: ByteReader): string {
   if (bytes === 0 || bytes > DATABASE_NAME_BYTES_MAX) {
     throw new DecodeError(`a database name of ${bytes} bytes`);
   }
-  if (name.includes('\ufffd') && !equalBytes(utf8(name), reader.bytes.subarray(start, end))) {
+  if (
+    name.includes('\ufffd') &&
+    Buffer.compare(utf8(name), reader.bytes.subarray(start, end)) !== 0
+  ) {
     throw new DecodeError('a database name that is not UTF-8');
   }
   return name;
-}
-
-function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

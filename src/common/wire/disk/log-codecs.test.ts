@@ -160,7 +160,7 @@ describe('metadata', () => {
   const sample = hex('0100000000000000 0700000000000000 0400000000000000 0100000000000000');
 
   it('decodes and encodes a real file (W1)', () => {
-    const metadata = { version: 7, term: term(4), votedFor: 1n };
+    const metadata = { version: 7, term: term(4), vote: 1n };
     expect(decodeMetadata(sample)).toEqual(metadata);
     expect(encodeMetadata(metadata)).toEqual(sample);
     expect([1, 2, 3].map(metadataFileName)).toEqual(['metadata1', 'metadata2', 'metadata1']);

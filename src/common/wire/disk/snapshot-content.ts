@@ -9,9 +9,10 @@ import {
   utf8,
 } from '../../base/index.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
+import { encodeField, format, INTEGER, struct } from '../message-table.ts';
 import { DATABASE_NAME_BYTES_MAX, readDatabaseName } from './command.ts';
 
-const FORMAT = 1;
+const HEADER = struct({ format: format('snapshot', 1), databases: INTEGER });
 const HEADER_BYTES = 16;
 const WAL_HEADER_BYTES = 32;
 const WAL_FRAME_HEADER_BYTES = 24;
@@ -36,7 +37,7 @@ export function snapshotContentBytes(databases: readonly SnapshotDatabase[]): nu
 
 /** Returns the beginning of the content. The header and page images of each database follow. */
 export function encodeSnapshotHeader(databaseCount: number): Uint8Array<ArrayBuffer> {
-  return new ByteWriter(HEADER_BYTES).safe(FORMAT).safe(databaseCount).finish();
+  return encodeField(HEADER, { databases: databaseCount });
 }
 
 /** Returns the header before the page images of a database. The WAL part is always empty. */
@@ -65,42 +66,24 @@ export interface SnapshotDecoderEvents {
  * Decodes a snapshot's content that arrives in chunks of any size, with the WAL that dqlite before 1.17 writes. Keeps
  * only the current field (W3). Throws DecodeError on anything malformed or missing.
  */
-export class SnapshotDecoder {
-  readonly #events: SnapshotDecoderEvents;
-  readonly #names = new Set<string>();
-  readonly #stream = new ParsedStream('snapshot', this.#content());
-
+export class SnapshotDecoder extends ParsedStream {
   constructor(events: SnapshotDecoderEvents) {
-    this.#events = events;
+    super('snapshot', readSnapshot(events));
   }
+}
 
-  write(chunk: Uint8Array): void {
-    this.#stream.write(chunk);
-  }
-
-  /** Must be called after the last byte. Throws DecodeError when content is missing. */
-  finish(): void {
-    this.#stream.finish();
-  }
-
-  *#content(): FieldParser {
-    const header = new ByteReader(yield HEADER_BYTES);
-    const format = header.u64();
-    if (format !== BigInt(FORMAT)) throw new DecodeError(`snapshot format ${format} is not known`);
-    for (let databases = header.safe(); databases > 0; databases--) yield* this.#database();
-  }
-
-  *#database(): FieldParser {
+function* readSnapshot(events: SnapshotDecoderEvents): FieldParser {
+  const { databases } = HEADER.read(new ByteReader(yield HEADER_BYTES));
+  const names = new Set<string>();
+  while (names.size < databases) {
     const name = yield* databaseName();
-    if (this.#names.has(name)) throw new DecodeError(`the database ${name} occurs twice`);
-    this.#names.add(name);
+    if (names.has(name)) throw new DecodeError(`the database ${name} occurs twice`);
+    names.add(name);
     const sizes = new ByteReader(yield 16);
-    const mainBytes = sizes.safe();
-    const walBytes = sizes.safe();
-    const { pages, frames } = imageSizes(mainBytes, walBytes);
-    this.#events.database(name);
-    yield* readMainImage(pages, this.#events);
-    this.#events.end(frames === 0 ? pages : yield* readWal(pages, frames, this.#events));
+    const { pages, frames } = imageSizes(sizes.safe(), sizes.safe());
+    events.database(name);
+    yield* readMainImage(pages, events);
+    events.end(yield* readWal(pages, frames, events));
   }
 }
 
@@ -136,6 +119,7 @@ export function* readWal(
   frames: number,
   events: PageEvents,
 ): FieldParser<number> {
+  if (frames === 0) return mainPages;
   const header = viewOf(yield WAL_HEADER_BYTES);
   if (((header.getUint32(0) ^ WAL_MAGIC) & ~1) !== 0) throw new DecodeError('not a WAL');
   if (header.getUint32(8) !== PAGE_SIZE_BYTES) throw new DecodeError('a WAL of other pages');

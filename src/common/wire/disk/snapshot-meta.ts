@@ -6,11 +6,13 @@ import {
   decodeConfiguration,
   encodeConfiguration,
   type LogIndex,
-  logIndex,
 } from '../../base/index.ts';
 import { crc32 } from '../crc32.ts';
+import { format, INDEX } from '../message-table.ts';
 
-const FORMAT = 1;
+const FORMAT = format('snapshot', 1);
+/** The checksum follows the format, and covers everything from here on. */
+const CHECKED_FROM = 16;
 const HEADER_BYTES = 32;
 const CONFIGURATION_BYTES_MAX = 1024 * 1024;
 
@@ -23,16 +25,10 @@ export interface SnapshotMeta {
 /** Encodes a `.meta` file, checksum included. */
 export function encodeSnapshotMeta(meta: SnapshotMeta): Uint8Array<ArrayBuffer> {
   const configuration = encodeConfiguration(meta.configuration);
-  const checked = new ByteWriter(16 + configuration.length)
-    .safe(meta.configurationIndex)
-    .safe(configuration.length)
-    .raw(configuration)
-    .finish();
-  return new ByteWriter(16 + checked.length)
-    .safe(FORMAT)
-    .safe(crc32(checked))
-    .raw(checked)
-    .finish();
+  const writer = new ByteWriter(HEADER_BYTES + configuration.length);
+  FORMAT.write(writer, undefined);
+  writer.safe(0).safe(meta.configurationIndex).safe(configuration.length).raw(configuration);
+  return writer.patchU32(8, crc32(writer.copy().subarray(CHECKED_FROM))).finish();
 }
 
 /** Decodes a `.meta` file; bytes after the configuration are not read. Throws DecodeError on any damage. */
@@ -41,18 +37,14 @@ export function decodeSnapshotMeta(bytes: Uint8Array): SnapshotMeta {
     throw new DecodeError(`snapshot metadata of ${bytes.length} bytes`);
   }
   const reader = new ByteReader(bytes);
-  const format = reader.u64();
-  if (format !== BigInt(FORMAT)) throw new DecodeError(`snapshot format ${format} is not known`);
+  FORMAT.read(reader);
   const checksum = reader.u64();
-  const configurationIndex = reader.safe();
+  const configurationIndex = INDEX.read(reader);
   const length = reader.safe();
   if (length === 0 || length > CONFIGURATION_BYTES_MAX || length > reader.remaining) {
     throw new DecodeError(`a configuration of ${length} bytes in snapshot metadata`);
   }
-  const actual = crc32(bytes.subarray(16, HEADER_BYTES + length));
+  const actual = crc32(bytes.subarray(CHECKED_FROM, HEADER_BYTES + length));
   if (checksum !== BigInt(actual)) throw new DecodeError('snapshot metadata has a wrong checksum');
-  return {
-    configurationIndex: logIndex(configurationIndex),
-    configuration: decodeConfiguration(reader.take(length)),
-  };
+  return { configurationIndex, configuration: decodeConfiguration(reader.take(length)) };
 }

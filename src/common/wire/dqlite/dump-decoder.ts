@@ -2,7 +2,7 @@ import { ByteReader, DecodeError, pad8 } from '../../base/index.ts';
 import { imageSizes, readMainImage, readWal } from '../disk/snapshot-content.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
 import { MESSAGE_HEADER_BYTES } from '../message.ts';
-import { type ClientResponse, decodeClientResponse, RESPONSE } from './response.ts';
+import { decodeFailure, type FailureResponse, RESPONSE } from './response.ts';
 
 const WORD_BYTES = 8;
 /** A Failure is a code and a text. */
@@ -12,7 +12,7 @@ const NAME_BYTES_MAX = 4096;
 
 export interface DumpDecoderEvents {
   /** The node refuses the dump, and nothing follows. */
-  refused(response: Extract<ClientResponse, { type: 'failure' }>): void;
+  refused(response: FailureResponse): void;
   /** dqlite before 1.17 answers like this for a missing database. Nothing follows. */
   absent(): void;
   /** The main image has `pages` pages. */
@@ -27,51 +27,40 @@ export interface DumpDecoderEvents {
  * Decodes the answer to a Dump while it arrives (client-protocol.md §8.12): the main image and its WAL, which are never
  * in memory as a whole. Throws DecodeError on anything malformed.
  */
-export class DumpDecoder {
-  readonly #events: DumpDecoderEvents;
-  readonly #stream = new ParsedStream('dump', this.#answer());
-
+export class DumpDecoder extends ParsedStream {
   constructor(events: DumpDecoderEvents) {
-    this.#events = events;
+    super('dump', readAnswer(events));
   }
+}
 
-  write(chunk: Uint8Array): void {
-    this.#stream.write(chunk);
-  }
+function* readAnswer(events: DumpDecoderEvents): FieldParser {
+  const header = new ByteReader(yield MESSAGE_HEADER_BYTES);
+  const bodyBytes = header.u32() * WORD_BYTES;
+  const type = header.u8();
+  if (bodyBytes === 0) throw new DecodeError('a message without a body');
+  if (type === RESPONSE.files) yield* readFiles(bodyBytes, events);
+  else if (type === RESPONSE.failure && bodyBytes <= FAILURE_BYTES_MAX) {
+    events.refused(decodeFailure(yield bodyBytes, false));
+  } else throw new DecodeError(`response type ${type} to a Dump`);
+}
 
-  *#answer(): FieldParser {
-    const header = yield MESSAGE_HEADER_BYTES;
-    const type = header[4];
-    const bodyBytes = new ByteReader(header).u32() * WORD_BYTES;
-    if (bodyBytes === 0) throw new DecodeError('a message without a body');
-    if (type === RESPONSE.files) yield* this.#files(bodyBytes);
-    else if (type === RESPONSE.failure && bodyBytes <= FAILURE_BYTES_MAX) {
-      const response = decodeClientResponse(type, yield bodyBytes);
-      if (response.type === 'failure') this.#events.refused(response);
-    } else throw new DecodeError(`response type ${type} to a Dump`);
-  }
-
-  *#files(bodyBytes: number): FieldParser {
-    if ((yield* integer()) !== 2) throw new DecodeError('a dump has two files');
-    const nameBytes = yield* skipName();
-    const namesBytes = pad8(nameBytes + 1) + pad8(nameBytes + '-wal'.length + 1);
-    const filesBytes = bodyBytes - 3 * WORD_BYTES - namesBytes;
-    const mainBytes = filesBytes < 0 ? 0 : yield* integer();
-    // The length of the message gives that of the WAL, which a dump has after the main image and a snapshot before.
-    const walBytes = filesBytes - mainBytes;
-    if (walBytes < 0) throw new DecodeError('a dump is longer than its message');
-    const isAbsent = mainBytes === 0 && walBytes === 0;
-    const { pages, frames } = isAbsent ? { pages: 0, frames: 0 } : imageSizes(mainBytes, walBytes);
-    if (isAbsent) this.#events.absent();
-    else this.#events.begin(pages);
-    yield* readMainImage(pages, this.#events);
-    yield* skipName();
-    if ((yield* integer()) !== walBytes) {
-      throw new DecodeError('the WAL of a dump has another size');
-    }
-    const end = frames === 0 ? pages : yield* readWal(pages, frames, this.#events);
-    if (!isAbsent) this.#events.end(end);
-  }
+function* readFiles(bodyBytes: number, events: DumpDecoderEvents): FieldParser {
+  if ((yield* integer()) !== 2) throw new DecodeError('a dump has two files');
+  const nameBytes = yield* skipName();
+  const namesBytes = pad8(nameBytes + 1) + pad8(nameBytes + '-wal'.length + 1);
+  const filesBytes = bodyBytes - 3 * WORD_BYTES - namesBytes;
+  const mainBytes = filesBytes < 0 ? 0 : yield* integer();
+  // A dump has the size of the WAL after the main image, so that size is taken from the length of the message.
+  const walBytes = filesBytes - mainBytes;
+  if (walBytes < 0) throw new DecodeError('a dump is longer than its message');
+  const isAbsent = mainBytes === 0 && walBytes === 0;
+  const { pages, frames } = isAbsent ? { pages: 0, frames: 0 } : imageSizes(mainBytes, walBytes);
+  if (isAbsent) events.absent();
+  else events.begin(pages);
+  yield* readMainImage(pages, events);
+  yield* skipName();
+  if ((yield* integer()) !== walBytes) throw new DecodeError('the WAL of a dump has another size');
+  if (!isAbsent) events.end(yield* readWal(pages, frames, events));
 }
 
 function* integer(): FieldParser<number> {

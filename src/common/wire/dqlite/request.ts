@@ -1,13 +1,7 @@
 import { ByteReader, ByteWriter, type Role, type Value } from '../../base/index.ts';
 import { beginMessage, finishMessage } from '../message.ts';
-import { type Field, MessageTable, reserved, U32, U64 } from '../message-table.ts';
-import {
-  type DecodedParameters,
-  MALFORMED_PARAMETERS,
-  readTuple,
-  TEXT,
-  writeTuple,
-} from './tuple.ts';
+import { type Field, MessageTable, reserved, TEXT, U32, U64 } from '../message-table.ts';
+import { type DecodedParameters, MALFORMED_PARAMETERS, readTuple, writeTuple } from './tuple.ts';
 
 /** Roles by their codes in the client protocol; raft configurations have others. */
 export const CLIENT_ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];

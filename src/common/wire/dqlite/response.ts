@@ -15,16 +15,17 @@ import {
   REST,
   reserved,
   struct,
+  TEXT,
   U32,
   U64,
 } from '../message-table.ts';
 import { CLIENT_ROLES } from './request.ts';
 import { RowSetReader } from './row-set.ts';
-import { TEXT } from './tuple.ts';
 
 const WORD_BYTES = 8;
 /** Rows of at most this size are written into memory that responses share. */
 const SHORT_ROWS_BYTES = 256;
+const CODE_MAX = 0xffff_ffffn;
 
 const I64: Field<bigint> = { write: U64.write, read: (reader) => reader.i64() };
 /** A text of the server, which may contain NUL. The protocol cannot carry that. */
@@ -78,6 +79,8 @@ export type ClientResponse =
   /** `legacy`: the connection speaks the legacy protocol, whose answer has no id. */
   | (Extract<Message, { readonly type: 'server' }> & { readonly legacy?: boolean | undefined })
   | (Extract<Message, { readonly type: 'servers' }> & { readonly format: 0 | 1 });
+
+export type FailureResponse = Extract<Message, { readonly type: 'failure' }>;
 
 /** Context of a response that the message itself does not contain. */
 export interface ResponseContext {
@@ -151,46 +154,28 @@ export function decodeClientResponse(
  * Decodes a Failure. If a query fails after its start, C leaves the rows that it had encoded before code and message.
  * These are skipped until exactly one word and one text are left.
  */
-function decodeFailure(body: Uint8Array, afterQuery: boolean): ClientResponse {
-  // Searched only once: a search at every row would take quadratic time.
-  const lastNul = body.lastIndexOf(0, body.length - WORD_BYTES - 1);
-  const whole = failureAt(body, 0, lastNul);
-  if (whole !== undefined) return whole;
-  if (afterQuery) {
-    const skipped = failureAfterRows(body, lastNul);
-    if (skipped !== undefined) return skipped;
-  }
-  const reader = new ByteReader(body);
-  return { type: 'failure', code: failureCode(reader.u64()), message: reader.text() };
+export function decodeFailure(body: Uint8Array, afterQuery: boolean): FailureResponse {
+  const reader = new ByteReader(body, afterQuery ? failureOffset(body) : 0);
+  const code = reader.u64();
+  // Codes are small. Any other number means that the peer speaks another protocol.
+  if (code > CODE_MAX) throw new DecodeError(`failure code ${code}`);
+  return { type: 'failure', code: Number(code), message: reader.text() };
 }
 
-function failureAfterRows(body: Uint8Array, lastNul: number): ClientResponse | undefined {
+/** Returns the first offset between rows at which a code and a text end with the body; 0 if there is none. */
+function failureOffset(body: Uint8Array): number {
+  if (!body.includes(0, body.length - WORD_BYTES)) return 0;
+  // The text begins after this zero byte. A search at every row would take quadratic time.
+  const lastNul = body.lastIndexOf(0, body.length - WORD_BYTES - 1);
+  const isFailureAt = (at: number): boolean =>
+    at + WORD_BYTES > lastNul && at + 2 * WORD_BYTES <= body.length;
+  if (isFailureAt(0)) return 0;
   try {
     const rows = new RowSetReader(body);
-    for (;;) {
-      const failure = failureAt(body, rows.offset, lastNul);
-      if (failure !== undefined) return failure;
-      if (rows.next() === undefined) return undefined;
-    }
+    while (!isFailureAt(rows.offset)) if (rows.next() === undefined) return 0;
+    return new ByteReader(body, rows.offset).u64() <= CODE_MAX ? rows.offset : 0;
   } catch (error) {
-    if (error instanceof DecodeError) return undefined;
+    if (error instanceof DecodeError) return 0;
     throw error;
   }
-}
-
-/**
- * Returns a word and a text that end exactly at the end of the body. `lastNul`: offset of the last zero byte before the
- * last word; a text that extends beyond the last word begins after it.
- */
-function failureAt(body: Uint8Array, offset: number, lastNul: number): ClientResponse | undefined {
-  if (offset + 2 * WORD_BYTES > body.length || lastNul >= offset + WORD_BYTES) return undefined;
-  if (!body.includes(0, body.length - WORD_BYTES)) return undefined;
-  const reader = new ByteReader(body, offset);
-  return { type: 'failure', code: failureCode(reader.u64()), message: reader.text() };
-}
-
-/** Codes are small; any other number means that the peer speaks another protocol. */
-function failureCode(code: bigint): number {
-  if (code > 0xffff_ffffn) throw new DecodeError(`failure code ${code}`);
-  return Number(code);
 }

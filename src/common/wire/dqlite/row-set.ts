@@ -15,10 +15,13 @@ import {
   typesBytes,
 } from '../extension/rows.ts';
 import { MESSAGE_HEADER_BYTES, ROWS_MESSAGE } from '../message.ts';
+import { listOf, TEXT } from '../message-table.ts';
 import { takeBlob, WIRE_VALUE } from './tuple.ts';
 
 const MARKER_DONE = 0xff;
 const MARKER_MORE = 0xee;
+const COLUMN_NAMES = listOf(TEXT);
+
 type ColumnKind = 'plain' | 'time' | 'boolean';
 
 const INTEGER_TYPES: Readonly<Record<ColumnKind, number>> = {
@@ -135,20 +138,16 @@ export class RowSetReader {
   readonly #reader: ByteReader;
   readonly #view: DataView;
   readonly #integer: IntegerReader;
-  #end: 'done' | 'more' | undefined;
+  /** Known after the last row; 'more' = another Rows message follows. */
+  end: 'done' | 'more' | undefined;
 
   /** Throws DecodeError when the columns do not fit into the body. */
   constructor(body: Uint8Array, integer: IntegerReader = readIntegerAuto) {
     this.#reader = new ByteReader(body);
     this.#view = new DataView(body.buffer, body.byteOffset, body.byteLength);
     this.#integer = integer;
-    this.columns = readColumns(this.#reader);
+    this.columns = COLUMN_NAMES.read(this.#reader);
     this.types = new Uint8Array(this.columns.length);
-  }
-
-  /** Known after the last row; 'more' = another Rows message follows. */
-  get end(): 'done' | 'more' | undefined {
-    return this.#end;
   }
 
   get offset(): number {
@@ -157,7 +156,7 @@ export class RowSetReader {
 
   /** Returns the next row; undefined at the end marker. Throws DecodeError. */
   next(): Value[] | undefined {
-    if (this.#end !== undefined) return undefined;
+    if (this.end !== undefined) return undefined;
     const reader = this.#reader;
     if (reader.remaining < 8) throw new DecodeError('a row set without end marker');
     const first = reader.bytes[reader.offset];
@@ -166,7 +165,7 @@ export class RowSetReader {
       if (reader.remaining !== 0 || word.some((byte) => byte !== first)) {
         throw new DecodeError('a malformed end of a row set');
       }
-      this.#end = first === MARKER_DONE ? 'done' : 'more';
+      this.end = first === MARKER_DONE ? 'done' : 'more';
       return undefined;
     }
     const count = this.columns.length;
@@ -187,8 +186,7 @@ export class RowSetReader {
       case WIRE_VALUE.integer:
       case WIRE_VALUE.unixTime:
       case WIRE_VALUE.boolean: {
-        const at = reader.offset;
-        reader.skip(8);
+        const at = reader.skip(8);
         return this.#integer(this.#view.getInt32(at + 4, true), this.#view.getUint32(at, true));
       }
       case WIRE_VALUE.float:
@@ -205,13 +203,4 @@ export class RowSetReader {
         throw new DecodeError(`value type ${type} is not known`);
     }
   }
-}
-
-function readColumns(reader: ByteReader): string[] {
-  const count = reader.safe();
-  if (count > reader.remaining / 8)
-    throw new DecodeError(`${count} columns do not fit the message`);
-  const columns: string[] = [];
-  for (let i = 0; i < count; i++) columns.push(reader.text());
-  return columns;
 }

@@ -1,31 +1,16 @@
 import {
   type ByteReader,
   type ByteWriter,
+  COLUMN_TYPE,
   copyToShare,
   DecodeError,
   pad8,
   type Value,
 } from '../../base/index.ts';
-import { writeBytes } from '../extension/value.ts';
-import type { Field } from '../message-table.ts';
+import { isInteger, writeBytes } from '../extension/value.ts';
 
 /** Type codes of values in tuples and rows (client-protocol.md §6.1). */
-export const WIRE_VALUE = {
-  integer: 1,
-  float: 2,
-  text: 3,
-  blob: 4,
-  null: 5,
-  unixTime: 9,
-  iso8601: 10,
-  boolean: 11,
-} as const;
-
-/** A text that ends with NUL and is padded to whole words. */
-export const TEXT: Field<string> = {
-  write: (writer, text) => writer.text(text),
-  read: (reader) => reader.text(),
-};
+export const WIRE_VALUE = { ...COLUMN_TYPE, unixTime: 9, iso8601: 10, boolean: 11 } as const;
 
 /** Greatest number of parameters with an 8-bit count (schema 0). */
 const PARAMETERS_SHORT_MAX = 255;
@@ -42,23 +27,11 @@ export function parameterSchema(count: number): 0 | 1 {
 }
 
 function wireType(value: Value, exact: boolean): number {
-  if (value === null) return WIRE_VALUE.null;
-  switch (typeof value) {
-    case 'bigint':
-      return WIRE_VALUE.integer;
-    case 'number':
-      if (Number.isNaN(value)) return WIRE_VALUE.null;
-      return !exact && isInteger(value) ? WIRE_VALUE.integer : WIRE_VALUE.float;
-    case 'string':
-      return WIRE_VALUE.text;
-    default:
-      return WIRE_VALUE.blob;
-  }
-}
-
-/** -0 is a float: as an integer it would lose its sign (W6). */
-function isInteger(value: number): boolean {
-  return Number.isSafeInteger(value) && !Object.is(value, -0);
+  if (value === null || Number.isNaN(value)) return WIRE_VALUE.null;
+  if (typeof value === 'string') return WIRE_VALUE.text;
+  if (typeof value === 'object') return WIRE_VALUE.blob;
+  if (typeof value === 'bigint') return WIRE_VALUE.integer;
+  return !exact && isInteger(value) ? WIRE_VALUE.integer : WIRE_VALUE.float;
 }
 
 /**
@@ -84,11 +57,10 @@ export function writeTuple(
 }
 
 function writeTupleValue(writer: ByteWriter, value: Value, exact: boolean): void {
-  if (value === null) writer.safe(0);
+  if (value === null || Number.isNaN(value)) writer.safe(0);
   else if (typeof value === 'bigint') writer.i64(value);
   else if (typeof value === 'number') {
-    if (Number.isNaN(value)) writer.safe(0);
-    else if (!exact && isInteger(value)) writer.u64(BigInt(value));
+    if (!exact && isInteger(value)) writer.u64(BigInt(value));
     else writer.f64(value);
   } else if (typeof value === 'string') {
     if (value.includes('\0')) throw new RangeError('a text parameter contains NUL');

@@ -27,16 +27,8 @@ export type ChangesEnd = (typeof ENDS)[number];
 /** Encodes changes as the statement of a Run of kind 'changes'. */
 export function changesStatement(changes: TransactionChanges, end: ChangesEnd): StatementText {
   const { turn, epoch, sequence, command, counters } = changes;
-  const { lastInsertRowid, changes: changed, totalChanges } = counters;
-  const values: readonly Value[] = [
-    turn,
-    epoch,
-    sequence,
-    command ?? null,
-    lastInsertRowid,
-    changed,
-    totalChanges,
-  ];
+  const counted = [counters.lastInsertRowid, counters.changes, counters.totalChanges];
+  const values: readonly Value[] = [turn, epoch, sequence, command ?? null, ...counted];
   return { sql: end, parameters: { kind: 'positional', values } };
 }
 
@@ -48,25 +40,16 @@ export function readChanges({ sql, parameters }: StatementText): {
   const { kind, values } = parameters;
   const end = ENDS.find((each) => each === sql);
   if (end === undefined || kind !== 'positional' || values.length !== 7) throw malformed();
-  const [turn, epoch, sequence, lastInsertRowid, changes, totalChanges] = [0, 1, 2, 4, 5, 6].map(
-    (at) => {
-      const value = values[at];
-      if (typeof value !== 'bigint') throw malformed();
-      return value;
-    },
-  );
-  const command = values[3];
-  if (command !== null && !(command instanceof Uint8Array)) throw malformed();
-  return {
-    end,
-    changes: {
-      turn: Number(turn),
-      epoch: Number(epoch),
-      sequence: Number(sequence),
-      command: command ?? undefined,
-      counters: { lastInsertRowid, changes, totalChanges },
-    },
+  const integer = (at: number): bigint => {
+    const value = values[at];
+    if (typeof value !== 'bigint') throw malformed();
+    return value;
   };
+  const [turn, epoch, sequence] = [integer(0), integer(1), integer(2)].map(Number);
+  const command = values[3] ?? undefined;
+  if (command !== undefined && !(command instanceof Uint8Array)) throw malformed();
+  const counters = { lastInsertRowid: integer(4), changes: integer(5), totalChanges: integer(6) };
+  return { end, changes: { turn, epoch, sequence, command, counters } };
 }
 
 function malformed(): DecodeError {

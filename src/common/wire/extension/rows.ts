@@ -2,6 +2,7 @@ import {
   assert,
   ByteReader,
   ByteWriter,
+  COLUMN_TYPE,
   DecodeError,
   fromUtf8,
   pad8,
@@ -9,7 +10,7 @@ import {
   type Value,
 } from '../../base/index.ts';
 import { readCount } from '../message-table.ts';
-import { EXTENSION_VALUE, readName, writeBytes, writeString } from './value.ts';
+import { isInteger, readName, writeBytes, writeString } from './value.ts';
 
 const ROWS_END = 0xff;
 const ROWS_MORE = 0xee;
@@ -55,14 +56,14 @@ export abstract class RowsWriter {
   }
 
   integer(value: bigint): void {
-    this.begin(EXTENSION_VALUE.integer).u64(value);
+    this.begin(COLUMN_TYPE.integer).u64(value);
   }
   float(value: number): void {
-    this.begin(EXTENSION_VALUE.float).f64(value);
+    this.begin(COLUMN_TYPE.float).f64(value);
   }
   /** `bytes` are copied. */
   blob(bytes: Uint8Array): void {
-    writeBytes(this.begin(EXTENSION_VALUE.blob), bytes);
+    writeBytes(this.begin(COLUMN_TYPE.blob), bytes);
   }
 }
 
@@ -84,11 +85,11 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 
   text(bytes: Uint8Array): void {
-    writeBytes(this.begin(EXTENSION_VALUE.text), bytes);
+    writeBytes(this.begin(COLUMN_TYPE.text), bytes);
   }
 
   null(): void {
-    this.begin(EXTENSION_VALUE.null);
+    this.begin(COLUMN_TYPE.null);
   }
 
   /** Adds a value that is no longer in the engine's memory. Safe numbers become integers. */
@@ -97,11 +98,10 @@ export class ExtensionRowsWriter extends RowsWriter {
     else if (typeof value === 'bigint') this.integer(value);
     else if (typeof value === 'string') this.text(utf8(value));
     else if (typeof value !== 'number') this.blob(value);
-    else if (Number.isSafeInteger(value) && !Object.is(value, -0)) this.integer(BigInt(value));
+    else if (isInteger(value)) this.integer(BigInt(value));
     else this.float(value);
   }
 
-  /** Ends the batch and returns its bytes. */
   end(more: boolean): Uint8Array {
     const marker = more ? ROWS_MORE : ROWS_END;
     for (let i = 0; i < 8; i++) this.writer.u8(marker);
@@ -123,36 +123,28 @@ export const readIntegerBigint = (high: number, low: number): bigint =>
 
 /** Reads the batches of one statement in order, and keeps the columns of the first. */
 export class ExtensionRowsReader {
-  #columns: readonly string[] | undefined;
+  /** Undefined before the first batch. */
+  columns: readonly string[] | undefined;
+  /** Whether the batch with the end marker was read. */
+  ended = false;
   readonly #integer: IntegerReader;
-  #ended = false;
 
   constructor(integer: IntegerReader = readIntegerAuto) {
     this.#integer = integer;
   }
 
-  /** Undefined before the first batch. */
-  get columns(): readonly string[] | undefined {
-    return this.#columns;
-  }
-
-  /** Whether the batch with the end marker was read. */
-  get ended(): boolean {
-    return this.#ended;
-  }
-
   /** Returns the rows of a batch. Throws DecodeError, and whatever the reader of integers throws. */
   batch(bytes: Uint8Array): Value[][] {
-    if (this.#ended) throw new DecodeError('rows after the end of a row set');
+    if (this.ended) throw new DecodeError('rows after the end of a row set');
     const reader = new ByteReader(bytes);
     const count = readCount(reader);
-    if (this.#columns === undefined) {
+    if (this.columns === undefined) {
       const columns: string[] = [];
       for (let i = 0; i < count; i++) columns.push(readName(reader));
-      this.#columns = columns;
+      this.columns = columns;
     } else if (count !== 0) throw new DecodeError('columns in a later batch of a row set');
     const rows: Value[][] = [];
-    const columns = this.#columns.length;
+    const columns = this.columns.length;
     const integer = this.#integer;
     const end = bytes.length;
     const view = new DataView(bytes.buffer, bytes.byteOffset, end);
@@ -163,7 +155,7 @@ export class ExtensionRowsReader {
       const marker = bytes[at];
       if (marker === ROWS_END || marker === ROWS_MORE) {
         if (at + 8 < end) throw new DecodeError('bytes after the end of a row batch');
-        this.#ended = marker === ROWS_END;
+        this.ended = marker === ROWS_END;
         return rows;
       }
       if (columns === 0) throw new DecodeError('a row without columns');
@@ -173,7 +165,7 @@ export class ExtensionRowsReader {
       for (let i = 0; i < columns; i++) {
         const pair = bytes[types + (i >> 1)];
         const type = (i & 1) === 0 ? pair & 15 : pair >> 4;
-        if (type === EXTENSION_VALUE.null) {
+        if (type === COLUMN_TYPE.null) {
           values.push(null);
           continue;
         }
@@ -182,13 +174,13 @@ export class ExtensionRowsReader {
         const high = view.getInt32(at + 4, true);
         at += 8;
         // Without creating a bigint for each.
-        if (type === EXTENSION_VALUE.integer) values.push(integer(high, low));
-        else if (type === EXTENSION_VALUE.float) values.push(view.getFloat64(at - 8, true));
+        if (type === COLUMN_TYPE.integer) values.push(integer(high, low));
+        else if (type === COLUMN_TYPE.float) values.push(view.getFloat64(at - 8, true));
         else {
           const next = at + pad8(low);
           if (high !== 0 || next > end) throw new DecodeError(TOO_SHORT);
-          if (type === EXTENSION_VALUE.text) values.push(textOf(bytes, at, at + low));
-          else if (type === EXTENSION_VALUE.blob) values.push(bytes.slice(at, at + low));
+          if (type === COLUMN_TYPE.text) values.push(textOf(bytes, at, at + low));
+          else if (type === COLUMN_TYPE.blob) values.push(bytes.slice(at, at + low));
           else throw new DecodeError(`unknown type of value ${type} in a row`);
           at = next;
         }

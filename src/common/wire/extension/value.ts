@@ -1,6 +1,7 @@
 import {
   type ByteReader,
   type ByteWriter,
+  COLUMN_TYPE,
   copyToShare,
   DecodeError,
   fromUtf8,
@@ -9,9 +10,6 @@ import {
   type Value,
 } from '../../base/index.ts';
 import { type Field, readCount } from '../message-table.ts';
-
-/** Type codes of values in our extension (docs/spec/protocol-extension.md): every storage class as it is (W6). */
-export const EXTENSION_VALUE = { integer: 1, float: 2, text: 3, blob: 4, null: 5 } as const;
 
 /** Parameters by position, or by name with or without the prefix. `exact`: all numbers are floats, even whole ones. */
 export type ExtensionParameters =
@@ -32,10 +30,8 @@ const NAMED = 1;
 
 /** Appends *bytes*: length, content, padding. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
-  writer
-    .safe(bytes.length)
-    .raw(bytes)
-    .zeros(pad8(bytes.length) - bytes.length);
+  const padding = pad8(bytes.length) - bytes.length;
+  writer.safe(bytes.length).raw(bytes).zeros(padding);
 }
 
 /** Appends *string*. */
@@ -118,19 +114,24 @@ export function readName(reader: ByteReader): string {
   return text;
 }
 
+/** Whether a number travels as an integer. -0 does not, since it would lose its sign (W6). */
+export function isInteger(value: number): boolean {
+  return Number.isSafeInteger(value) && !Object.is(value, -0);
+}
+
 /** Appends *value*. Safe numbers become integers unless values are exact, others floats, NaN NULL as in SQLite. */
 function writeValue(writer: ByteWriter, value: Value, exact = false): void {
-  if (value === null || Number.isNaN(value)) writer.safe(EXTENSION_VALUE.null);
+  if (value === null || Number.isNaN(value)) writer.safe(COLUMN_TYPE.null);
   else if (typeof value === 'number') {
-    if (!exact && Number.isSafeInteger(value) && !Object.is(value, -0)) {
-      writer.safe(EXTENSION_VALUE.integer).safe(value);
-    } else writer.safe(EXTENSION_VALUE.float).f64(value);
-  } else if (typeof value === 'bigint') writer.safe(EXTENSION_VALUE.integer).i64(value);
+    if (!exact && isInteger(value)) {
+      writer.safe(COLUMN_TYPE.integer).safe(value);
+    } else writer.safe(COLUMN_TYPE.float).f64(value);
+  } else if (typeof value === 'bigint') writer.safe(COLUMN_TYPE.integer).i64(value);
   else if (typeof value === 'string') {
-    writer.safe(EXTENSION_VALUE.text);
+    writer.safe(COLUMN_TYPE.text);
     writeString(writer, value);
   } else {
-    writer.safe(EXTENSION_VALUE.blob);
+    writer.safe(COLUMN_TYPE.blob);
     writeBytes(writer, value);
   }
 }
@@ -139,15 +140,15 @@ function writeValue(writer: ByteWriter, value: Value, exact = false): void {
 function readValue(reader: ByteReader): Value {
   const type = reader.safe();
   switch (type) {
-    case EXTENSION_VALUE.integer:
+    case COLUMN_TYPE.integer:
       return reader.i64();
-    case EXTENSION_VALUE.float:
+    case COLUMN_TYPE.float:
       return reader.f64();
-    case EXTENSION_VALUE.text:
+    case COLUMN_TYPE.text:
       return readString(reader);
-    case EXTENSION_VALUE.blob:
+    case COLUMN_TYPE.blob:
       return copyToShare(readBytes(reader));
-    case EXTENSION_VALUE.null:
+    case COLUMN_TYPE.null:
       return null;
     default:
       throw new DecodeError(`unknown type of value ${type}`);
@@ -171,8 +172,10 @@ export function writeParameters(writer: ByteWriter, parameters: ExtensionParamet
 
 /** Reads *parameters*. */
 export function readParameters(reader: ByteReader): ExtensionParameters {
-  const { count, named } = readShape(reader);
-  if (named) {
+  const count = readCount(reader, reader.u32());
+  const flags = reader.u32();
+  if (flags > NAMED) throw new DecodeError(`unknown flags of parameters ${flags}`);
+  if (flags === NAMED) {
     const values: [string, Value][] = [];
     for (let i = 0; i < count; i++) values.push([readString(reader), readValue(reader)]);
     return { kind: 'named', values };
@@ -209,11 +212,11 @@ function endOfParameters(view: DataView, at: number): number {
     if (end + 8 > byteLength || view.getUint32(end + 4, true) !== 0) return 0;
     const type = view.getUint32(end, true);
     end += 8;
-    if (type === EXTENSION_VALUE.text || type === EXTENSION_VALUE.blob) {
+    if (type === COLUMN_TYPE.text || type === COLUMN_TYPE.blob) {
       end = endOfBytes(view, end);
       if (end === 0) return 0;
-    } else if (type === EXTENSION_VALUE.integer || type === EXTENSION_VALUE.float) end += 8;
-    else if (type !== EXTENSION_VALUE.null) return 0;
+    } else if (type === COLUMN_TYPE.integer || type === COLUMN_TYPE.float) end += 8;
+    else if (type !== COLUMN_TYPE.null) return 0;
   }
   return end <= byteLength ? end : 0;
 }
@@ -223,16 +226,6 @@ function endOfBytes(view: DataView, at: number): number {
   if (at + 8 > view.byteLength || view.getUint32(at + 4, true) !== 0) return 0;
   const end = at + 8 + pad8(view.getUint32(at, true));
   return end <= view.byteLength ? end : 0;
-}
-
-/** Returns the number of *parameters*, and whether they have names. */
-export function readShape(reader: ByteReader): { readonly count: number; readonly named: boolean } {
-  const count = readCount(reader, reader.u32());
-  const flags = reader.u32();
-  if (flags !== 0 && flags !== NAMED) {
-    throw new DecodeError(`unknown flags of parameters ${flags}`);
-  }
-  return { count, named: flags === NAMED };
 }
 
 /** Throws unless everything was read. */

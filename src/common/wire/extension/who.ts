@@ -3,11 +3,8 @@ import {
   decodeConfiguration,
   encodeConfiguration,
   type LogIndex,
-  logIndex,
-  type NodeId,
-  type Term,
 } from '../../base/index.ts';
-import { type Field, type FieldsOf, INDEX, TERM, U64 } from '../message-table.ts';
+import { type Field, INDEX, TERM, U64, type Values } from '../message-table.ts';
 import { IDENTIFIER, readBytes, STRING, writeBytes } from './value.ts';
 
 /** Reads transactions that take several entries of the log (fsm.md §2.3). */
@@ -38,34 +35,11 @@ export interface StartRecord {
   readonly mark: bigint;
 }
 
-/** How a node identifies itself when it asks another one for its identity. */
-export interface WhoQuestion {
-  readonly id: NodeId;
-  readonly address: string;
-  /** undefined = the node has none, or could not write it. */
-  readonly start?: StartRecord | undefined;
-}
-
 /** What the asked node remembers of the asking one. */
 export interface Remembered {
   readonly start: StartRecord;
   /** Highest committed index that the asking node acknowledged to the other one as leader; 0 = none. */
   readonly acknowledged: LogIndex;
-}
-
-/** Identity of a node and its cluster, and the end of its log. */
-export interface WhoAnswer extends WhoQuestion {
-  /** Name of the cluster, 32 hexadecimal digits; '' = none. */
-  readonly cluster: string;
-  /** Abilities of the node, see `ABILITIES`. */
-  readonly abilities: bigint;
-  readonly term: Term;
-  readonly lastIndex: LogIndex;
-  readonly lastTerm: Term;
-  /** The newest configuration in its log, committed or not, and the index of its entry. */
-  readonly configuration: Configuration;
-  readonly configurationIndex: LogIndex;
-  readonly remembered?: Remembered | undefined;
 }
 
 const CONFIGURATION: Field<Configuration> = {
@@ -88,20 +62,33 @@ const REMEMBERED: Field<Remembered | undefined> = {
   },
   read: (reader) => {
     const start = START.read(reader);
-    const acknowledged = logIndex(reader.safe());
+    const acknowledged = INDEX.read(reader);
     return start && { start, acknowledged };
   },
 };
 
-export const WHO_QUESTION: FieldsOf<WhoQuestion> = { id: U64, address: STRING, start: START };
-export const WHO_ANSWER: FieldsOf<WhoAnswer> = {
+/** How a node identifies itself when it asks another one for its identity. */
+export const WHO_QUESTION = {
+  id: U64,
+  address: STRING,
+  /** undefined = the node has none, or could not write it. */
+  start: START,
+};
+export type WhoQuestion = Values<typeof WHO_QUESTION>;
+
+/** Identity of a node and its cluster, and the end of its log. */
+export const WHO_ANSWER = {
   ...WHO_QUESTION,
+  /** Name of the cluster, 32 hexadecimal digits; '' = none. */
   cluster: IDENTIFIER,
+  /** Abilities of the node, see `ABILITIES`. */
   abilities: U64,
   term: TERM,
   lastIndex: INDEX,
   lastTerm: TERM,
   configurationIndex: INDEX,
+  /** The newest configuration in its log, committed or not. */
   configuration: CONFIGURATION,
   remembered: REMEMBERED,
 };
+export type WhoAnswer = Values<typeof WHO_ANSWER>;

@@ -21,13 +21,7 @@ const BLOCK_BYTES = 256 * 1024;
 
 /** Whether a file starts with the magic number of an LZ4 frame. */
 export function isLz4Frame(start: Uint8Array): boolean {
-  return (
-    start.length >= 4 &&
-    start[0] === 0x04 &&
-    start[1] === 0x22 &&
-    start[2] === 0x4d &&
-    start[3] === 0x18
-  );
+  return start.length >= 4 && readU32(start) === LZ4_MAGIC;
 }
 
 /**
@@ -40,13 +34,15 @@ export class Lz4FrameEncoder {
   readonly #hash = new XxHash32();
   #pendingBytes = 0;
   #takenBytes = 0;
-  #started = false;
+  /** Finished parts of the frame that were not returned yet. */
+  readonly #parts: Uint8Array[];
 
   /** `contentBytes`: exact length of everything that will be written. */
   constructor(contentBytes: number) {
     assert(Number.isSafeInteger(contentBytes) && contentBytes >= 0, 'lz4: bad content size');
     this.#contentBytes = contentBytes;
     this.#blocks = new Lz4BlockEncoder(Math.min(BLOCK_BYTES, Math.max(contentBytes, 1)));
+    this.#parts = [frameHeader(contentBytes)];
   }
 
   /**
@@ -57,7 +53,6 @@ export class Lz4FrameEncoder {
     this.#takenBytes += content.length;
     assert(this.#takenBytes <= this.#contentBytes, 'lz4: more content than announced');
     this.#hash.update(content);
-    const parts: Uint8Array[] = this.#started ? [] : [this.#header()];
     const { source } = this.#blocks;
     let at = 0;
     while (at < content.length) {
@@ -65,40 +60,39 @@ export class Lz4FrameEncoder {
       source.set(content.subarray(at, at + count), this.#pendingBytes);
       this.#pendingBytes += count;
       at += count;
-      if (this.#pendingBytes === source.length) parts.push(...this.#block());
+      if (this.#pendingBytes === source.length) this.#compress();
     }
-    return parts;
+    return this.#parts.splice(0);
   }
 
   /** Ends the frame. Asserts that exactly the announced length was written. */
   finish(): readonly Uint8Array[] {
     assert(this.#takenBytes === this.#contentBytes, 'lz4: less content than announced');
-    const parts: Uint8Array[] = this.#started ? [] : [this.#header()];
-    if (this.#pendingBytes > 0) parts.push(...this.#block());
-    parts.push(new ByteWriter(8).u32(0).u32(this.#hash.digest()).finish());
-    return parts;
+    if (this.#pendingBytes > 0) this.#compress();
+    this.#parts.push(new ByteWriter(8).u32(0).u32(this.#hash.digest()).finish());
+    return this.#parts.splice(0);
   }
 
-  #header(): Uint8Array {
-    this.#started = true;
-    const descriptor = new ByteWriter(10)
-      .u8(VERSION | INDEPENDENT | CONTENT_SIZE | CONTENT_CHECKSUM)
-      .u8(BLOCK_CODE << 4)
-      .safe(this.#contentBytes)
-      .finish();
-    const checksum = (xxhash32(descriptor) >>> 8) & 255;
-    return new ByteWriter(15).u32(LZ4_MAGIC).raw(descriptor).u8(checksum).finish();
-  }
-
-  #block(): readonly Uint8Array[] {
+  #compress(): void {
     const bytes = this.#pendingBytes;
     this.#pendingBytes = 0;
     const compressed = this.#blocks.encode(bytes);
     const isSmaller = compressed.length < bytes;
     const data = isSmaller ? compressed : this.#blocks.copy(bytes);
     const head = isSmaller ? data.length : (STORED | bytes) >>> 0;
-    return [new ByteWriter(4).u32(head).finish(), data];
+    this.#parts.push(new ByteWriter(4).u32(head).finish(), data);
   }
+}
+
+function frameHeader(contentBytes: number): Uint8Array {
+  const flags = VERSION | INDEPENDENT | CONTENT_SIZE | CONTENT_CHECKSUM;
+  const writer = new ByteWriter(15).u32(LZ4_MAGIC).u8(flags);
+  writer.u8(BLOCK_CODE << 4).safe(contentBytes);
+  return writer.u8(descriptorChecksum(writer.copy().subarray(4))).finish();
+}
+
+function descriptorChecksum(descriptor: Uint8Array): number {
+  return (xxhash32(descriptor) >>> 8) & 255;
 }
 
 interface Descriptor {
@@ -115,7 +109,6 @@ interface Descriptor {
  * the content becomes larger than announced.
  */
 export class Lz4FrameDecoder {
-  readonly #hash = new XxHash32();
   readonly #stream = new ParsedStream('lz4', this.#frame());
   /** Length of the content if the frame says so and its header was read. */
   contentBytes: number | undefined;
@@ -123,9 +116,6 @@ export class Lz4FrameDecoder {
   /** Its target holds up to a window of earlier content, then the current block. */
   #blocks: Lz4BlockDecoder | undefined;
   #windowBytes = 0;
-  /** Space for one block after the history, which has room for two windows so that small blocks rarely move it. */
-  #roomBytes = 0;
-  #producedBytes = 0;
 
   /** Calls `emit` with content in order, valid during the call only. Throws DecodeError on bytes after the frame. */
   write(chunk: Uint8Array, emit: (content: Uint8Array) => void): void {
@@ -144,26 +134,24 @@ export class Lz4FrameDecoder {
     const frame = readDescriptor(flags, yield flags & CONTENT_SIZE ? 10 : 2);
     this.contentBytes = frame.contentBytes;
     const limit = frame.contentBytes ?? Number.POSITIVE_INFINITY;
+    const hash = new XxHash32();
+    let produced = 0;
     for (let head = readU32(yield 4); head !== 0; head = readU32(yield 4)) {
       const bytes = head & ~STORED;
       // A compressed block is always smaller than what it holds; otherwise it is stored.
       if (bytes === 0 || bytes > frame.blockBytes) throw new DecodeError('lz4: a bad block size');
       const field = yield bytes + (frame.blockChecksum ? 4 : 0);
       const content = this.#block(frame, head >= STORED, field);
-      this.#producedBytes += content.length;
-      if (this.#producedBytes > limit) {
-        throw new DecodeError('lz4: the content is larger than announced');
-      }
-      this.#hash.update(content);
+      produced += content.length;
+      if (produced > limit) throw new DecodeError('lz4: the content is larger than announced');
+      hash.update(content);
       if (content.length > 0) this.#emit(content);
     }
     this.#blocks = undefined;
-    if (this.#producedBytes !== (frame.contentBytes ?? this.#producedBytes)) {
-      throw new DecodeError(
-        `lz4: content of ${this.#producedBytes} bytes instead of ${frame.contentBytes}`,
-      );
+    if (produced !== (frame.contentBytes ?? produced)) {
+      throw new DecodeError(`lz4: content of ${produced} bytes instead of ${frame.contentBytes}`);
     }
-    if (frame.contentChecksum && readU32(yield 4) !== this.#hash.digest()) {
+    if (frame.contentChecksum && readU32(yield 4) !== hash.digest()) {
       throw new DecodeError('lz4: the content has a wrong checksum');
     }
   }
@@ -176,21 +164,15 @@ export class Lz4FrameDecoder {
     return isStored && frame.independent ? data : this.#decode(frame, isStored, data);
   }
 
-  #newBlocks(frame: Descriptor): Lz4BlockDecoder {
-    const history = frame.independent ? 0 : 2 * LZ4_WINDOW_BYTES;
-    this.#roomBytes = Math.min(frame.blockBytes, frame.contentBytes ?? frame.blockBytes);
-    return new Lz4BlockDecoder(frame.blockBytes, history + this.#roomBytes);
-  }
-
   /** Decodes into the window behind the earlier content that linked blocks may refer to. */
   #decode(frame: Descriptor, isStored: boolean, data: Uint8Array): Uint8Array {
-    this.#blocks ??= this.#newBlocks(frame);
+    const roomBytes = Math.min(frame.blockBytes, frame.contentBytes ?? frame.blockBytes);
+    // The history has room for two windows, so that small blocks rarely move it.
+    const historyBytes = frame.independent ? 0 : 2 * LZ4_WINDOW_BYTES;
+    this.#blocks ??= new Lz4BlockDecoder(frame.blockBytes, historyBytes + roomBytes);
     const window = this.#blocks.target;
     if (frame.independent) this.#windowBytes = 0;
-    else if (
-      this.#windowBytes > LZ4_WINDOW_BYTES &&
-      this.#windowBytes > window.length - this.#roomBytes
-    ) {
+    else if (this.#windowBytes > historyBytes) {
       window.copyWithin(0, this.#windowBytes - LZ4_WINDOW_BYTES, this.#windowBytes);
       this.#windowBytes = LZ4_WINDOW_BYTES;
     }
@@ -214,10 +196,7 @@ function readDescriptor(flags: number, field: Uint8Array): Descriptor {
   if (flags & RESERVED_FLAG || field[0] & 0x8f) throw new DecodeError('lz4: reserved bits are set');
   const code = field[0] >> 4;
   if (code < 4) throw new DecodeError(`lz4: unknown block size ${code}`);
-  const checked = new Uint8Array(field.length);
-  checked[0] = flags;
-  checked.set(field.subarray(0, -1), 1);
-  if (((xxhash32(checked) >>> 8) & 255) !== field[field.length - 1]) {
+  if (descriptorChecksum(Uint8Array.of(flags, ...field.subarray(0, -1))) !== field.at(-1)) {
     throw new DecodeError('lz4: the frame header has a wrong checksum');
   }
   let contentBytes: number | undefined;

@@ -13,21 +13,17 @@ import {
   type LogIndex,
   type NodeId,
   type RaftMessage,
-  type RequestVote,
   type Term,
 } from '../../base/index.ts';
-import { type Field, INDEX, INTEGER, MessageTable, TERM } from '../message-table.ts';
+import { beginMessage, finishMessage, PROTOCOL_VERSION } from '../message.ts';
+import { type Field, INDEX, INTEGER, MessageTable, TERM, U64 } from '../message-table.ts';
 
 /** Size of one entry header (raft-rpc.md §4.1), in messages and on disk. */
 export const ENTRY_HEADER_BYTES = 16;
 /** A batch on disk holds at most this many entries (disk-format.md §4.2). */
 export const BATCH_ENTRIES_MAX = 262_144;
 
-const TYPE_CODES: Readonly<Record<EntryType, number>> = {
-  command: 1,
-  barrier: 2,
-  configuration: 3,
-};
+/** Types of entries by their codes. */
 const TYPES: readonly (EntryType | undefined)[] = [
   undefined,
   'command',
@@ -64,13 +60,13 @@ const LAST_WORD: Field<undefined> = {
 };
 
 const APPEND_ENTRIES = 1;
-const REQUEST_VOTE = 3;
-/** The other messages (raft-rpc.md §2). */
+/** The other messages (raft-rpc.md §2). A word with flags follows the fields of RequestVote. */
 const MESSAGES = new MessageTable({
   'append-entries-result': [
     2,
     { term: TERM, rejected: INDEX, lastIndex: INDEX, lastWord: LAST_WORD },
   ],
+  'request-vote': [3, { term: TERM, candidate: U64, lastIndex: INDEX, lastTerm: TERM }],
   'request-vote-result': [4, { term: TERM, granted: GRANTED, preVote: ANSWERS_PRE_VOTE }],
   'install-snapshot': [
     5,
@@ -88,18 +84,11 @@ const MESSAGES = new MessageTable({
 });
 
 const CONNECT_TYPE = 11;
-const PROTOCOL_VERSION = 1;
 
 /** The first bytes on a connection to a peer: protocol version and Connect request (raft-rpc.md §1). */
 export function encodeRaftConnect(id: NodeId, address: string): Uint8Array<ArrayBuffer> {
-  const body = new ByteWriter(64).u64(id).text(address).finish();
-  return new ByteWriter(16 + body.length)
-    .safe(PROTOCOL_VERSION)
-    .u32(body.length / 8)
-    .u8(CONNECT_TYPE)
-    .zeros(3)
-    .raw(body)
-    .finish();
+  const connect = beginMessage(new ByteWriter(), CONNECT_TYPE).u64(id).text(address);
+  return new ByteWriter().u64(PROTOCOL_VERSION).raw(finishMessage(connect)).copy();
 }
 
 /**
@@ -107,17 +96,12 @@ export function encodeRaftConnect(id: NodeId, address: string): Uint8Array<Array
  * each entry, not copied. The caller sends the `dataLength` bytes of an InstallSnapshot (W1, W5).
  */
 export function encodeRaftMessage(message: RaftMessage): Uint8Array[] {
-  switch (message.type) {
-    case 'append-entries':
-      return encodeAppendEntries(message);
-    case 'request-vote': {
-      const flags = (message.disrupt ? FLAG_DISRUPT : 0n) | (message.preVote ? FLAG_PRE_VOTE : 0n);
-      const writer = begin(REQUEST_VOTE).safe(message.term).u64(message.candidate);
-      return [finish(writer.safe(message.lastIndex).safe(message.lastTerm).u64(flags))];
-    }
-    default:
-      return [finish(MESSAGES.write(begin(MESSAGES.codes[message.type]), message))];
+  if (message.type === 'append-entries') return encodeAppendEntries(message);
+  const writer = MESSAGES.write(begin(MESSAGES.codes[message.type]), message);
+  if (message.type === 'request-vote') {
+    writer.u64((message.disrupt ? FLAG_DISRUPT : 0n) | (message.preVote ? FLAG_PRE_VOTE : 0n));
   }
+  return [finish(writer)];
 }
 
 function begin(code: number): ByteWriter {
@@ -161,20 +145,9 @@ export function decodeRaftHeader(code: number, header: Uint8Array): RaftHeader {
 }
 
 function decodeMessage(code: number, reader: ByteReader): RaftMessage {
-  if (code === REQUEST_VOTE) return decodeRequestVote(reader);
   const message = MESSAGES.read(code, reader);
-  if (message !== undefined) return message;
-  throw new DecodeError(`raft message type ${code} is not known`);
-}
-
-function decodeRequestVote(reader: ByteReader): RequestVote {
-  const message = {
-    type: 'request-vote',
-    term: reader.safe() as Term,
-    candidate: reader.u64(),
-    lastIndex: reader.safe() as LogIndex,
-    lastTerm: reader.safe() as Term,
-  } as const;
+  if (message === undefined) throw new DecodeError(`raft message type ${code} is not known`);
+  if (message.type !== 'request-vote') return message;
   // Old senders leave this word out.
   const flags = reader.remaining > 0 ? reader.u64() : 0n;
   const disrupt = (flags & FLAG_DISRUPT) !== 0n;
@@ -204,12 +177,6 @@ export interface EntryHeader {
   readonly dataBytes: number;
 }
 
-export function entriesDataBytes(entries: readonly { readonly data: Uint8Array }[]): number {
-  let sum = 0;
-  for (const entry of entries) sum += entry.data.length;
-  return sum;
-}
-
 /** Size of a batch header with `count` entries: the count word and the entry headers. */
 export function batchHeaderBytes(count: number): number {
   return 8 + count * ENTRY_HEADER_BYTES;
@@ -221,7 +188,7 @@ export function writeBatchHeader(writer: ByteWriter, entries: readonly Entry[]):
   for (const { term, type, data } of entries) {
     assert(data.length % 8 === 0 && data.length > 0, 'entry data is not whole words');
     assert(data.length <= 0xffff_fff8, 'entry data is longer than 2^32');
-    writer.safe(term).u32(TYPE_CODES[type]).u32(data.length);
+    writer.safe(term).u32(TYPES.indexOf(type)).u32(data.length);
   }
 }
 
@@ -249,12 +216,6 @@ export function readBatchHeader(reader: ByteReader, countMax: number): EntryHead
     headers.push({ term, type, dataBytes });
   }
   return headers;
-}
-
-export function headersDataBytes(headers: readonly EntryHeader[]): number {
-  let sum = 0;
-  for (const header of headers) sum += header.dataBytes;
-  return sum;
 }
 
 /** Splits `payload`, the concatenated data, into entries without copying. Throws DecodeError unless it fits exactly. */
