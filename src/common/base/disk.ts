@@ -8,6 +8,11 @@ export class DiskError extends Error {
   }
 }
 
+/** For `catch`: a missing file gives undefined, and any other error is thrown again. */
+export function ignoreMissing(error: unknown): undefined {
+  if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
+}
+
 export interface FileInfo {
   readonly name: string;
   readonly sizeBytes: number;

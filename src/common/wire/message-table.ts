@@ -150,6 +150,11 @@ export const REST: Field<Uint8Array> = {
   write: (writer, bytes) => writer.raw(bytes),
   read: (reader) => reader.take(reader.remaining),
 };
+/** A length and that many bytes, which must be whole words. What is read shares memory with the message. */
+export const SIZED_BYTES: Field<Uint8Array> = {
+  write: (writer, bytes) => writer.safe(bytes.length).raw(bytes),
+  read: (reader) => reader.take(reader.safe()),
+};
 /** An integer at the end that older programs neither write nor read. */
 export const INTEGER_IF_ANY: Field<number | undefined> = {
   write: (writer, value) => value !== undefined && writer.safe(value),

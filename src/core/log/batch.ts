@@ -19,6 +19,9 @@ import {
 const CHECKSUM_BYTES = 8;
 /** Offset in a batch of the three unused bytes of its first entry header. */
 const MARK_OFFSET = CHECKSUM_BYTES + 8 + 9;
+/** Offset of the length of the data in an entry header. */
+const LENGTH_OFFSET = 12;
+const BAD_DATA = 'the data of a batch is damaged';
 
 /** Consecutive entries. They become one batch on disk, or several if there are very many. */
 export interface AppendBatch {
@@ -82,12 +85,14 @@ export type FoundBatch =
       readonly end: number;
     }
   /** The header is whole but the data is not: the next batch, if any, begins at `end`. */
-  | { readonly kind: 'bad-data'; readonly end: number }
+  | { readonly kind: 'bad-data'; readonly what: string; readonly end: number }
   | { readonly kind: 'bad-header'; readonly what: string }
   /** The batch is longer than the rest of the file. */
   | { readonly kind: 'past-end'; readonly what: string }
   /** The checksums are right, but the entries are of an unknown kind: a newer version wrote them. */
   | { readonly kind: 'unknown'; readonly what: string };
+
+const PAST_END: FoundBatch = { kind: 'past-end', what: 'a batch runs past the end of the file' };
 
 /** Reads the batch at `offset`. Its entries share memory with `bytes`. Never throws. */
 export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
@@ -102,18 +107,21 @@ export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
   if (reader.u32() !== 0 || low === 0 || low > BATCH_ENTRIES_MAX) return bad('the count is wrong');
   const start = offset + CHECKSUM_BYTES;
   const dataStart = start + batchHeaderBytes(low);
-  const fits =
-    dataStart > bytes.length
-      ? 'past-end'
-      : headersFit(bytes, start + 8, low, bytes.length - dataStart);
-  if (fits === 'bad-length') return bad('the length of an entry is wrong');
-  if (fits === 'past-end') return { kind: fits, what: 'a batch runs past the end of the file' };
+  if (dataStart > bytes.length) return PAST_END;
+  // The lengths are checked before the checksum, which would be too slow for every offset of a damaged segment.
+  let end = dataStart;
+  for (let at = start + 8; at < dataStart; at += ENTRY_HEADER_BYTES) {
+    reader.offset = at + LENGTH_OFFSET;
+    const length = reader.u32();
+    end += length;
+    if (length % 8 !== 0) return bad('the length of an entry is wrong');
+    if (end > bytes.length) return PAST_END;
+  }
   if (crc32(bytes.subarray(start, dataStart)) !== headerSum) return bad('its header is damaged');
   try {
     const headers = readBatchHeader(new ByteReader(bytes, start), BATCH_ENTRIES_MAX);
-    const end = headers.reduce((at, { dataBytes }) => at + dataBytes, dataStart);
     const payload = bytes.subarray(dataStart, end);
-    if (crc32(payload) !== dataSum) return { kind: 'bad-data', end };
+    if (crc32(payload) !== dataSum) return { kind: 'bad-data', what: BAD_DATA, end };
     const mark = markAt(bytes, offset);
     return { kind: 'batch', entries: entriesFromPayload(headers, payload), mark, end };
   } catch (error) {
@@ -125,22 +133,4 @@ export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
 export function markAt(bytes: Uint8Array, offset: number): number {
   const at = offset + MARK_OFFSET;
   return at + 3 > bytes.length ? 0 : bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
-}
-
-/** A quick check before the checksum, cheap enough for every offset of a damaged segment. */
-function headersFit(
-  bytes: Uint8Array,
-  offset: number,
-  count: number,
-  room: number,
-): 'fits' | 'past-end' | 'bad-length' {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let sum = 0;
-  for (let i = 0; i < count; i++) {
-    const length = view.getUint32(offset + i * ENTRY_HEADER_BYTES + 12, true);
-    sum += length;
-    if (length % 8 !== 0) return 'bad-length';
-    if (sum > room) return 'past-end';
-  }
-  return 'fits';
 }

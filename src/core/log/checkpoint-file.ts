@@ -1,21 +1,40 @@
 import {
-  ByteReader,
+  type ByteReader,
   ByteWriter,
   CHECKPOINT_NAME,
-  DecodeError,
   type Disk,
-  LIMITS,
-  logIndex,
   type PlacedDatabase,
-  term,
 } from '../../common/base/index.ts';
-import { crc32All, decodeSnapshotMeta, encodeSnapshotMeta } from '../../common/wire/index.ts';
+import {
+  crc32All,
+  decodeSnapshotMeta,
+  encodeField,
+  encodeSnapshotMeta,
+  format,
+  INDEX,
+  INTEGER,
+  listOf,
+  SIZED_BYTES,
+  struct,
+  TERM,
+  TEXT,
+} from '../../common/wire/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
-import type { CommittedPosition } from './commit-file.ts';
+import { type CommittedPosition, POSITION_FIELDS } from './commit-file.ts';
+import { decodeRecord } from './record-file.ts';
 import type { TermChange } from './term-history.ts';
 import { readWhole, writeTemporary } from './whole-file.ts';
 
-const FORMAT = 1;
+/** Places and checksums of each database follow, then the checksum of the file. */
+const HEAD = struct({
+  format: format('checkpoint', 1),
+  index: INDEX,
+  term: TERM,
+  members: SIZED_BYTES,
+  committed: struct(POSITION_FIELDS),
+  terms: listOf(struct({ index: INTEGER, term: INTEGER })),
+  sizes: listOf(struct({ name: TEXT, pages: INTEGER })),
+});
 
 /** A state of all databases whose pages are in the page file, and what a start must know of the log before it. */
 export interface Checkpoint {
@@ -31,15 +50,9 @@ export interface Checkpoint {
 /** Writes a checkpoint under a temporary name, for `publish`. The pages that it names must be durable. */
 export async function writeCheckpoint(disk: Disk, checkpoint: Checkpoint): Promise<void> {
   const { state, committed, terms, databases } = checkpoint;
-  const head = new ByteWriter().safe(FORMAT).safe(state.index).safe(state.term);
   const members = encodeSnapshotMeta(state);
-  head.safe(members.length).raw(members);
-  head.safe(committed.index).safe(committed.term).safe(committed.checksum);
-  head.safe(terms.length);
-  for (const change of terms) head.safe(change.index).safe(change.term);
-  head.safe(databases.length);
-  for (const { name, places } of databases) head.text(name).safe(places.length);
-  const chunks = [head.finish()];
+  const sizes = databases.map(({ name, places }) => ({ name, pages: places.length }));
+  const chunks = [encodeField(HEAD, { ...state, members, committed, terms, sizes })];
   for (const { places, checksums } of databases) {
     chunks.push(new Uint8Array(places.buffer), new Uint8Array(checksums.buffer));
   }
@@ -52,38 +65,17 @@ export async function loadCheckpoint(
   disk: Disk,
   sizes: ReadonlyMap<string, number>,
 ): Promise<Checkpoint | undefined> {
-  const size = sizes.get(CHECKPOINT_NAME);
-  if (size === undefined) return undefined;
-  const bytes = await readWhole(disk, CHECKPOINT_NAME, size);
-  const content = bytes.subarray(0, -8);
-  try {
-    const checksum = new ByteReader(bytes, content.length).safe();
-    return crc32All([content]) === checksum ? decode(content) : undefined;
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  const sizeBytes = sizes.get(CHECKPOINT_NAME);
+  if (sizeBytes === undefined) return undefined;
+  return decodeRecord({ read }, await readWhole(disk, { name: CHECKPOINT_NAME, sizeBytes }));
 }
 
-function decode(content: Uint8Array): Checkpoint | undefined {
-  const reader = new ByteReader(content);
-  if (reader.safe() !== FORMAT) return undefined;
-  const [index, lastTerm] = [reader.safe(), reader.safe()];
-  const members = decodeSnapshotMeta(reader.take(reader.safe()));
-  const state = { ...members, index: logIndex(index), term: term(lastTerm) };
-  const committed = { index: reader.safe(), term: reader.safe(), checksum: reader.safe() };
-  const terms = Array.from({ length: reader.safe() }, () => ({
-    index: reader.safe(),
-    term: reader.safe(),
-  }));
-  const sizes = Array.from({ length: reader.safe() }, () => ({
-    name: reader.text(),
-    pages: Math.min(reader.safe(), LIMITS.databasePages),
-  }));
+function read(reader: ByteReader): Checkpoint {
+  const { index, term, members, committed, terms, sizes } = HEAD.read(reader);
   const databases = sizes.map(({ name, pages }) => ({
     name,
     places: new Int32Array(reader.take(4 * pages).slice().buffer),
     checksums: new Uint32Array(reader.take(4 * pages).slice().buffer),
   }));
-  return { state, committed, terms, databases };
+  return { state: { ...decodeSnapshotMeta(members), index, term }, committed, terms, databases };
 }

@@ -1,9 +1,15 @@
-import type { Disk, Entry } from '../../common/base/index.ts';
-import { crc32, INTEGER, struct } from '../../common/wire/index.ts';
-import { format, readRecord, writeRecord } from './record-file.ts';
+import type { Entry } from '../../common/base/index.ts';
+import { crc32, format, INTEGER, struct, type Values } from '../../common/wire/index.ts';
+import { RecordFile } from './record-file.ts';
 
-export const COMMIT_NAME = 'quorate-commit';
-const RECORD = struct({ format: format(1), index: INTEGER, term: INTEGER, checksum: INTEGER });
+export const POSITION_FIELDS = { index: INTEGER, term: INTEGER, checksum: INTEGER };
+const RECORD = struct({ format: format('commit', 1), ...POSITION_FIELDS });
+
+/**
+ * Says how far the log was committed some time ago. Without it a starting node knows only its snapshot to be committed
+ * until it hears a leader, and its local reads would be old.
+ */
+export const COMMIT_FILE = new RecordFile('quorate-commit', RECORD);
 
 /** The newest entry that is certainly committed, and with it all entries before. */
 export interface CommittedEntry {
@@ -12,27 +18,10 @@ export interface CommittedEntry {
 }
 
 /** Position of a committed entry, as the file has it. */
-export interface CommittedPosition {
-  readonly index: number;
-  readonly term: number;
-  readonly checksum: number;
-}
-
-/**
- * Stores from time to time how far the log is committed. Otherwise a starting node knows only its snapshot to be
- * committed until it hears a leader, and its local reads would be old.
- */
-export function storeCommit(disk: Disk, committed: CommittedEntry): Promise<void> {
-  return writeRecord(disk, COMMIT_NAME, RECORD, positionOf(committed));
-}
+export type CommittedPosition = Values<typeof POSITION_FIELDS>;
 
 export function positionOf({ index, entry }: CommittedEntry): CommittedPosition {
   return { index, term: entry.term, checksum: crc32(entry.data) };
-}
-
-/** Returns what `storeCommit` has stored last; undefined if the directory has nothing. Throws DiskError. */
-export function loadCommit(disk: Disk): Promise<CommittedPosition | undefined> {
-  return readRecord(disk, COMMIT_NAME, RECORD);
 }
 
 /**

@@ -4,10 +4,11 @@ import {
   DiskError,
   type DiskFile,
   type FileInfo,
+  ignoreMissing,
   type OpenMode,
 } from '../../common/base/index.ts';
-import { type DirectoryListing, sortListing } from './file-names.ts';
-import { FLOOR_NAME } from './floor-file.ts';
+import { type DirectoryListing, sortListing, totalBytes } from './file-names.ts';
+import { FLOOR_FILE } from './floor-file.ts';
 import { withFile } from './whole-file.ts';
 
 /** Small files, which may be replaced or written in place. Other files of the directory are ignored. */
@@ -52,12 +53,10 @@ export class DirectoryPicture implements Disk {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const picture = new DirectoryPicture(disk.path);
       try {
-        if (await picture.#fill(disk)) return picture;
+        if (await picture.#fill(disk).catch(ignoreMissing)) return picture;
       } catch (error) {
-        if (!(error instanceof DiskError && error.code === 'ENOENT')) {
-          await picture.close();
-          throw error;
-        }
+        await picture.close();
+        throw error;
       }
       await picture.close();
     }
@@ -79,8 +78,7 @@ export class DirectoryPicture implements Disk {
 
   /** Length of the files that stay open: closed segments, snapshots and the checkpoint. */
   get openBytes(): number {
-    const open = this.#files.filter(({ name }) => this.#open.has(name));
-    return open.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    return totalBytes(this.#files.filter(({ name }) => this.#open.has(name)));
   }
 
   list(): Promise<FileInfo[]> {
@@ -90,7 +88,7 @@ export class DirectoryPicture implements Disk {
   async open(name: string, mode: OpenMode): Promise<DiskFile> {
     const content = this.#contents.get(name);
     if (mode !== 'read') return refuse();
-    if (content !== undefined) return { ...READ_ONLY, ...inMemory(content) };
+    if (content !== undefined) return inMemory(content);
     const file = this.#open.get(name);
     if (file === undefined) throw new DiskError('ENOENT', `${this.path}/${name} was not read`);
     // The file is closed with the picture.
@@ -113,14 +111,13 @@ export class DirectoryPicture implements Disk {
   }
 }
 
-function inMemory(content: Uint8Array): Pick<DiskFile, 'read'> {
-  return {
-    read: (offset, target) => {
-      const part = content.subarray(offset, offset + target.length);
-      target.set(part);
-      return Promise.resolve(part.length);
-    },
+function inMemory(content: Uint8Array): DiskFile {
+  const read = async (offset: number, target: Uint8Array): Promise<number> => {
+    const part = content.subarray(offset, offset + target.length);
+    target.set(part);
+    return part.length;
   };
+  return { ...READ_ONLY, read };
 }
 
 /**
@@ -130,8 +127,8 @@ function inMemory(content: Uint8Array): Pick<DiskFile, 'read'> {
 function inPlace(files: readonly FileInfo[], listing: DirectoryListing): FileInfo[] {
   const small = files.filter(({ name, sizeBytes }) => SMALL.test(name) && sizeBytes <= SMALL_BYTES);
   const metadata = small.filter(({ name }) => /^metadata[12]$/.test(name));
-  const others = small.filter((file) => file.name !== FLOOR_NAME && !metadata.includes(file));
-  const floor = small.filter(({ name }) => name === FLOOR_NAME);
+  const others = small.filter((file) => file.name !== FLOOR_FILE.name && !metadata.includes(file));
+  const floor = small.filter(({ name }) => name === FLOOR_FILE.name);
   return [...others, ...floor, ...metadata, ...listing.open.toReversed()];
 }
 

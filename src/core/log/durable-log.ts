@@ -10,11 +10,12 @@ import {
 } from '../../common/base/index.ts';
 import type { Metadata } from '../../common/wire/index.ts';
 import type { PersistOperation, SnapshotInfo } from '../raft/index.ts';
-import { type CommittedEntry, positionOf, storeCommit } from './commit-file.ts';
+import { COMMIT_FILE, type CommittedEntry, positionOf } from './commit-file.ts';
 import type { CountingDisk, DiskCounters } from './counting-disk.ts';
 import { EntryReader } from './entry-reader.ts';
-import { diskFailure, isFull, neverFull, reported } from './errors.ts';
-import { FloorFile } from './floor-file.ts';
+import { diskFailure, ignoreFull, isFull, neverFull, reported } from './errors.ts';
+import { totalBytes } from './file-names.ts';
+import { DurableFloor } from './floor-file.ts';
 import type { LoadedDirectory } from './load-directory.ts';
 import { storeMetadata } from './metadata-file.ts';
 import type { PageFile } from './page-file.ts';
@@ -22,7 +23,6 @@ import { PersistQueue } from './persist-queue.ts';
 import { SegmentWriter } from './segment-writer.ts';
 import type { SnapshotContent, TakeMemory } from './snapshot-reader.ts';
 import { type SnapshotFileWriter, SnapshotStore } from './snapshot-store.ts';
-import { TermHistory } from './term-history.ts';
 import { withRoom } from './whole-file.ts';
 
 /** The durable floor is written again after this many bytes. */
@@ -62,7 +62,7 @@ export class DurableLog {
   readonly #disk: CountingDisk;
   /** The durable term and vote; version 0 = nothing was ever written. */
   #metadata: Metadata;
-  readonly #floor: FloorFile;
+  readonly #floor: DurableFloor;
   readonly #segments: SegmentWriter;
   readonly #entries: EntryReader;
   readonly #snapshots: SnapshotStore;
@@ -99,11 +99,9 @@ export class DurableLog {
     this.#lock = lock;
     this.pages = loaded.pages;
     this.#metadata = loaded.metadata;
-    this.#floor = new FloorFile(disk, loaded.floor);
+    this.#floor = new DurableFloor(disk, loaded.floor);
     this.#isDoubted = loaded.quarantined;
-    const terms = new TermHistory(loaded.firstIndex - 1, startTerm(loaded));
-    terms.append(loaded.firstIndex, loaded.entries);
-    this.#segments = new SegmentWriter(disk, segmentBytes, loaded.closed, loaded.lastIndex, terms);
+    this.#segments = new SegmentWriter(disk, segmentBytes, loaded);
     this.#entries = new EntryReader(disk, this.#segments);
     this.#snapshots = new SnapshotStore(disk, loaded);
     this.#queue = new PersistQueue(this.#segments, disk.counters, {
@@ -124,11 +122,11 @@ export class DurableLog {
 
   statistics(): LogStatistics {
     const { closed, openBytes, entriesWritten } = this.#segments;
-    const closedBytes = closed.reduce((sum, each) => sum + each.sizeBytes, 0);
+    const snapshots = this.#snapshots.stored.map(({ file }) => file);
     return {
-      bytes: closedBytes + openBytes + this.#snapshots.bytes,
+      bytes: totalBytes(closed) + openBytes + totalBytes(snapshots),
       closedSegments: closed.length,
-      snapshots: this.#snapshots.count,
+      snapshots: snapshots.length,
       snapshotIndex: this.#snapshots.newest?.index ?? 0,
       checkpointIndex: this.pages.checkpointIndex,
       entriesWritten,
@@ -140,10 +138,8 @@ export class DurableLog {
   /** Returns roughly how many bytes of the log lie between the newest snapshot and `index`. */
   bytesSinceSnapshot(index: number): number {
     const from = this.#snapshots.newest?.index ?? 0;
-    const between = this.#segments.closed.filter(
-      ({ first, last }) => first > from && last <= index,
-    );
-    return between.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const { closed } = this.#segments;
+    return totalBytes(closed.filter(({ first, last }) => first > from && last <= index));
   }
 
   /** After DISK_FULL: whether there is room again. */
@@ -226,11 +222,7 @@ export class DurableLog {
   async makeRoom(): Promise<boolean> {
     this.#queue.checkUsable();
     if (!(await this.#snapshots.verifyNewest())) return false;
-    let removed = false;
-    await this.#queue.control(async () => {
-      removed = await this.#removeSuperseded();
-    });
-    return removed;
+    return await this.#queue.control(() => this.#removeSuperseded());
   }
 
   /** Throws SNAPSHOT_NOT_FOUND if a newer snapshot has replaced this one. `take` allocates the memory of the chunks. */
@@ -284,9 +276,7 @@ export class DurableLog {
       else {
         await this.#segments.close();
         // The log can be closed properly without these extras.
-        await this.#writeExtras().catch((error: unknown) => {
-          if (!isFull(error)) throw error;
-        });
+        await this.#writeExtras().catch(ignoreFull);
       }
     } catch (error) {
       await this.#segments.abandon();
@@ -335,12 +325,7 @@ export class DurableLog {
 
   /** Removes the older snapshot before the prepared segments, since it is about as large as the new one. */
   async #makeRoomForSnapshot(): Promise<boolean> {
-    if (await this.makeRoom()) return true;
-    let released = false;
-    await this.#queue.control(async () => {
-      released = await this.#segments.pool.hold();
-    });
-    return released;
+    return (await this.makeRoom()) || (await this.#queue.control(() => this.#segments.pool.hold()));
   }
 
   async #removeSuperseded(): Promise<boolean> {
@@ -362,9 +347,8 @@ export class DurableLog {
   }
 
   async #replaceLog(info: SnapshotInfo, file: SnapshotFileWriter): Promise<void> {
-    const { index, term: lastTerm } = info;
     await this.#snapshots.store(file);
-    await this.#segments.reset(index, lastTerm);
+    await this.#segments.reset(info.index, info.term);
     this.#isDoubted = false;
     await this.#snapshots.removeOld();
     this.#queue.full = false;
@@ -407,9 +391,7 @@ export class DurableLog {
    */
   async rememberVote(): Promise<void> {
     if (this.#floor.vouchesFor(this.#metadata.version)) return;
-    await this.#writeFloor().catch((error: unknown) => {
-      if (!isFull(error)) throw error;
-    });
+    await this.#writeFloor().catch(ignoreFull);
   }
 
   async #writeExtrasIfPossible(): Promise<void> {
@@ -438,7 +420,7 @@ export class DurableLog {
   async #writeCommitted(): Promise<void> {
     const committed = this.#unnoted;
     if (committed === undefined) return;
-    await storeCommit(this.#disk, committed);
+    await COMMIT_FILE.store(this.#disk, positionOf(committed));
     this.#committedOnDisk = committed.index;
   }
 
@@ -454,10 +436,4 @@ export class DurableLog {
     await this.#floor.write({ index, term: terms.at(lastIndex), metadata: this.#metadata });
     this.#queue.extrasAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;
   }
-}
-
-/** Returns the term of the position before the first entry, as far as it is known. */
-function startTerm(loaded: LoadedDirectory): number {
-  if (loaded.firstIndex === 1) return 0;
-  return loaded.entries[0]?.term ?? loaded.lastTerm;
 }

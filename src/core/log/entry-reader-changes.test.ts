@@ -49,7 +49,9 @@ test('entries can be read while their segment gets its final name', async () => 
   const log = await opened(slow);
   await log.bootstrap(CONFIGURATION);
   for (let i = 2; i < 7; i++) await append(log, i, entry(1, 1_000));
-  while (held === undefined) await new Promise((resolve) => setImmediate(resolve));
+  // After a whole turn the log has seen the end of the renaming, and waits for the sync.
+  do await new Promise((resolve) => setImmediate(resolve));
+  while (held === undefined);
   const read = await log.readEntries(2, 2, EVERYTHING);
   release();
   await log.close();

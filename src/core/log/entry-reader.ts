@@ -1,7 +1,6 @@
 import { type Disk, DiskError, type Entry } from '../../common/base/index.ts';
-import { scanClosedSegment } from './segment-scan.ts';
-import type { HeldSegment, SegmentWriter } from './segment-writer.ts';
-import { readWhole } from './whole-file.ts';
+import { readClosedSegment } from './segment-scan.ts';
+import type { SegmentWriter } from './segment-writer.ts';
 
 /** A segment may get its final name after it was found and before it is opened. */
 const ATTEMPTS = 3;
@@ -54,22 +53,16 @@ export class EntryReader {
       const segment = this.#segments.find(index);
       if (segment === undefined) return undefined;
       try {
-        return await this.#load(segment);
+        const { cuts } = this.#segments;
+        const entries = await readClosedSegment(this.#disk, segment);
+        const loaded = { cuts, first: segment.first, entries };
+        if (segment.isClosed) this.#kept = loaded;
+        return loaded;
       } catch (error) {
         const isRenamed = error instanceof DiskError && error.code === 'ENOENT';
         if (!isRenamed || attempt === ATTEMPTS) throw error;
         await this.#segments.renamed();
       }
     }
-  }
-
-  async #load({ name, first, last, sizeBytes, isClosed }: HeldSegment): Promise<LoadedSegment> {
-    const { cuts } = this.#segments;
-    const bytes = await readWhole(this.#disk, name, sizeBytes);
-    const place = { directory: this.#disk.path, file: name };
-    const { entries } = scanClosedSegment(bytes, first, last, place);
-    const loaded = { cuts, first, entries };
-    if (isClosed) this.#kept = loaded;
-    return loaded;
   }
 }

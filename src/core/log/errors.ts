@@ -1,4 +1,9 @@
-import { DiskError, QuorateError, REPLACEMENT_ADVICE } from '../../common/base/index.ts';
+import {
+  DecodeError,
+  DiskError,
+  QuorateError,
+  REPLACEMENT_ADVICE,
+} from '../../common/base/index.ts';
 
 const ADVICE =
   `Nothing was changed. ${REPLACEMENT_ADVICE}. A single node can continue from its newest backup, in a new directory (quorate restore). ` +
@@ -26,6 +31,24 @@ export function formatUnsupported(place: DamagePlace, what: string): QuorateErro
     `${place.directory}/${place.file} cannot be read: ${what}. It was written by a newer version; ` +
       'nothing was changed. Start that version on this directory.',
   );
+}
+
+/** Decodes a file that begins with the format word 1. Throws LOG_DAMAGED or FORMAT_UNSUPPORTED. */
+export function decodeFile<T>(
+  place: DamagePlace,
+  bytes: Uint8Array,
+  decode: (bytes: Uint8Array) => T,
+  affected: string,
+): T {
+  // Small numbers are formats of other versions. Larger ones are damage.
+  if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
+    throw formatUnsupported(place, `its format is ${bytes[0]}`);
+  }
+  try {
+    return decode(bytes);
+  } catch (error) {
+    throw error instanceof DecodeError ? logDamaged(place, error.message, affected) : error;
+  }
 }
 
 /** Returns what users see for a DiskError: DISK_FULL (retryable), DIRECTORY_LOCKED or DISK_FAILED. Others stay. */
@@ -56,6 +79,11 @@ export async function reported<T>(operation: Promise<T>, doing: string): Promise
 export function isFull(error: unknown): boolean {
   if (error instanceof DiskError) return error.code === 'ENOSPC' || error.code === 'EDQUOT';
   return error instanceof QuorateError && error.code === 'DISK_FULL';
+}
+
+/** For `catch`, where the log can continue without a write: any failure but a full disk is thrown again. */
+export function ignoreFull(error: unknown): undefined {
+  if (!isFull(error)) throw error;
 }
 
 /** Waits for a sync that must not be tried again. After a full disk the data may be lost, which counts as a failure. */

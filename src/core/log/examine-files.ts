@@ -1,6 +1,6 @@
 import { type Disk, DiskError, QuorateError } from '../../common/base/index.ts';
 import type { DirectoryListing } from './file-names.ts';
-import { scanClosedSegment, scanOpenSegment } from './segment-scan.ts';
+import { readClosedSegment, scanOpenSegment } from './segment-scan.ts';
 import { loadSnapshotInfo, verifySnapshot } from './snapshot-reader.ts';
 import { readWhole } from './whole-file.ts';
 
@@ -21,19 +21,15 @@ export async function examineSegments(
   after: number,
 ): Promise<ExaminedFile[]> {
   const found: ExaminedFile[] = [];
-  for (const { name, first, last, sizeBytes } of listing.closed) {
-    const problem = await problemOf(async () => {
-      const bytes = await readWhole(disk, name, sizeBytes);
-      scanClosedSegment(bytes, first, last, { directory: disk.path, file: name });
-    });
-    found.push({ name, first, last, sizeBytes, problem });
+  for (const segment of listing.closed) {
+    found.push({ ...segment, problem: await problemOf(() => readClosedSegment(disk, segment)) });
   }
   // The name of an open segment does not say where it begins.
   let next = (listing.closed.at(-1)?.last ?? after) + 1;
   for (const { name, sizeBytes } of listing.open) {
     let count = 0;
     const problem = await problemOf(async () => {
-      const bytes = await readWhole(disk, name, sizeBytes);
+      const bytes = await readWhole(disk, { name, sizeBytes });
       count = scanOpenSegment(bytes, next, { directory: disk.path, file: name }).entries.length;
     });
     const range = count === 0 ? { first: 0, last: 0 } : { first: next, last: next + count - 1 };
@@ -61,7 +57,7 @@ export async function examineSnapshots(
   return found;
 }
 
-async function problemOf(read: () => Promise<void>): Promise<string | undefined> {
+async function problemOf(read: () => Promise<unknown>): Promise<string | undefined> {
   try {
     await read();
     return undefined;

@@ -2,34 +2,27 @@ import type { FileInfo } from '../../common/base/index.ts';
 
 const SEGMENT = /^(\d{16})-(\d{16})$/;
 const OPEN = /^open-(\d{1,15})$/;
-const SNAPSHOT = /^snapshot-(\d{1,16})-(\d{1,16})-(\d{1,20})$/;
+const SNAPSHOT = /^(snapshot-(\d{1,16})-(\d{1,16})-(\d{1,20}))(?:\.meta)?$/;
 const NAME_LENGTH_MAX = 127;
 
 /** Prefix of incomplete files, which a start removes. */
 export const TEMPORARY_PREFIX = 'tmp-';
 
 /** A closed segment. Its name says which entries it has. */
-export interface ClosedSegment {
-  readonly name: string;
+export interface ClosedSegment extends FileInfo {
   readonly first: number;
   readonly last: number;
-  readonly sizeBytes: number;
 }
 
-export interface OpenSegmentFile {
-  readonly name: string;
+export interface OpenSegmentFile extends FileInfo {
   readonly counter: number;
-  readonly sizeBytes: number;
 }
 
-/** A pair of snapshot files: the data, and its metadata under `snapshotMetaName`. */
-export interface SnapshotFile {
-  readonly name: string;
+/** A pair of snapshot files: the data, and its metadata under `snapshotMetaName`. Empty data is unusable. */
+export interface SnapshotFile extends FileInfo {
   readonly term: number;
   readonly index: number;
   readonly timestamp: bigint;
-  /** Length of the data file. If it is 0, the snapshot is unusable. */
-  readonly sizeBytes: number;
 }
 
 /** The files of a data directory by kind (disk-format.md §1). Files with unknown names are not listed. */
@@ -61,6 +54,10 @@ export function snapshotMetaName(name: string): string {
   return `${name}.meta`;
 }
 
+export function totalBytes(files: readonly FileInfo[]): number {
+  return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
 export function sortListing(files: readonly FileInfo[]): DirectoryListing {
   const sizes = new Map<string, number>();
   for (const file of files) {
@@ -74,39 +71,26 @@ export function sortListing(files: readonly FileInfo[]): DirectoryListing {
   for (const [name, sizeBytes] of sizes) {
     const segment = SEGMENT.exec(name);
     const openMatch = OPEN.exec(name);
+    const snapshot = SNAPSHOT.exec(name);
     if (name.startsWith(TEMPORARY_PREFIX)) leftovers.push(name);
     else if (segment) {
       const [first, last] = [Number(segment[1]), Number(segment[2])];
       if (first < 1 || last < first || !Number.isSafeInteger(last)) impossible.push(name);
       else closed.push({ name, first, last, sizeBytes });
     } else if (openMatch) open.push({ name, counter: Number(openMatch[1]), sizeBytes });
-    else if (name.startsWith('snapshot-')) sortSnapshot(name, sizeBytes);
+    else if (snapshot) {
+      const [data, term, index] = [snapshot[1], Number(snapshot[2]), Number(snapshot[3])];
+      if (!sizes.has(data) || !sizes.has(snapshotMetaName(data))) leftovers.push(name);
+      else if (name !== data) continue;
+      else if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index)) impossible.push(name);
+      else snapshots.push({ name, term, index, timestamp: BigInt(snapshot[4]), sizeBytes });
+    }
   }
   closed.sort((a, b) => a.first - b.first || a.last - b.last);
   open.sort((a, b) => a.counter - b.counter);
-  snapshots.sort(compareSnapshots);
+  // The order of their age (disk-format.md §6.1).
+  snapshots.sort(
+    (a, b) => a.term - b.term || a.index - b.index || Number(a.timestamp - b.timestamp),
+  );
   return { closed, open, snapshots, leftovers, impossible, sizes };
-
-  function sortSnapshot(name: string, sizeBytes: number): void {
-    const data = name.endsWith('.meta') ? name.slice(0, -'.meta'.length) : name;
-    const match = SNAPSHOT.exec(data);
-    if (!match) return;
-    if (!sizes.has(data) || !sizes.has(snapshotMetaName(data))) leftovers.push(name);
-    else if (name === data) {
-      const [term, index] = [Number(match[1]), Number(match[2])];
-      const timestamp = BigInt(match[3] ?? 0);
-      if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index)) {
-        impossible.push(name);
-        return;
-      }
-      snapshots.push({ name, term, index, timestamp, sizeBytes });
-    }
-  }
-}
-
-/** Compares the age of snapshots: by term, index, timestamp (disk-format.md §6.1). */
-function compareSnapshots(a: SnapshotFile, b: SnapshotFile): number {
-  if (a.term !== b.term) return a.term - b.term;
-  if (a.index !== b.index) return a.index - b.index;
-  return a.timestamp < b.timestamp ? -1 : a.timestamp > b.timestamp ? 1 : 0;
 }

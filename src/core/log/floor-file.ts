@@ -1,28 +1,27 @@
 import type { Disk } from '../../common/base/index.ts';
-import { INTEGER, METADATA_FIELDS, type Metadata, struct } from '../../common/wire/index.ts';
-import { format, readRecord, writeRecord } from './record-file.ts';
+import { format, INTEGER, METADATA_FIELDS, struct, type Values } from '../../common/wire/index.ts';
+import { RecordFile } from './record-file.ts';
 
-export const FLOOR_NAME = 'quorate-floor';
-const RECORD = struct({
-  format: format(2),
+const FIELDS = {
+  format: format('floor', 2),
   index: INTEGER,
   term: INTEGER,
+  /**
+   * The metadata that was durable then, whose own files have no checksum. The floor counts only for this version of it:
+   * a C node that truncates the log raises the version.
+   */
   metadata: struct(METADATA_FIELDS),
-});
+};
+export const FLOOR_FILE = new RecordFile('quorate-floor', struct(FIELDS));
 
 /** A durable log position. A log that ends before it has lost entries (M15). */
-export interface Floor {
-  readonly index: number;
-  readonly term: number;
-  /** The floor counts only for this version of the metadata. A C node that truncates the log raises the version. */
-  readonly metadata: Metadata;
-}
+export type Floor = Values<typeof FIELDS>;
 
 /**
  * The durable floor: a recent position up to which the log was durable. It is written often enough to notice lost
  * entries, and too seldom to cost anything. C nodes ignore it.
  */
-export class FloorFile {
+export class DurableFloor {
   readonly #disk: Disk;
   current: Floor | undefined;
   /** Version of the metadata in the last complete write; -1 while it is unknown. */
@@ -43,7 +42,7 @@ export class FloorFile {
     // Until the write ends, either of the two may be on disk, so the higher one is remembered.
     if ((this.current?.index ?? 0) < floor.index) this.current = floor;
     this.#vouched = -1;
-    await writeRecord(this.#disk, FLOOR_NAME, RECORD, floor);
+    await FLOOR_FILE.store(this.#disk, floor);
     this.current = floor;
     this.#vouched = floor.metadata.version;
   }
@@ -52,9 +51,4 @@ export class FloorFile {
   async lower(end: Floor): Promise<void> {
     if (this.current !== undefined && this.current.index > end.index) await this.write(end);
   }
-}
-
-/** Returns the floor of a directory; undefined if there is none that can be read. Throws DiskError. */
-export function loadFloor(disk: Disk): Promise<Floor | undefined> {
-  return readRecord(disk, FLOOR_NAME, RECORD);
 }

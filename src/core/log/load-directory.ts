@@ -3,6 +3,7 @@ import {
   CHECKPOINT_NAME,
   type Disk,
   type Entry,
+  type FileInfo,
   type LogIndex,
   logIndex,
   must,
@@ -14,7 +15,7 @@ import {
 import { isKnownCommand } from '../../common/wire/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
 import { type Checkpoint, loadCheckpoint } from './checkpoint-file.ts';
-import { COMMIT_NAME, type CommittedPosition, isCommitted, loadCommit } from './commit-file.ts';
+import { COMMIT_FILE, type CommittedPosition, isCommitted } from './commit-file.ts';
 import { logDamaged } from './errors.ts';
 import {
   type ClosedSegment,
@@ -23,8 +24,9 @@ import {
   type OpenSegmentFile,
   type SnapshotFile,
   sortListing,
+  totalBytes,
 } from './file-names.ts';
-import { FLOOR_NAME, type Floor, loadFloor } from './floor-file.ts';
+import { FLOOR_FILE, type Floor } from './floor-file.ts';
 import { MEMBERS_NAME } from './members-file.ts';
 import { checkAgainstFloor, type LoadedMetadata, loadMetadata } from './metadata-file.ts';
 import { PageFile } from './page-file.ts';
@@ -36,8 +38,8 @@ import {
   type StoredSnapshot,
   verifySnapshot,
 } from './snapshot-reader.ts';
-import { START_NAME } from './start-file.ts';
-import { readSparse, readWhole } from './whole-file.ts';
+import { START_FILE } from './start-file.ts';
+import { prefetch, readSparse, readWhole } from './whole-file.ts';
 
 const NO_DATA = new Uint8Array(0);
 
@@ -83,15 +85,15 @@ export interface LoadedDirectory extends Recovered {
 
 /** Changes that make the directory equal to what was loaded. A crash or a snapshot explains each of them. */
 export interface Cleanup {
-  readonly leftovers: readonly string[];
+  readonly leftovers: string[];
   /** To be removed in this order, each durably before the next, so that the rest is always a beginning of the log. */
-  readonly segments: readonly string[];
-  /** Closed segments whose truncation was undone by a crash. */
-  readonly shorten: readonly ClosedSegment[];
+  readonly segments: string[];
+  /** Closed segments whose truncation was undone by a crash, with the length that they should have. */
+  shorten: ClosedSegment[];
   /** Open segments that have entries. A start turns them into closed ones (L2). */
-  readonly close: readonly { readonly name: string; readonly closed: ClosedSegment }[];
+  close: { readonly name: string; readonly closed: ClosedSegment }[];
   /** Files written in place. The last process may not have seen its last write end, so they are made durable now. */
-  readonly rewrite: readonly { readonly name: string; readonly sizeBytes: number }[];
+  rewrite: FileInfo[];
 }
 
 /**
@@ -153,26 +155,28 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
     throw logDamaged({ directory: disk.path, file }, 'its name is invalid', 'its content');
   }
   const metadata = await loadMetadata(disk, listing.sizes);
-  const floor = await loadFloor(disk);
+  const floor = await FLOOR_FILE.load(disk);
   if (floor !== undefined) checkAgainstFloor(disk, metadata, floor.metadata);
   const mayLeave = sink !== undefined && sink.segment === undefined && metadata.version > 0;
-  const log = new LogLoader(source, await loadCommit(disk), mayLeave);
-  const { notes, leftovers } = log;
-  if (floor === undefined && listing.sizes.has(FLOOR_NAME)) {
-    notes.push(`${FLOOR_NAME} cannot be read, so a missing part of the log would not be noticed`);
+  const log = new LogLoader(source, await COMMIT_FILE.load(disk), mayLeave);
+  const { notes, cleanup } = log;
+  if (floor === undefined && listing.sizes.has(FLOOR_FILE.name)) {
+    notes.push(
+      `${FLOOR_FILE.name} cannot be read, so a missing part of the log would not be noticed`,
+    );
   }
   const snapshots = await log.loadSnapshots();
   const snapshot = snapshots.at(-1);
   await log.loadSegments(snapshot);
   const isRecovered = endsWithRecovery(listing, log);
   // The file may be that of another member, since dqlite's recovery tool is used by copying directories.
-  if (isRecovered) leftovers.push(START_NAME);
+  if (isRecovered) cleanup.leftovers.push(START_FILE.name);
   const wasReplaced = isRecovered && metadata.version === 0;
   if (wasReplaced && floor !== undefined) {
     notes.push(
       'this log comes from a recovery with new members (.reconfigure of dqlite): earlier acknowledgements of this node no longer count',
     );
-    leftovers.push(FLOOR_NAME, MEMBERS_NAME, COMMIT_NAME, CHECKPOINT_NAME);
+    cleanup.leftovers.push(FLOOR_FILE.name, MEMBERS_NAME, COMMIT_FILE.name, CHECKPOINT_NAME);
   }
   const { firstIndex, lastIndex, lastTerm, entries } = log;
   const isUsable = log.isProven && !wasReplaced;
@@ -180,7 +184,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const floorInForce = wasReplaced ? undefined : floor;
   const doubt = metadata.doubt ?? floorDoubt(floorInForce, metadata.version, log);
   if (doubt !== undefined) notes.push(`quarantined: ${doubt}`);
-  const rewrite = ['metadata1', 'metadata2', ...(wasReplaced ? [] : [FLOOR_NAME])]
+  cleanup.rewrite = ['metadata1', 'metadata2', ...(wasReplaced ? [] : [FLOOR_FILE.name])]
     .map((name) => ({ name, sizeBytes: listing.sizes.get(name) ?? 0 }))
     .filter(({ sizeBytes }) => sizeBytes > 0);
   return {
@@ -203,7 +207,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
     quarantined: doubt !== undefined,
     quarantineReason: doubt,
     notes,
-    cleanup: { ...log.cleanup, leftovers, rewrite },
+    cleanup,
   };
 }
 
@@ -249,7 +253,7 @@ function floorDoubt(
 /** Reads snapshots, then segments, and collects what must be cleaned up. */
 class LogLoader {
   readonly notes: string[] = [];
-  readonly leftovers: string[];
+  readonly cleanup: Cleanup;
   readonly unusableSnapshots: SnapshotFile[] = [];
   firstIndex = 1;
   lastTerm = 0;
@@ -266,9 +270,6 @@ class LogLoader {
   /** Committed commands need not stay in memory, because the state machine reads them again. */
   readonly #mayLeave: boolean;
   readonly #left: ClosedSegment[] = [];
-  readonly #remove: string[] = [];
-  readonly #shorten: ClosedSegment[] = [];
-  #close: Cleanup['close'] = [];
   /** The newest unusable snapshot. The log must reach it. */
   #lostSnapshot: { readonly file: SnapshotFile; readonly error: unknown } | undefined;
 
@@ -276,17 +277,12 @@ class LogLoader {
     this.#source = source;
     this.#noted = noted;
     this.#mayLeave = mayLeave;
-    this.leftovers = [...source.listing.leftovers];
+    const leftovers = [...source.listing.leftovers];
+    this.cleanup = { leftovers, segments: [], shorten: [], close: [], rewrite: [] };
   }
 
   get lastIndex(): number {
     return this.firstIndex + this.entries.length - 1;
-  }
-
-  get cleanup(): Pick<Cleanup, 'segments' | 'shorten' | 'close'> {
-    const kept = new Set(this.closed.map(({ name }) => name));
-    const shorten = this.#shorten.filter(({ name }) => kept.has(name));
-    return { segments: this.#remove, shorten, close: this.#close };
   }
 
   /** Returns the usable snapshots, newest last. Only the newest usable one is read to its end. */
@@ -320,35 +316,43 @@ class LogLoader {
     const unread = this.#unread(contiguous);
     for (const segment of unread) this.#addUnread(segment);
     const toRead = contiguous.slice(unread.length);
-    const totalBytes = toRead.reduce((sum, each) => sum + each.sizeBytes, 0);
-    sink?.logRead?.(0, totalBytes);
+    const bytesToRead = totalBytes(toRead);
+    sink?.logRead?.(0, bytesToRead);
     // The next segment is read from the disk while this one is checked.
-    let next = toRead[0] && readSegment(disk, toRead[0]);
+    const read = (i: number): Promise<Uint8Array> | undefined =>
+      toRead[i] && prefetch(readWhole(disk, toRead[i]));
+    let next = read(0);
     for (const [i, segment] of toRead.entries()) {
       const bytes = must(await next, 'a segment that is not read');
-      const following = toRead[i + 1];
-      next = following && readSegment(disk, following);
+      next = read(i + 1);
       const found = this.#scanClosed(segment, bytes);
       if (this.#mayBeLeft(segment, found)) this.#left.push(segment);
       this.#take(segment.name, bytes, found);
-      sink?.logRead?.(segment.sizeBytes, totalBytes);
+      sink?.logRead?.(segment.sizeBytes, bytesToRead);
     }
     await this.#readOpenSegments();
     if (this.committed < (this.#noted?.index ?? 0)) await this.#readLeft();
     this.readFrom = (this.#left.at(-1)?.last ?? unread.at(-1)?.last ?? this.firstIndex - 1) + 1;
-    this.#checkReach(Math.max(this.lastIndex, base), contiguous.length > 0);
+    // A damaged newest snapshot may be skipped only if the log has everything in it. An open segment does not say where
+    // it begins, which may have been after this snapshot (L6).
+    const lost = this.#lostSnapshot;
+    if (lost && (contiguous.length === 0 || Math.max(this.lastIndex, base) < lost.file.index))
+      throw lost.error;
     this.lastTerm = this.entries.at(-1)?.term ?? snapshot?.term ?? 0;
     if (snapshot !== undefined && this.#isBehind(snapshot)) this.#replaceBy(snapshot, contiguous);
-    else this.closed = [...contiguous, ...this.#close.map(({ closed }) => closed)];
-    // Segments that are shortened have another length.
-    const sizes = new Map(this.#shorten.map((each) => [each.name, each]));
-    this.closed = this.closed.map((each) => sizes.get(each.name) ?? each);
+    else {
+      const shortened = new Map(this.cleanup.shorten.map((each) => [each.name, each]));
+      const closing = this.cleanup.close.map(({ closed }) => closed);
+      this.closed = [...contiguous.map((each) => shortened.get(each.name) ?? each), ...closing];
+    }
     assert((this.closed.at(-1)?.last ?? this.lastIndex) === this.lastIndex, 'segments and entries');
   }
 
   #replaceBy({ index, term }: StoredSnapshot, closed: readonly ClosedSegment[]): void {
-    for (const { name } of [...closed, ...this.#close].toReversed()) this.#remove.push(name);
-    this.#close = [];
+    const { cleanup } = this;
+    for (const { name } of [...closed, ...cleanup.close].toReversed()) cleanup.segments.push(name);
+    cleanup.close = [];
+    cleanup.shorten = [];
     this.entries = [];
     this.firstIndex = index + 1;
     this.lastTerm = term;
@@ -367,7 +371,7 @@ class LogLoader {
   /** The log lacks the entry that was committed, so any entry may be replaced. Reads the data that stayed on disk. */
   async #readLeft(): Promise<void> {
     for (const segment of this.#left.splice(0)) {
-      const found = this.#scanClosed(segment, await readSegment(this.#source.disk, segment));
+      const found = this.#scanClosed(segment, await readWhole(this.#source.disk, segment));
       const at = segment.first - this.firstIndex;
       for (const [i, entry] of found.entries()) this.entries[at + i] = entry;
     }
@@ -421,7 +425,7 @@ class LogLoader {
       const longer = closed[at + 1];
       if (longer === undefined || longer.first !== segment.first) return true;
       this.notes.push(`${segment.name} is removed: ${longer.name} holds the same entries`);
-      this.#remove.push(segment.name);
+      this.cleanup.segments.push(segment.name);
       return false;
     });
   }
@@ -436,7 +440,7 @@ class LogLoader {
         const place = { directory: this.#source.disk.path, file: name };
         throw logDamaged(place, `it overlaps ${next.name}`, `entries ${next.first} to ${last}`);
       }
-      this.#remove.push(name);
+      this.cleanup.segments.push(name);
     }
     return closed.slice(from);
   }
@@ -449,15 +453,6 @@ class LogLoader {
     const what = `the log begins at entry ${start}, and nothing leads up to it${why}`;
     const place = { directory: this.#source.disk.path, file };
     throw logDamaged(place, what, `entries ${base + 1} to ${start - 1}`);
-  }
-
-  /**
-   * A damaged newest snapshot may be skipped only if the log has everything in it. An open segment does not say where
-   * it begins, which may have been after this snapshot (L6).
-   */
-  #checkReach(lastIndex: number, isPlaced: boolean): void {
-    const lost = this.#lostSnapshot;
-    if (lost !== undefined && (!isPlaced || lastIndex < lost.file.index)) throw lost.error;
   }
 
   /** Whether the log ends before the snapshot, or has another history after an interrupted installation (S14). */
@@ -476,16 +471,15 @@ class LogLoader {
   #scanClosed(segment: ClosedSegment, bytes: Uint8Array): readonly Entry[] {
     const place = { directory: this.#source.disk.path, file: segment.name };
     const scanned = scanClosedSegment(bytes, segment.first, segment.last, place);
-    if (scanned.torn) this.#shorten.push({ ...segment, sizeBytes: scanned.usedBytes });
+    if (scanned.torn) this.cleanup.shorten.push({ ...segment, sizeBytes: scanned.usedBytes });
     return scanned.entries;
   }
 
   async #readOpenSegments(): Promise<void> {
     const { disk, listing } = this.#source;
-    const close: Cleanup['close'][number][] = [];
     let torn: OpenSegmentFile | undefined;
     for (const file of listing.open) {
-      const bytes = await readSparse(disk, file.name, file.sizeBytes);
+      const bytes = await readSparse(disk, file);
       const first = this.lastIndex + 1;
       const place = { directory: disk.path, file: file.name };
       const scanned = scanOpenSegment(bytes, first, place);
@@ -498,24 +492,14 @@ class LogLoader {
         this.#take(file.name, bytes, scanned.entries);
         const last = this.lastIndex;
         const name = closedSegmentName(first, last);
-        close.push({
-          name: file.name,
-          closed: { name, first, last, sizeBytes: scanned.usedBytes },
-        });
-      } else this.leftovers.push(file.name);
+        const closed = { name, first, last, sizeBytes: scanned.usedBytes };
+        this.cleanup.close.push({ name: file.name, closed });
+      } else this.cleanup.leftovers.push(file.name);
       if (scanned.torn) torn ??= file;
     }
-    this.#close = close;
   }
 }
 
 function withoutBulk({ term, type, data }: Entry): Entry {
   return { term, type, data: type === 'command' ? NO_DATA : data.slice() };
-}
-
-/** If the caller gives up before it awaits the file, nobody handles a failure of reading it. */
-function readSegment(disk: Disk, { name, sizeBytes }: ClosedSegment): Promise<Uint8Array> {
-  const reading = readWhole(disk, name, sizeBytes);
-  reading.catch(() => undefined);
-  return reading;
 }

@@ -1,8 +1,13 @@
 import { ByteReader, ByteWriter, DecodeError, type Entry } from '../../common/base/index.ts';
-import { BATCH_ENTRIES_MAX } from '../../common/wire/index.ts';
-import { encodeBatch, readBatch } from './batch.ts';
+import { BATCH_ENTRIES_MAX, format, INTEGER, struct } from '../../common/wire/index.ts';
+import { batchBytes, encodeBatch, readBatch } from './batch.ts';
 
-const FORMAT = 1;
+const HEADER = struct({
+  format: format('log', 1),
+  first: INTEGER,
+  previousTerm: INTEGER,
+  time: INTEGER,
+});
 const HEADER_BYTES = 32;
 
 /** Committed entries in the form in which they are kept beside a backup (disk-format.md §15). */
@@ -18,32 +23,20 @@ export interface LogRun {
 export const RUN_ENTRIES_MAX: number = BATCH_ENTRIES_MAX;
 
 /** Encodes a run into a buffer of its own, which may move to another thread. */
-export function encodeRun({ first, previousTerm, time, entries }: LogRun): Uint8Array<ArrayBuffer> {
-  const batch = encodeBatch(entries);
-  const bytes = new Uint8Array(batch.reduce((sum, part) => sum + part.length, HEADER_BYTES));
-  const header = new ByteWriter(HEADER_BYTES);
-  bytes.set(header.safe(FORMAT).safe(first).safe(previousTerm).safe(time).finish());
-  let at = HEADER_BYTES;
-  for (const part of batch) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+export function encodeRun(run: LogRun): Uint8Array<ArrayBuffer> {
+  const writer = new ByteWriter(HEADER_BYTES + batchBytes(run.entries));
+  HEADER.write(writer, run);
+  for (const chunk of encodeBatch(run.entries)) writer.raw(chunk);
+  return writer.finish();
 }
 
 /** Returns consecutive runs, whose entries share memory with `bytes`. Throws DecodeError at damaged bytes. */
 export function* readRuns(bytes: Uint8Array): Generator<LogRun> {
   for (let at = 0; at < bytes.length; ) {
     const reader = new ByteReader(bytes, at);
-    const format = reader.safe();
-    if (format !== FORMAT) throw new DecodeError(`its format is ${format}, not ${FORMAT}`);
-    const first = reader.safe();
-    const previousTerm = reader.safe();
-    const time = reader.safe();
+    const { first, previousTerm, time } = HEADER.read(reader);
     const found = readBatch(bytes, reader.offset);
-    if (found.kind !== 'batch') {
-      throw new DecodeError('what' in found ? found.what : 'the data of a batch is damaged');
-    }
+    if (found.kind !== 'batch') throw new DecodeError(found.what);
     yield { first, previousTerm, time, entries: found.entries };
     at = found.end;
   }

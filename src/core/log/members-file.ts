@@ -1,12 +1,12 @@
-import { ByteWriter, type Disk, DiskError, type NodeId } from '../../common/base/index.ts';
-import { INDEX, INTEGER, type Remembered, struct, U64 } from '../../common/wire/index.ts';
+import { ByteWriter, type Disk, ignoreMissing, type NodeId } from '../../common/base/index.ts';
+import { format, INDEX, INTEGER, type Remembered, struct, U64 } from '../../common/wire/index.ts';
 import { diskFailure, isFull, reported } from './errors.ts';
-import { decodeRecord, encodeRecord, format } from './record-file.ts';
+import { decodeRecord, encodeRecord } from './record-file.ts';
 import { publish, readSmall, withFile, writeTemporary } from './whole-file.ts';
 
 export const MEMBERS_NAME = 'quorate-members';
 const RECORD = struct({
-  format: format(1),
+  format: format('members', 1),
   id: U64,
   start: struct({ birth: U64, starts: INTEGER, mark: U64 }),
   acknowledged: INDEX,
@@ -50,17 +50,14 @@ export async function storeMembers(
     if (durable) {
       await writeTemporary(disk, MEMBERS_NAME, [bytes.finish()]);
       await publish(disk, MEMBERS_NAME);
-    } else await overwrite(disk, bytes.finish());
+    } else {
+      // The file has as many records as were last made durable. It is missing if the disk was full then.
+      const writing = withFile(disk, MEMBERS_NAME, 'write', (file) =>
+        file.write(0, [bytes.finish()]),
+      );
+      await writing.catch(ignoreMissing);
+    }
   } catch (error) {
     if (!isFull(error)) throw diskFailure(error, 'writing what is remembered of other members');
   }
-}
-
-/** Overwrites the file, which has as many records as were last made durable. */
-async function overwrite(disk: Disk, bytes: Uint8Array): Promise<void> {
-  const writing = withFile(disk, MEMBERS_NAME, 'write', (file) => file.write(0, [bytes]));
-  await writing.catch((error: unknown) => {
-    // The file is missing because the disk was full when it should have been created.
-    if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
-  });
 }

@@ -1,6 +1,5 @@
 import {
   assert,
-  DecodeError,
   type Disk,
   type NodeId,
   type Term,
@@ -13,8 +12,8 @@ import {
   type Metadata,
   metadataFileName,
 } from '../../common/wire/index.ts';
-import { formatUnsupported, logDamaged } from './errors.ts';
-import { readWhole, writeInPlace } from './whole-file.ts';
+import { decodeFile, logDamaged } from './errors.ts';
+import { isZero, readWhole, writeInPlace } from './whole-file.ts';
 
 const AFFECTED = 'the term and the vote of this node';
 
@@ -43,13 +42,13 @@ export async function loadMetadata(
     throw logDamaged(place, `metadata2 has the same version ${newest.version}`, AFFECTED);
   }
   if (other !== undefined) checkOrder(disk, other, newest);
-  const { version, term, vote } = newest;
+  const { version } = newest;
   const expected = version - 1;
   const doubt =
     (other?.version ?? 0) === expected
       ? undefined
       : `metadata version ${version} stands beside ${other?.version ?? 'nothing'}, not beside ${expected}`;
-  return { version, term, vote, doubt };
+  return { ...newest, doubt };
 }
 
 /** The files have no checksum. But terms never fall, and a vote does not change within a term. */
@@ -83,20 +82,12 @@ async function loadCopy(
   if (size === undefined || size < METADATA_BYTES) return undefined;
   const place = { directory: disk.path, file };
   if (size > METADATA_BYTES) throw logDamaged(place, `it has ${size} bytes`, AFFECTED);
-  const bytes = await readWhole(disk, file, size);
+  const bytes = await readWhole(disk, { name: file, sizeBytes: size });
   // First write of a node that creates the file in place: the length came before the content.
-  if (bytes.every((byte) => byte === 0)) return undefined;
-  if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
-    throw formatUnsupported(place, `its format is ${bytes[0]}`);
-  }
-  try {
-    const metadata = decodeMetadata(bytes);
-    if (metadataFileName(metadata.version) === file) return metadata;
-    throw logDamaged(place, `version ${metadata.version} belongs into the other file`, AFFECTED);
-  } catch (error) {
-    if (error instanceof DecodeError) throw logDamaged(place, error.message, AFFECTED);
-    throw error;
-  }
+  if (isZero(bytes)) return undefined;
+  const metadata = decodeFile(place, bytes, decodeMetadata, AFFECTED);
+  if (metadataFileName(metadata.version) === file) return metadata;
+  throw logDamaged(place, `version ${metadata.version} belongs into the other file`, AFFECTED);
 }
 
 /** Writes term and vote alternately to the two files. Returns the new metadata. */
@@ -108,7 +99,6 @@ export async function storeMetadata(
 ): Promise<Metadata> {
   const version = current.version + 1;
   assert(Number.isSafeInteger(version), 'metadata versions are used up');
-  const bytes = encodeMetadata({ version, term, vote });
-  await writeInPlace(disk, metadataFileName(version), bytes);
+  await writeInPlace(disk, metadataFileName(version), encodeMetadata({ version, term, vote }));
   return { version, term, vote };
 }

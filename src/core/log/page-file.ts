@@ -5,6 +5,7 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  ignoreMissing,
   must,
   PAGE_SIZE_BYTES,
   PAGES_NAME,
@@ -14,9 +15,8 @@ import {
 import { crc32 } from '../../common/wire/index.ts';
 import { type Checkpoint, writeCheckpoint } from './checkpoint-file.ts';
 import { PlaceAllocator } from './place-allocator.ts';
-import { publish } from './whole-file.ts';
+import { isZero, publish } from './whole-file.ts';
 
-const EMPTY_PAGE = new Uint8Array(PAGE_SIZE_BYTES);
 /** Maximum number of bytes written before a sync. One large sync at the end would delay the writes of the log. */
 const SYNC_BYTES = 8 * 1024 * 1024;
 /** Number of pages that `move` reads and writes at a time. */
@@ -87,10 +87,8 @@ export class PageFile {
     assert(this.#file === undefined && this.isUsable, 'another checkpoint is being written');
     this.#retained = retained;
     this.#places.rewind();
-    this.#file = await this.#disk.open(PAGES_NAME, 'write').catch((error: unknown) => {
-      if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
-      return this.#disk.open(PAGES_NAME, 'create');
-    });
+    const existing = await this.#disk.open(PAGES_NAME, 'write').catch(ignoreMissing);
+    this.#file = existing ?? (await this.#disk.open(PAGES_NAME, 'create'));
     await this.#shorten(this.#file);
     // A checkpoint must never name a file that can get lost, and the last process may have been killed before its file
     // name was durable.
@@ -128,7 +126,7 @@ export class PageFile {
     const { numbers, images } = changed;
     const image = (i: number): Uint8Array =>
       images.subarray(i * PAGE_SIZE_BYTES, (i + 1) * PAGE_SIZE_BYTES);
-    const filled = numbers.map((_, i) => i).filter((i) => !isEmpty(image(i)));
+    const filled = numbers.map((_, i) => i).filter((i) => !isZero(image(i)));
     for (const number of numbers) {
       this.#supersede(places[number - 1]);
       places[number - 1] = 0;
@@ -194,13 +192,8 @@ export class PageFile {
       if (crc32(image) === checksums[number - 1]) numbers.push(number);
     }
     for (const number of numbers) this.#moved.push(places[number - 1]);
-    return await this.write({
-      database: name,
-      pages: places.length,
-      isNew: false,
-      numbers,
-      images,
-    });
+    const pages = places.length;
+    return await this.write({ database: name, pages, isNew: false, numbers, images });
   }
 
   /** The places of a database in the next checkpoint if it has them already, otherwise in the last one. */
@@ -322,8 +315,4 @@ export class PageFile {
     this.#file = undefined;
     await file?.close();
   }
-}
-
-function isEmpty(image: Uint8Array): boolean {
-  return Buffer.compare(image, EMPTY_PAGE) === 0;
 }

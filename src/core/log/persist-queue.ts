@@ -18,11 +18,8 @@ interface PersistJob {
   reject(error: unknown): void;
 }
 
-interface ControlJob {
-  readonly run: () => Promise<void>;
-  resolve(): void;
-  reject(error: unknown): void;
-}
+/** Work that runs alone. It reports its own failure, and never rejects. */
+type ControlJob = () => Promise<void>;
 
 /**
  * Carries out the operations of a log in order. Appends that wait for the disk together share one write and one sync.
@@ -66,19 +63,19 @@ export class PersistQueue {
   }
 
   readonly persist = (operations: readonly PersistOperation[]): Promise<void> =>
-    new Promise((resolve, reject) => {
-      this.checkUsable();
-      this.#queue.push({ operations, resolve, reject });
-      this.#working ??= this.#runAll();
-    });
+    new Promise((resolve, reject) => this.#add({ operations, resolve, reject }));
 
   /** Runs something alone, in its turn. */
-  control(run: () => Promise<void>): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.checkUsable();
-      this.#queue.push({ run, resolve, reject });
-      this.#working ??= this.#runAll();
-    });
+  control<T>(run: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) =>
+      this.#add(() => this.#runControl(run).then(resolve, reject)),
+    );
+  }
+
+  #add(job: PersistJob | ControlJob): void {
+    this.checkUsable();
+    this.#queue.push(job);
+    this.#working ??= this.#runAll();
   }
 
   /** Works until the queue is empty. Never rejects. */
@@ -86,7 +83,7 @@ export class PersistQueue {
     // Everything queued in this turn of the event loop shares the first write.
     await Promise.resolve();
     for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
-      if ('run' in job) await this.#runControl(job);
+      if (typeof job === 'function') await job();
       else await this.#persist(job);
       const isIdle = this.#queue.length === 0;
       if (isIdle && this.#counters.writtenBytes >= this.extrasAt) await this.#work.extras();
@@ -99,7 +96,8 @@ export class PersistQueue {
     const jobs = [first];
     while (this.#queue.length > 0) {
       const [next] = this.#queue;
-      if ('run' in next || next.operations.some(({ kind }) => kind !== 'append')) break;
+      if (typeof next === 'function' || next.operations.some(({ kind }) => kind !== 'append'))
+        break;
       jobs.push(next);
       this.#queue.shift();
     }
@@ -128,8 +126,8 @@ export class PersistQueue {
       else this.broken = failure;
       // The operations on which these build have failed.
       const later = this.#queue;
-      this.#queue = later.filter((job) => 'run' in job);
-      for (const job of [...jobs, ...later]) if (!('run' in job)) job.reject(failure);
+      this.#queue = later.filter((job) => typeof job === 'function');
+      for (const job of [...jobs, ...later]) if (typeof job !== 'function') job.reject(failure);
     }
   }
 
@@ -139,18 +137,15 @@ export class PersistQueue {
     if (first > next) throw new DiskError('ENOSPC', `entry ${next} could not be written`);
   }
 
-  async #runControl(job: ControlJob): Promise<void> {
-    if (this.broken !== undefined) {
-      job.reject(this.broken);
-      return;
-    }
+  async #runControl<T>(run: () => Promise<T>): Promise<T> {
+    if (this.broken !== undefined) throw this.broken;
     try {
-      await job.run();
-      job.resolve();
+      return await run();
     } catch (error) {
+      const failure = diskFailure(error, 'changing the log');
       const refused = error instanceof QuorateError && error.code === 'ALREADY_BOOTSTRAPPED';
-      if (!refused && !isFull(error)) this.broken = diskFailure(error, 'changing the log');
-      job.reject(diskFailure(error, 'changing the log'));
+      if (!refused && !isFull(error)) this.broken = failure;
+      throw failure;
     }
   }
 }

@@ -4,16 +4,6 @@ import { readSmall, SECTOR_BYTES, writeInPlace } from './whole-file.ts';
 
 const SUM_BYTES = 8;
 
-/** The number with which a record begins. Records of other formats cannot be read. */
-export function format(number: number): Field<undefined> {
-  return {
-    write: (writer) => writer.safe(number),
-    read: (reader) => {
-      if (reader.safe() !== number) throw new DecodeError('a record of another format');
-    },
-  };
-}
-
 /** Returns a record with its checksum at the end. */
 export function encodeRecord<T>(fields: Field<T>, record: T): Uint8Array {
   const writer = new ByteWriter();
@@ -22,7 +12,7 @@ export function encodeRecord<T>(fields: Field<T>, record: T): Uint8Array {
 }
 
 /** Returns undefined if the record cannot be read. */
-export function decodeRecord<T>(fields: Field<T>, bytes: Uint8Array): T | undefined {
+export function decodeRecord<T>(fields: Pick<Field<T>, 'read'>, bytes: Uint8Array): T | undefined {
   const content = bytes.subarray(0, -SUM_BYTES);
   try {
     const sum = new ByteReader(bytes, content.length).safe();
@@ -33,21 +23,23 @@ export function decodeRecord<T>(fields: Field<T>, bytes: Uint8Array): T | undefi
   }
 }
 
-/** Reads a file with one record. undefined = there is none that can be read. Throws DiskError. */
-export async function readRecord<T>(
-  disk: Disk,
-  name: string,
-  fields: Field<T>,
-): Promise<T | undefined> {
-  return decodeRecord(fields, await readSmall(disk, name, SECTOR_BYTES));
-}
+/** A file with one record, whose length never changes. */
+export class RecordFile<T> {
+  readonly name: string;
+  readonly #fields: Field<T>;
 
-/** Makes a record the durable content of a file. All records of a file have the same length. Throws DiskError. */
-export function writeRecord<T>(
-  disk: Disk,
-  name: string,
-  fields: Field<T>,
-  record: T,
-): Promise<void> {
-  return writeInPlace(disk, name, encodeRecord(fields, record));
+  constructor(name: string, fields: Field<T>) {
+    this.name = name;
+    this.#fields = fields;
+  }
+
+  /** Returns undefined if there is no record that can be read. Throws DiskError. */
+  async load(disk: Disk): Promise<T | undefined> {
+    return decodeRecord(this.#fields, await readSmall(disk, this.name, SECTOR_BYTES));
+  }
+
+  /** Makes a record the durable content of the file. Throws DiskError. */
+  store(disk: Disk, record: T): Promise<void> {
+    return writeInPlace(disk, this.name, encodeRecord(this.#fields, record));
+  }
 }

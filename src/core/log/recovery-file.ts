@@ -2,24 +2,24 @@ import type { Disk } from '../../common/base/index.ts';
 import { INTEGER } from '../../common/wire/index.ts';
 import { reported } from './errors.ts';
 import { forgetCluster } from './forget.ts';
-import { readRecord, writeRecord } from './record-file.ts';
+import { RecordFile } from './record-file.ts';
+import { removeDurably } from './whole-file.ts';
 
-const RECOVERY_NAME = 'quorate-recovery';
+const FILE = new RecordFile('quorate-recovery', INTEGER);
 
 /**
  * Returns the index at which a recovery gives the directory a new beginning; 0 = none is under way. It has taken effect
  * when the newest snapshot has this index. Throws DISK_FAILED.
  */
 export async function loadRecovery(disk: Disk): Promise<number> {
-  const reading = readRecord(disk, RECOVERY_NAME, INTEGER);
-  return (await reported(reading, 'reading whether a recovery was interrupted')) ?? 0;
+  return (await reported(FILE.load(disk), 'reading whether a recovery was interrupted')) ?? 0;
 }
 
 /**
  * Stores the index of a recovery before its snapshot appears, for a start after a crash. Throws DISK_FULL, DISK_FAILED.
  */
 export function announceRecovery(disk: Disk, index: number): Promise<void> {
-  return reported(writeRecord(disk, RECOVERY_NAME, INTEGER, index), 'announcing the recovery');
+  return reported(FILE.store(disk, index), 'announcing the recovery');
 }
 
 /**
@@ -31,8 +31,7 @@ export function finishRecovery(disk: Disk, snapshotIndex: number): Promise<void>
 }
 
 async function finish(disk: Disk, snapshotIndex: number): Promise<void> {
-  if (!(await disk.list()).some(({ name }) => name === RECOVERY_NAME)) return;
+  if (!(await disk.list()).some(({ name }) => name === FILE.name)) return;
   if ((await loadRecovery(disk)) === snapshotIndex) await forgetCluster(disk);
-  await disk.remove(RECOVERY_NAME);
-  await disk.syncDirectory();
+  await removeDurably(disk, [FILE.name]);
 }

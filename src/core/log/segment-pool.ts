@@ -104,7 +104,10 @@ export class SegmentPool {
   async release(): Promise<boolean> {
     await this.#preparing;
     const segments = this.#ready.splice(0);
-    for (const segment of segments) await this.#discard(segment);
+    for (const { file, name } of segments) {
+      await file.close();
+      await this.#disk.remove(name);
+    }
     return segments.length > 0;
   }
 
@@ -146,10 +149,5 @@ export class SegmentPool {
       throw error;
     }
     return { name, file, sizeBytes: this.#segmentBytes };
-  }
-
-  async #discard(segment: PreparedSegment): Promise<void> {
-    await segment.file.close();
-    await this.#disk.remove(segment.name);
   }
 }

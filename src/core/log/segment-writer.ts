@@ -1,11 +1,12 @@
 import { assert, type Disk, DiskError, type Entry } from '../../common/base/index.ts';
 import { type AppendBatch, batchBytes, encodeBatch, groupMark, split } from './batch.ts';
-import { isFull, neverFull } from './errors.ts';
+import { ignoreFull, isFull, neverFull } from './errors.ts';
 import { type ClosedSegment, closedSegmentName } from './file-names.ts';
+import type { LoadedDirectory } from './load-directory.ts';
 import { type OpenSegment, type PreparedSegment, SegmentPool } from './segment-pool.ts';
-import { SEGMENT_HEADER, SEGMENT_HEADER_BYTES, scanClosedSegment } from './segment-scan.ts';
-import type { TermHistory } from './term-history.ts';
-import { publish, readWhole, withRoom, writeTemporary } from './whole-file.ts';
+import { readClosedSegment, SEGMENT_HEADER, SEGMENT_HEADER_BYTES } from './segment-scan.ts';
+import { TermHistory } from './term-history.ts';
+import { publish, removeDurably, withRoom, writeTemporary } from './whole-file.ts';
 
 /** C cannot load an open segment with fewer zero bytes than this after its last batch, unless there are none at all. */
 const TAIL_BYTES = 16;
@@ -37,7 +38,8 @@ export class SegmentWriter {
   readonly #disk: Disk;
   readonly pool: SegmentPool;
   readonly #segmentBytes: number;
-  readonly #closed: ClosedSegment[];
+  /** Oldest first. Only this class changes the list. */
+  readonly closed: ClosedSegment[];
   readonly terms: TermHistory;
   #current: OpenSegment | undefined;
   #lastIndex: number;
@@ -51,27 +53,21 @@ export class SegmentWriter {
   /** Changes at the beginning and the end of each removal of the newest entries. Others may then have their indexes. */
   cuts = 0;
 
-  constructor(
-    disk: Disk,
-    segmentBytes: number,
-    closed: readonly ClosedSegment[],
-    lastIndex: number,
-    terms: TermHistory,
-  ) {
+  constructor(disk: Disk, segmentBytes: number, loaded: LoadedDirectory) {
+    const { firstIndex, entries } = loaded;
     this.#disk = disk;
     this.#segmentBytes = segmentBytes;
     this.pool = new SegmentPool(disk, segmentBytes);
-    this.#closed = [...closed];
-    this.#lastIndex = lastIndex;
-    this.terms = terms;
+    this.closed = [...loaded.closed];
+    this.#lastIndex = loaded.lastIndex;
+    // The term before the first entry is unknown if a snapshot has replaced that entry. The next one stands in for it.
+    const termBefore = firstIndex === 1 ? 0 : (entries[0]?.term ?? loaded.lastTerm);
+    this.terms = new TermHistory(firstIndex - 1, termBefore);
+    this.terms.append(firstIndex, entries);
   }
 
   get lastIndex(): number {
     return this.#group?.startIndex ?? this.#lastIndex;
-  }
-
-  get closed(): readonly ClosedSegment[] {
-    return this.#closed;
   }
 
   get openBytes(): number {
@@ -87,7 +83,7 @@ export class SegmentWriter {
       const sizeBytes = group?.startUsedBytes ?? usedBytes;
       return { name, first, last: group?.startIndex ?? last, sizeBytes, isClosed: false };
     }
-    const segment = this.#closed.find(({ first, last }) => index >= first && index <= last);
+    const segment = this.closed.find(({ first, last }) => index >= first && index <= last);
     if (segment === undefined) return undefined;
     const closing = this.#toClose.find(({ first }) => first === segment.first);
     const name = closing === undefined || closing.renamed ? segment.name : closing.name;
@@ -156,12 +152,12 @@ export class SegmentWriter {
     if (from > this.#lastIndex) return;
     await this.#cutting(async () => {
       await this.rotate();
-      for (let last = this.#closed.at(-1); last !== undefined; last = this.#closed.at(-1)) {
+      for (let last = this.closed.at(-1); last !== undefined; last = this.closed.at(-1)) {
         if (last.last < from) break;
         if (last.first < from) await this.#shorten(last, from - 1);
         else {
-          await neverFull(this.#remove(last.name));
-          this.#closed.pop();
+          await neverFull(removeDurably(this.#disk, [last.name]));
+          this.closed.pop();
           this.#endAt(last.first - 1);
         }
       }
@@ -182,8 +178,8 @@ export class SegmentWriter {
   async reset(index: number, term: number): Promise<void> {
     await this.#cutting(async () => {
       await this.rotate();
-      for (let last = this.#closed.pop(); last !== undefined; last = this.#closed.pop()) {
-        await this.#remove(last.name);
+      for (let last = this.closed.pop(); last !== undefined; last = this.closed.pop()) {
+        await removeDurably(this.#disk, [last.name]);
       }
       this.#lastIndex = index;
       this.terms.reset(index, term);
@@ -194,11 +190,11 @@ export class SegmentWriter {
   async removeUpTo(index: number): Promise<number> {
     await (this.#closingFailure === undefined ? this.#closing : this.#closeRetired());
     let removed = 0;
-    while ((this.#closed[0]?.last ?? Number.POSITIVE_INFINITY) <= index) {
+    while ((this.closed[0]?.last ?? Number.POSITIVE_INFINITY) <= index) {
       // An open segment does not say with which entry it begins: it follows the last closed one that is found, or the
       // snapshot. So the last closed one is removed only when no crash can bring back an earlier one.
-      if (this.#closed.length === 1 && removed > 0) await this.#disk.syncDirectory();
-      const segment = this.#closed.shift();
+      if (this.closed.length === 1 && removed > 0) await this.#disk.syncDirectory();
+      const segment = this.closed.shift();
       if (segment !== undefined) await this.#disk.remove(segment.name);
       removed++;
     }
@@ -212,7 +208,7 @@ export class SegmentWriter {
     const first = this.#lastIndex + 1;
     const segment = await this.#prepareClosed(first, entries);
     await publish(this.#disk, segment.name);
-    this.#closed.push(segment);
+    this.closed.push(segment);
     this.terms.append(first, entries);
     this.#lastIndex += entries.length;
   }
@@ -279,22 +275,15 @@ export class SegmentWriter {
     this.#current = undefined;
     const { first, last, usedBytes } = segment;
     const name = closedSegmentName(first, last);
-    if (usedBytes > 0) this.#closed.push({ name, first, last, sizeBytes: usedBytes });
+    if (usedBytes > 0) this.closed.push({ name, first, last, sizeBytes: usedBytes });
     this.#toClose.push(segment);
-    const closing = this.#closeRetired();
     // `#closing` and the next append report the failure.
-    closing.catch(() => undefined);
+    this.#closeRetired().catch(() => undefined);
   }
 
   /** Closes retired segments, one after another. After a full disk this is tried again; other failures are final. */
   #closeRetired(): Promise<void> {
-    this.#closing = this.#closing.then(
-      () => this.#finalizeAll(),
-      (error: unknown) => {
-        if (!isFull(error)) throw error;
-        return this.#finalizeAll();
-      },
-    );
+    this.#closing = this.#closing.catch(ignoreFull).then(() => this.#finalizeAll());
     return this.#closing;
   }
 
@@ -337,8 +326,16 @@ export class SegmentWriter {
    */
   async #takeBack(group: WriteGroup): Promise<void> {
     if (!group.written) return;
+    const segment = this.#current;
+    if (segment !== undefined && segment === group.startSegment) {
+      segment.usedBytes = group.startUsedBytes;
+      segment.last = group.startIndex;
+    }
     try {
-      await this.#cutBack(group);
+      await this.rotate();
+      this.#lastIndex = this.closed.at(-1)?.last ?? group.startIndex;
+      await this.truncate(group.startIndex + 1);
+      this.#lastIndex = group.startIndex;
     } catch (error) {
       // This is worse than a full disk: failed entries may still be there.
       const reason = error instanceof Error ? error.message : String(error);
@@ -346,22 +343,8 @@ export class SegmentWriter {
     }
   }
 
-  async #cutBack(group: WriteGroup): Promise<void> {
-    const segment = this.#current;
-    if (segment !== undefined && segment === group.startSegment) {
-      segment.usedBytes = group.startUsedBytes;
-      segment.last = group.startIndex;
-    }
-    await this.rotate();
-    this.#lastIndex = this.#closed.at(-1)?.last ?? group.startIndex;
-    await this.truncate(group.startIndex + 1);
-    this.#lastIndex = group.startIndex;
-  }
-
   async #shorten(segment: ClosedSegment, last: number): Promise<void> {
-    const bytes = await readWhole(this.#disk, segment.name, segment.sizeBytes);
-    const place = { directory: this.#disk.path, file: segment.name };
-    const { entries } = scanClosedSegment(bytes, segment.first, segment.last, place);
+    const entries = await readClosedSegment(this.#disk, segment);
     const kept = entries.slice(0, last - segment.first + 1);
     const shorter = await withRoom(
       () => this.#prepareClosed(segment.first, kept),
@@ -369,9 +352,8 @@ export class SegmentWriter {
     );
     await neverFull(publish(this.#disk, shorter.name));
     // Now both names exist. After a crash here the long segment stays in force, as if nothing had been truncated.
-    this.#closed.pop();
-    this.#closed.push(shorter);
-    await neverFull(this.#remove(segment.name));
+    this.closed.splice(-1, 1, shorter);
+    await neverFull(removeDurably(this.#disk, [segment.name]));
   }
 
   async #prepareClosed(first: number, entries: readonly Entry[]): Promise<ClosedSegment> {
@@ -384,11 +366,6 @@ export class SegmentWriter {
     await writeTemporary(this.#disk, name, chunks);
     const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     return { name, first, last, sizeBytes };
-  }
-
-  async #remove(name: string): Promise<void> {
-    await this.#disk.remove(name);
-    await this.#disk.syncDirectory();
   }
 
   #endAt(index: number): void {

@@ -16,10 +16,10 @@ import {
   SnapshotDecoder,
 } from '../../common/wire/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
-import { diskFailure, formatUnsupported, logDamaged } from './errors.ts';
+import { decodeFile, diskFailure, logDamaged } from './errors.ts';
 import { type DirectoryListing, type SnapshotFile, snapshotMetaName } from './file-names.ts';
 import type { PageFile } from './page-file.ts';
-import { readWhole } from './whole-file.ts';
+import { prefetch, readWhole } from './whole-file.ts';
 
 /** Minimum number of bytes read at a time. The better the content is compressed, the smaller the pieces are. */
 const READ_BYTES_MIN = 1024;
@@ -55,17 +55,16 @@ export async function loadSnapshotInfo(
   const place = { directory: disk.path, file: name };
   const affected = `the snapshot at entry ${file.index}`;
   if (metaBytes > META_BYTES_MAX) throw logDamaged(place, `it has ${metaBytes} bytes`, affected);
-  const bytes = await readWhole(disk, name, metaBytes);
-  if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
-    throw formatUnsupported(place, `its format is ${bytes[0]}`);
-  }
-  try {
-    const meta = decodeSnapshotMeta(bytes);
-    return { ...meta, index: logIndex(file.index), term: term(file.term), file };
-  } catch (error) {
-    if (error instanceof DecodeError) throw logDamaged(place, error.message, affected);
-    throw error;
-  }
+  const bytes = await readWhole(disk, { name, sizeBytes: metaBytes });
+  const meta = decodeFile(place, bytes, decodeSnapshotMeta, affected);
+  return { ...meta, index: logIndex(file.index), term: term(file.term), file };
+}
+
+/** Returns LOG_DAMAGED for a DecodeError in the content of a snapshot, and any other error as it is. */
+function asDamage(error: unknown, disk: Disk, { file, index }: StoredSnapshot): unknown {
+  if (!(error instanceof DecodeError)) return error;
+  const place = { directory: disk.path, file: file.name };
+  return logDamaged(place, error.message, `the snapshot at entry ${index}`);
 }
 
 /** Allocates memory for a chunk of this length. The receiver of the chunk owns it. */
@@ -78,8 +77,6 @@ export async function openSnapshotContent(
   take: TakeMemory = (bytes) => new Uint8Array(bytes),
   closed: () => void = () => undefined,
 ): Promise<SnapshotContent> {
-  const place = { directory: disk.path, file: snapshot.file.name };
-  const affected = `the snapshot at entry ${snapshot.index}`;
   const file = await disk.open(snapshot.file.name, 'read');
   let open = true;
   const close = async (): Promise<void> => {
@@ -106,8 +103,7 @@ export async function openSnapshotContent(
   }
 
   function asReported(error: unknown): unknown {
-    if (error instanceof DecodeError) return logDamaged(place, error.message, affected);
-    return diskFailure(error, 'reading a snapshot');
+    return diskFailure(asDamage(error, disk, snapshot), 'reading a snapshot');
   }
 
   async function* reading(chunks: Chunks): Chunks {
@@ -124,11 +120,19 @@ export async function openSnapshotContent(
 type Chunks = AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined>;
 
 async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
-  const source = new ReadAhead(file);
   const decoder = new Lz4FrameDecoder();
-  for (;;) {
-    const bytes = await source.next();
-    if (bytes.length === 0) break;
+  // The next part is read into one buffer while the other one is decoded.
+  let [current, coming] = [new Uint8Array(READ_BYTES_MAX), new Uint8Array(READ_BYTES_MAX)];
+  let readBytes = READ_BYTES_MIN;
+  const readAhead = (from: number): Promise<number> =>
+    prefetch(file.read(from, coming.subarray(0, readBytes)));
+  let reading = readAhead(0);
+  for (let offset = 0; ; ) {
+    const count = await reading;
+    [current, coming] = [coming, current];
+    reading = readAhead(offset + count);
+    if (count === 0) break;
+    const bytes = current.subarray(0, count);
     const ready: Uint8Array<ArrayBuffer>[] = [];
     let contentBytes = 0;
     let taken = 0;
@@ -143,52 +147,17 @@ async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
       });
       taken += piece.length;
     }
-    await source.took(taken, Math.round((CONTENT_BYTES * taken) / Math.max(contentBytes, 1)));
+    offset += taken;
+    const wanted = Math.round((CONTENT_BYTES * taken) / Math.max(contentBytes, 1));
+    readBytes = Math.min(READ_BYTES_MAX, Math.max(READ_BYTES_MIN, wanted));
+    if (taken < count) {
+      // The rest is read again, so that other work gets a turn. Two reads must not use the same buffer at once.
+      await reading;
+      reading = readAhead(offset);
+    }
     yield* ready;
   }
   decoder.finish();
-}
-
-/** Reads a file in order, and reads the next part ahead. */
-class ReadAhead {
-  readonly #file: DiskFile;
-  #current = new Uint8Array(READ_BYTES_MAX);
-  #coming = new Uint8Array(READ_BYTES_MAX);
-  #offset = 0;
-  #count = 0;
-  #readBytes = READ_BYTES_MIN;
-  #reading: Promise<number>;
-
-  constructor(file: DiskFile) {
-    this.#file = file;
-    this.#reading = this.#read();
-  }
-
-  /** Returns the next part, valid until the call after `took`; empty at the end. */
-  async next(): Promise<Uint8Array> {
-    this.#count = await this.#reading;
-    [this.#current, this.#coming] = [this.#coming, this.#current];
-    this.#offset += this.#count;
-    this.#reading = this.#read();
-    return this.#current.subarray(0, this.#count);
-  }
-
-  /** Only `bytes` of the part were used; the rest is returned again. From now on `wanted` bytes are read at a time. */
-  async took(bytes: number, wanted: number): Promise<void> {
-    this.#readBytes = Math.min(READ_BYTES_MAX, Math.max(READ_BYTES_MIN, wanted));
-    if (bytes === this.#count) return;
-    // Both reads would use the same memory.
-    await this.#reading;
-    this.#offset -= this.#count - bytes;
-    this.#reading = this.#read();
-  }
-
-  #read(): Promise<number> {
-    const reading = this.#file.read(this.#offset, this.#coming.subarray(0, this.#readBytes));
-    // If the caller stops reading, nobody handles a failure of the part that was being read.
-    reading.catch(() => undefined);
-    return reading;
-  }
 }
 
 async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): Chunks {
@@ -244,9 +213,7 @@ export async function verifySnapshot(
     decoder.finish();
     if (length !== contentBytes) throw new DecodeError(`${length} bytes, not ${contentBytes}`);
   } catch (error) {
-    if (!(error instanceof DecodeError)) throw error;
-    const place = { directory: disk.path, file: snapshot.file.name };
-    throw logDamaged(place, error.message, `the snapshot at entry ${snapshot.index}`);
+    throw asDamage(error, disk, snapshot);
   }
 }
 

@@ -22,7 +22,7 @@ import {
   type TakeMemory,
   verifySnapshot,
 } from './snapshot-reader.ts';
-import { publish, withRoom, writeTemporary } from './whole-file.ts';
+import { publish, removeDurably, withRoom, writeTemporary } from './whole-file.ts';
 
 /** Bytes of content compressed at a time, at most one block. Other work gets its turn in between. */
 const PIECE_BYTES = 128 * 1024;
@@ -35,54 +35,40 @@ type LoadedSnapshots = Pick<LoadedDirectory, 'snapshots' | 'unusableSnapshots' |
 
 export class SnapshotStore {
   readonly #disk: Disk;
-  /** Usable snapshots, newest last. */
-  readonly #stored: StoredSnapshot[];
+  /** Usable snapshots, newest last. Only this class changes the list. */
+  readonly stored: StoredSnapshot[];
   /** Files of unusable snapshots. They are removed when newer ones are durable. */
   #unusable: SnapshotFile[];
   /** Names of the snapshots that are being read, one for each reader. */
   readonly #readers: string[] = [];
-  /** The last snapshot that was read to its end, and whether it is sound. */
-  #verified: { readonly name: string | undefined; readonly sound: boolean };
+  /** Results for the snapshots that were read to their end. */
+  readonly #isSound = new WeakMap<StoredSnapshot, boolean>();
 
   constructor(disk: Disk, loaded: LoadedSnapshots) {
     this.#disk = disk;
-    this.#stored = [...loaded.snapshots];
+    this.stored = [...loaded.snapshots];
     this.#unusable = [...loaded.unusableSnapshots];
-    this.#verified = {
-      name: loaded.isSnapshotRead ? this.newest?.file.name : undefined,
-      sound: loaded.isSnapshotRead,
-    };
+    if (loaded.isSnapshotRead && this.newest !== undefined) this.#isSound.set(this.newest, true);
   }
 
   get newest(): StoredSnapshot | undefined {
-    return this.#stored.at(-1);
-  }
-
-  get count(): number {
-    return this.#stored.length;
-  }
-
-  get bytes(): number {
-    return this.#stored.reduce((sum, each) => sum + each.file.sizeBytes, 0);
+    return this.stored.at(-1);
   }
 
   get newestVerified(): boolean {
-    const { name, sound } = this.#verified;
-    return this.newest !== undefined && this.newest.file.name === name && sound;
+    return this.newest !== undefined && this.#isSound.get(this.newest) === true;
   }
 
   /** Reads the newest snapshot to its end once. Returns false if it is damaged or was replaced meanwhile (L10). */
   async verifyNewest(): Promise<boolean> {
     const { newest } = this;
-    if (newest !== undefined && newest.file.name !== this.#verified.name) {
-      const { name } = newest.file;
-      this.#verified = { name, sound: await this.#isSound(newest) };
-    }
+    if (newest === undefined) return false;
+    if (!this.#isSound.has(newest)) this.#isSound.set(newest, await this.#verify(newest));
     return this.newestVerified;
   }
 
   /** If it is not sound, nothing may be removed on its account. The error is reported when its content is needed. */
-  async #isSound(snapshot: StoredSnapshot): Promise<boolean> {
+  async #verify(snapshot: StoredSnapshot): Promise<boolean> {
     try {
       await verifySnapshot(this.#disk, snapshot);
       return true;
@@ -101,8 +87,8 @@ export class SnapshotStore {
   ): Promise<SnapshotFileWriter> {
     // The timestamp only breaks ties between snapshots of the same entry (disk-format.md §1).
     let timestamp = 1n;
-    for (const { timestamp: other } of this.#files()) {
-      if (other >= timestamp) timestamp = other + 1n;
+    for (const other of [...this.stored.map(({ file }) => file), ...this.#unusable]) {
+      if (other.timestamp >= timestamp) timestamp = other.timestamp + 1n;
     }
     const name = snapshotName(info.term, info.index, timestamp);
     const temporary = TEMPORARY_PREFIX + name;
@@ -119,25 +105,21 @@ export class SnapshotStore {
     const { file } = snapshot;
     await publish(this.#disk, snapshotMetaName(file.name));
     await publish(this.#disk, file.name);
-    this.#stored.push({ ...snapshot, file: { ...file, sizeBytes } });
+    this.stored.push({ ...snapshot, file: { ...file, sizeBytes } });
   }
 
   /** Removes all but the newest snapshots, metadata first, so that no half counts as one. Returns their number. */
   async removeOld(kept: number = KEPT): Promise<number> {
-    const old = this.#stored
+    const old = this.stored
       .slice(0, -kept)
       .filter(({ file }) => !this.#readers.includes(file.name));
     const files = old.map(({ file }) => file);
-    const newest = this.newest;
-    for (const file of this.#unusable) {
-      if (newest !== undefined && file.index <= newest.index) files.push(file);
-    }
+    files.push(...this.#unusable.filter(({ index }) => index <= (this.newest?.index ?? -1)));
     if (files.length === 0) return 0;
-    for (const file of files) await this.#disk.remove(snapshotMetaName(file.name));
-    await this.#disk.syncDirectory();
-    for (const file of files) await this.#disk.remove(file.name);
-    await this.#disk.syncDirectory();
-    for (const snapshot of old) this.#stored.splice(this.#stored.indexOf(snapshot), 1);
+    const names = files.map(({ name }) => name);
+    await removeDurably(this.#disk, names.map(snapshotMetaName));
+    await removeDurably(this.#disk, names);
+    for (const snapshot of old) this.stored.splice(this.stored.indexOf(snapshot), 1);
     this.#unusable = this.#unusable.filter((file) => !files.includes(file));
     return files.length;
   }
@@ -148,16 +130,12 @@ export class SnapshotStore {
     take?: TakeMemory,
   ): Promise<SnapshotContent | undefined> {
     const matches = (each: StoredSnapshot) => each.index === at.index && each.term === at.term;
-    const snapshot = this.#stored.findLast(matches);
+    const snapshot = this.stored.findLast(matches);
     if (snapshot === undefined) return undefined;
     const { name } = snapshot.file;
     this.#readers.push(name);
     const closed = (): void => void this.#readers.splice(this.#readers.indexOf(name), 1);
     return await openSnapshotContent(this.#disk, snapshot, take, closed);
-  }
-
-  #files(): SnapshotFile[] {
-    return [...this.#stored.map(({ file }) => file), ...this.#unusable];
   }
 }
 
@@ -202,8 +180,7 @@ export class SnapshotFileWriter {
     await this.#file.close();
     const meta = [encodeSnapshotMeta(this.snapshot)];
     const name = snapshotMetaName(this.snapshot.file.name);
-    const write = () => writeTemporary(this.#disk, name, meta);
-    await withRoom(write, this.#makeRoom);
+    await withRoom(() => writeTemporary(this.#disk, name, meta), this.#makeRoom);
   }
 
   /** Has no effect after the snapshot was stored. */

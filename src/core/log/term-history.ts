@@ -34,9 +34,8 @@ export class TermHistory {
 
   /** Term of the entry at an index that is in the log. */
   at(index: number): number {
-    let found: number | undefined;
-    for (const change of this.changes) if (change.index <= index) found = change.term;
+    const found = this.changes.findLast((change) => change.index <= index);
     assert(found !== undefined, () => `no term is known for entry ${index}`);
-    return found;
+    return found.term;
   }
 }

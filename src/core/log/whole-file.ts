@@ -3,6 +3,8 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  type FileInfo,
+  ignoreMissing,
   type OpenMode,
 } from '../../common/base/index.ts';
 import { isFull } from './errors.ts';
@@ -22,49 +24,60 @@ export async function withFile<T>(
   }
 }
 
-/** Reads a file of known size. A shorter one is a disk error, because the directory has just given that size. */
-export function readWhole(disk: Disk, name: string, sizeBytes: number): Promise<Uint8Array> {
-  return withFile(disk, name, 'read', async (file) => {
-    const bytes = new Uint8Array(sizeBytes);
-    const count = await file.read(0, bytes);
-    if (count !== sizeBytes) throw endedEarly(name, count, sizeBytes);
-    return bytes;
-  });
-}
-
-/** Bytes read at a time where only little of a file is used. */
+/** Bytes read at a time where a whole file would take much memory. */
 const PIECE_BYTES = 512 * 1024;
 const ZEROES = new Uint8Array(PIECE_BYTES);
 
+/** Whether all bytes are zero. A comparison is far faster than a loop. */
+export function isZero(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+    const part = bytes.subarray(at, at + PIECE_BYTES);
+    if (Buffer.compare(part, ZEROES.subarray(0, part.length)) !== 0) return false;
+  }
+  return true;
+}
+
+/** Fills `target` from offset `at`. A shorter file is a disk error, because the directory has just given its size. */
+export async function readPart(
+  file: DiskFile,
+  { name, sizeBytes }: FileInfo,
+  at: number,
+  target: Uint8Array,
+): Promise<Uint8Array> {
+  const count = await file.read(at, target);
+  if (count === target.length) return target;
+  throw new DiskError('EIO', `${name} ended after ${at + count} of ${sizeBytes} bytes`);
+}
+
+export function readWhole(disk: Disk, info: FileInfo): Promise<Uint8Array> {
+  const read = (file: DiskFile) => readPart(file, info, 0, new Uint8Array(info.sizeBytes));
+  return withFile(disk, info.name, 'read', read);
+}
+
+/** Marks a read that is started ahead. If the caller gives up before it awaits that, a failure does not matter. */
+export function prefetch<T>(reading: Promise<T>): Promise<T> {
+  reading.catch(() => undefined);
+  return reading;
+}
+
 /** Like `readWhole`, for files of mostly zeroes: memory that is never written to takes neither time nor room. */
-export function readSparse(disk: Disk, name: string, sizeBytes: number): Promise<Uint8Array> {
-  return withFile(disk, name, 'read', async (file) => {
-    const bytes = new Uint8Array(sizeBytes);
-    const piece = new Uint8Array(Math.min(PIECE_BYTES, sizeBytes));
-    for (let at = 0; at < sizeBytes; at += piece.length) {
-      const part = piece.subarray(0, sizeBytes - at);
-      const count = await file.read(at, part);
-      if (count !== part.length) throw endedEarly(name, at + count, sizeBytes);
-      if (Buffer.compare(part, ZEROES.subarray(0, part.length)) !== 0) bytes.set(part, at);
+export function readSparse(disk: Disk, info: FileInfo): Promise<Uint8Array> {
+  return withFile(disk, info.name, 'read', async (file) => {
+    const bytes = new Uint8Array(info.sizeBytes);
+    const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes.length));
+    for (let at = 0; at < bytes.length; at += piece.length) {
+      const part = await readPart(file, info, at, piece.subarray(0, bytes.length - at));
+      if (!isZero(part)) bytes.set(part, at);
     }
     return bytes;
   });
 }
 
-function endedEarly(name: string, count: number, sizeBytes: number): DiskError {
-  return new DiskError('EIO', `${name} ended after ${count} of ${sizeBytes} bytes`);
-}
-
 /** Reads the beginning of a small file of unknown size, at most `limitBytes`. Returns nothing if there is no file. */
 export async function readSmall(disk: Disk, name: string, limitBytes: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(limitBytes);
-  try {
-    const count = await withFile(disk, name, 'read', (file) => file.read(0, bytes));
-    return bytes.subarray(0, count);
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'ENOENT') return bytes.subarray(0, 0);
-    throw error;
-  }
+  const reading = withFile(disk, name, 'read', (file) => file.read(0, bytes));
+  return bytes.subarray(0, (await reading.catch(ignoreMissing)) ?? 0);
 }
 
 /** Writes a file under a temporary name and makes its content durable. `publish` gives it its name. */
@@ -108,18 +121,20 @@ export async function publish(disk: Disk, name: string): Promise<void> {
   await disk.syncDirectory();
 }
 
+/** Removes files, and makes that durable with one sync. */
+export async function removeDurably(disk: Disk, names: readonly string[]): Promise<void> {
+  for (const name of names) await disk.remove(name);
+  await disk.syncDirectory();
+}
+
 /** A crash leaves either the old or the new content of a sector. */
 export const SECTOR_BYTES = 512;
 
 /** Overwrites a small file in place, or creates it, durably. The content must fit into one sector. */
 export async function writeInPlace(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
   assert(bytes.length <= SECTOR_BYTES, 'only what fits into a sector is written in place');
-  try {
-    await withFile(disk, name, 'write', (file) => file.writeDurable(0, [bytes]));
-    return;
-  } catch (error) {
-    if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
-  }
+  const overwriting = withFile(disk, name, 'write', (file) => file.writeDurable(0, [bytes]));
+  if (await overwriting.then(() => true, ignoreMissing)) return;
   // After a crash, a file that was growing may have its new length but not its content. A renamed file is whole.
   await writeTemporary(disk, name, [bytes]);
   try {

@@ -14,6 +14,7 @@ import {
   MessageTable,
   REST,
   reserved,
+  SIZED_BYTES,
   struct,
   TEXT,
   U32,
@@ -44,11 +45,6 @@ const ROLE: Field<Role | undefined> = {
     return role;
   },
 };
-/** The content of a file: a whole number of words. */
-const CONTENT: Field<Uint8Array> = {
-  write: (writer, bytes) => writer.safe(bytes.length).raw(bytes),
-  read: (reader) => reader.take(reader.safe()),
-};
 
 /** The responses (client-protocol.md §5). */
 const RESPONSES = new MessageTable({
@@ -63,7 +59,7 @@ const RESPONSES = new MessageTable({
   /** One batch of a row set, to be read with `RowSetReader`. */
   rows: [ROWS_MESSAGE, { body: REST }],
   empty: [8, { reserved: reserved(8) }],
-  files: [9, { files: listOf(struct({ name: TEXT, bytes: CONTENT })) }],
+  files: [9, { files: listOf(struct({ name: TEXT, bytes: SIZED_BYTES })) }],
   metadata: [10, { failureDomain: U64, weight: U64 }],
 });
 

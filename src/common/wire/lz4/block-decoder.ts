@@ -15,8 +15,8 @@ const LITERALS = `
   (if (> length (- sourceEnd source)) (return -1))
   (if (> length (- limit out)) (return -1))
   (set stop (+ out length))
-  (set from source)
-  ${copyBytes('from')}
+  (set origin source)
+  ${copyBytes('origin')}
   (set out stop)
   (+= source length)`;
 
@@ -30,17 +30,17 @@ const MATCH = `
   (if (> distance (- out base)) (return -1))
   (if (> length (- limit out)) (return -1))
   (set stop (+ out length))
-  (set from (- out distance))
+  (set origin (- out distance))
   ; A match may overlap its own copy. Then it is copied byte by byte.
   (if-else (< distance 8)
-    (do-while (< out stop) (store8 out (load8 from)) (+= out 1) (+= from 1))
-    ${copyWords('from')})
+    (do-while (< out stop) (store8 out (load8 origin)) (+= out 1) (+= origin 1))
+    ${copyWords('origin')})
   (set out stop)`;
 
 /** The result is the end of the content, or -1 for anything that the format does not allow. */
 const newProgram = wasmProgram({
   parameters: ['source', 'sourceEnd', 'out', 'base', 'limit'],
-  locals: ['token', 'length', 'byte', 'distance', 'from', 'stop'],
+  locals: ['token', 'length', 'byte', 'distance', 'origin', 'stop'],
   source: `
     (do-while 1
       (if (>= source sourceEnd) (return -1))

@@ -16,7 +16,15 @@ import {
   type Term,
 } from '../../base/index.ts';
 import { beginMessage, finishMessage, PROTOCOL_VERSION } from '../message.ts';
-import { type Field, INDEX, INTEGER, MessageTable, TERM, U64 } from '../message-table.ts';
+import {
+  type Field,
+  INDEX,
+  INTEGER,
+  MessageTable,
+  SIZED_BYTES,
+  TERM,
+  U64,
+} from '../message-table.ts';
 
 /** Size of one entry header (raft-rpc.md §4.1), in messages and on disk. */
 export const ENTRY_HEADER_BYTES = 16;
@@ -47,11 +55,8 @@ const ANSWERS_PRE_VOTE: Field<boolean | undefined> = {
   read: (reader) => (reader.remaining > 0 ? (reader.u64() & 1n) !== 0n : undefined),
 };
 const CONFIGURATION: Field<Configuration> = {
-  write: (writer, configuration) => {
-    const bytes = encodeConfiguration(configuration);
-    writer.safe(bytes.length).raw(bytes);
-  },
-  read: (reader) => decodeConfiguration(reader.take(reader.safe())),
+  write: (writer, configuration) => SIZED_BYTES.write(writer, encodeConfiguration(configuration)),
+  read: (reader) => decodeConfiguration(SIZED_BYTES.read(reader)),
 };
 /** A word without meaning, which C writes. A header without it is legal, too. */
 const LAST_WORD: Field<undefined> = {
