@@ -64,6 +64,10 @@ export interface TemporaryFile {
   close(): void;
 }
 
+export interface DiskLock {
+  release(): Promise<void>;
+}
+
 /** One flat directory: names have no path. Every failure is a DiskError. */
 export interface Disk {
   /** Path of the directory, for messages. */
@@ -80,7 +84,7 @@ export interface Disk {
    * `lost` is called once if another process has taken the directory over, as may happen after this one was frozen.
    * Then every change fails.
    */
-  lock(lost?: (error: DiskError) => void): Promise<{ release(): Promise<void> }>;
+  lock(lost?: (error: DiskError) => void): Promise<DiskLock>;
 }
 
 /** Passes all calls to another disk. Subclasses override some of them. */
@@ -113,7 +117,7 @@ export class DiskLayer implements Disk {
     return this.disk.syncDirectory();
   }
 
-  lock(lost?: (error: DiskError) => void): Promise<{ release(): Promise<void> }> {
+  lock(lost?: (error: DiskError) => void): Promise<DiskLock> {
     return this.disk.lock(lost);
   }
 }

@@ -6,19 +6,14 @@ import type { Clock, Timer } from '../base/index.ts';
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 /** The platform's timers may fire a millisecond early and last 2^31 ms at most, so the clock is checked again. */
-function later(delayMs: number, run: () => void, keepsAlive: boolean): Timer {
+function later(delayMs: number, run: () => void): Timer {
   const dueMs = performance.now() + delayMs;
-  let isKept = keepsAlive;
+  let isKept = true;
   let handle: NodeJS.Timeout;
+  const fire = (): void => (performance.now() < dueMs ? arm() : run());
   const arm = (): void => {
     const leftMs = dueMs - performance.now();
-    handle = setTimeout(
-      () => {
-        if (performance.now() < dueMs) arm();
-        else run();
-      },
-      Math.min(Math.max(Math.ceil(leftMs), 0), DELAY_MS_MAX),
-    );
+    handle = setTimeout(fire, Math.min(Math.max(Math.ceil(leftMs), 0), DELAY_MS_MAX));
     if (!isKept) handle.unref();
   };
   arm();
@@ -32,22 +27,24 @@ function later(delayMs: number, run: () => void, keepsAlive: boolean): Timer {
 }
 
 /** Runs after the current events. A timer of the platform would wait for a millisecond. */
-function soon(run: () => void, keepsAlive: boolean): Timer {
+function soon(run: () => void): Timer {
   const handle = setImmediate(run);
-  if (!keepsAlive) handle.unref();
   return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };
 }
 
-function clockOf(keepsAlive: boolean): Clock {
-  return {
-    now: () => performance.now(),
-    wallMs: () => Date.now(),
-    after: (delayMs, run) =>
-      delayMs <= 0 ? soon(run, keepsAlive) : later(delayMs, run, keepsAlive),
-  };
-}
-
 /** The clock of this machine. */
-export const systemClock: Clock = clockOf(true);
+export const systemClock: Clock = {
+  now: () => performance.now(),
+  wallMs: () => Date.now(),
+  after: (delayMs, run) => (delayMs <= 0 ? soon(run) : later(delayMs, run)),
+};
+
 /** The same clock for background work: its timers do not keep a process alive. */
-export const backgroundClock: Clock = clockOf(false);
+export const backgroundClock: Clock = {
+  ...systemClock,
+  after: (delayMs, run) => {
+    const timer = systemClock.after(delayMs, run);
+    timer.unref?.();
+    return timer;
+  },
+};

@@ -91,12 +91,9 @@ export function tlsReason(error: unknown): string {
 /** OpenSSL does not count a self-signed certificate that may not sign others as issued by itself. Here it is. */
 function isIssuedBy(certificate: X509Certificate, other: X509Certificate): boolean {
   if (certificate.checkIssued(other)) return true;
-  const isSame = certificate.fingerprint256 === other.fingerprint256;
-  return (
-    isSame &&
-    certificate.subject === certificate.issuer &&
-    certificate.verify(certificate.publicKey)
-  );
+  const { fingerprint256, subject, issuer } = certificate;
+  const isSame = fingerprint256 === other.fingerprint256;
+  return isSame && subject === issuer && certificate.verify(certificate.publicKey);
 }
 
 /** Returns a certificate, its issuer, the issuer of that, and so on, as far as they are known. */
@@ -148,5 +145,5 @@ function certificates(text: string, name: string): X509Certificate[] {
 }
 
 function bad(message: string, cause?: unknown): QuorateError {
-  return new QuorateError('BAD_CERTIFICATE', message, cause === undefined ? {} : { cause });
+  return new QuorateError('BAD_CERTIFICATE', message, { cause });
 }

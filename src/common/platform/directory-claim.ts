@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { open, readdir, readFile, unlink } from 'node:fs/promises';
-import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DiskError, type Logger } from '../base/index.ts';
 import { diskError, urgentCall } from './file-call.ts';
+import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
 
 /**
@@ -50,43 +50,33 @@ export interface ClaimOptions {
 export class DirectoryClaim {
   readonly #directory: string;
   readonly #name: string;
-  readonly #server: Server | undefined;
-  readonly #lost: (error: DiskError) => void;
-  readonly #timer: NodeJS.Timeout;
+  readonly #options: ClaimOptions;
+  /** Undefined if the file system has no sockets. */
+  #closeSocket: (() => Promise<void>) | undefined;
+  #timer: NodeJS.Timeout | undefined;
   #renewedAt = now();
   #loss: DiskError | undefined;
   #isReleased = false;
 
-  private constructor(
-    directory: string,
-    name: string,
-    server: Server | undefined,
-    lost: (error: DiskError) => void,
-  ) {
+  private constructor(directory: string, name: string, options: ClaimOptions) {
     this.#directory = directory;
     this.#name = name;
-    this.#server = server;
-    this.#lost = lost;
-    this.#timer = setInterval(() => void this.#renew().catch(() => undefined), BEAT_MS);
-    this.#timer.unref();
+    this.#options = options;
   }
 
   /** Throws DiskError ELOCKED if another process uses the directory, and errors of the system. */
   static async take(directory: string, options: ClaimOptions): Promise<DirectoryClaim> {
     const lock = options.isLocked ? 'flock' : 'alone';
     const name = `quorate-lock-${await bootId()}-${lock}-${randomBytes(6).toString('hex')}`;
-    const server = await listen(directory, name + SOCKET_SUFFIX);
+    const claim = new DirectoryClaim(directory, name, options);
+    claim.#closeSocket = await withSocket(directory, name, (path) =>
+      holdSocket(path).catch(() => undefined),
+    );
     try {
       await create(join(directory, name), `${programName()}\n`);
-    } catch (error) {
-      await removeClaim(directory, name);
-      await close(server);
-      throw error;
-    }
-    const claim = new DirectoryClaim(directory, name, server, options.lost);
-    try {
+      claim.#timer = setInterval(() => void claim.#renew().catch(() => undefined), BEAT_MS).unref();
       const rivals = (await listClaims(directory)).filter((other) => other !== name);
-      await Promise.all(rivals.map((rival) => claim.#outlive(rival, options.log)));
+      await Promise.all(rivals.map((rival) => claim.#outlive(rival)));
     } catch (error) {
       await claim.release();
       throw error;
@@ -108,7 +98,7 @@ export class DirectoryClaim {
     this.#isReleased = true;
     clearInterval(this.#timer);
     await removeClaim(this.#directory, this.#name);
-    await close(this.#server);
+    await this.#closeSocket?.();
   }
 
   async #renew(): Promise<void> {
@@ -130,16 +120,16 @@ export class DirectoryClaim {
         `the claim of this process on the data directory ${this.#directory} is gone: this process was ` +
           'suspended and another one took over, or the file was deleted',
       );
-      if (!this.#isReleased) this.#lost(this.#loss);
+      if (!this.#isReleased) this.#options.lost(this.#loss);
     }
     return this.#loss;
   }
 
   /** Resolves when the owner of another claim is certainly gone, and removes that claim. */
-  async #outlive(rival: string, log: Logger): Promise<void> {
+  async #outlive(rival: string): Promise<void> {
     const owner = await ownerName(this.#directory, rival);
     const deadline = performance.now() + GIVE_WAY_MS;
-    while (await this.#lives(rival, owner, log)) {
+    while (await this.#lives(rival, owner)) {
       if (rival < this.#name || performance.now() > deadline) {
         throw lockedError(this.#directory, owner);
       }
@@ -148,18 +138,18 @@ export class DirectoryClaim {
     await removeClaim(this.#directory, rival);
   }
 
-  async #lives(rival: string, owner: string, log: Logger): Promise<boolean> {
+  async #lives(rival: string, owner: string): Promise<boolean> {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
-    const [, ownBoot, ownLock] = CLAIM.exec(this.#name) ?? [];
+    const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
     if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
       // The system's lock is reliable on one machine, and this process has it now.
-      if (lock === 'flock' && ownLock === 'flock') return false;
-      const answer = await knock(this.#directory, rival + SOCKET_SUFFIX);
+      if (lock === 'flock' && this.#options.isLocked) return false;
+      const answer = await withSocket(this.#directory, rival, isHeld);
       if (answer !== undefined) return answer;
     }
     const before = await renewalOf(this.#directory, rival);
     if (before === undefined) return false;
-    log(
+    this.#options.log(
       'warn',
       `the data directory is marked as in use by ${owner}; waiting ${SILENCE_MS / 1_000} s to see whether ` +
         'that process is alive',
@@ -183,7 +173,7 @@ export async function ownerOf(directory: string): Promise<string | undefined> {
   const boot = await bootId();
   for (const name of await listClaims(directory)) {
     const isHere = name.includes(`-${boot}-`);
-    if (isHere && (await knock(directory, name + SOCKET_SUFFIX))) return ownerName(directory, name);
+    if (isHere && (await withSocket(directory, name, isHeld))) return ownerName(directory, name);
   }
   return undefined;
 }
@@ -225,15 +215,11 @@ async function renew(path: string): Promise<void> {
     await urgentCall(`renew ${path}`, ['utimes', path, time, time]);
   } catch (error) {
     if (isGone(error)) throw error;
-    // Some volumes refuse to set times, for example if all files belong to another user. A write sets them, too.
-    await rewrite(path);
+    // Some volumes refuse to set times, for example if all files belong to another user. A write sets them, too,
+    // and writing the first byte again needs no space.
+    const file = await open(path, 'r+');
+    await file.write(FIRST_BYTE, 0).finally(() => file.close());
   }
-}
-
-/** Writes the first byte again, which needs no space. */
-async function rewrite(path: string): Promise<void> {
-  const file = await open(path, 'r+');
-  await file.write(FIRST_BYTE, 0).finally(() => file.close());
 }
 
 async function removeClaim(directory: string, name: string): Promise<void> {
@@ -256,54 +242,16 @@ async function bootId(): Promise<string> {
   return /^[0-9a-f]{8}/.exec(id)?.[0] ?? UNKNOWN_BOOT;
 }
 
-/** Returns undefined if the file system has no sockets. */
-async function listen(directory: string, name: string): Promise<Server | undefined> {
-  const server = createServer((socket) => socket.destroy());
-  const isOpen = await withShortPath(
-    directory,
-    name,
-    (path) =>
-      new Promise<boolean>((resolve) => {
-        server.once('error', () => resolve(false));
-        server.listen(path, () => resolve(true));
-      }),
-  );
-  server.unref();
-  return isOpen === true ? server : undefined;
-}
-
-/** Whether a process accepts connections at the socket; undefined if that is unknown, for example without a socket. */
-function knock(directory: string, name: string): Promise<boolean | undefined> {
-  return withShortPath(
-    directory,
-    name,
-    (path) =>
-      new Promise<boolean | undefined>((resolve) => {
-        const socket = connect(path);
-        socket.once('connect', () => {
-          socket.destroy();
-          resolve(true);
-        });
-        socket.once('error', (error: NodeJS.ErrnoException) => {
-          resolve(error.code === 'ECONNREFUSED' ? false : undefined);
-        });
-      }),
-  );
-}
-
-/** The path of a socket may have at most 107 bytes. This one is short wherever the directory is. */
-async function withShortPath<T>(
+/** Uses the socket beside a claim. Its path may have at most 107 bytes, so a short one leads there. */
+async function withSocket<T>(
   directory: string,
-  name: string,
+  claim: string,
   use: (path: string) => Promise<T>,
-): Promise<T | undefined> {
+): Promise<T> {
   const parent = await open(directory);
-  return await use(`/proc/self/fd/${parent.fd}/${name}`).finally(() => parent.close());
-}
-
-async function close(server: Server | undefined): Promise<void> {
-  if (server === undefined) return;
-  await new Promise<void>((resolve) => server.close(() => resolve()));
+  return await use(`/proc/self/fd/${parent.fd}/${claim}${SOCKET_SUFFIX}`).finally(() =>
+    parent.close(),
+  );
 }
 
 /** A network file system reports ESTALE for a file that another machine has removed. */
@@ -312,11 +260,6 @@ function isGone(error: unknown): boolean {
   return code === 'ENOENT' || code === 'ESTALE';
 }
 
-interface Moment {
-  readonly running: number;
-  readonly wall: number;
-}
-
-function now(): Moment {
+function now(): { readonly running: number; readonly wall: number } {
   return { running: performance.now(), wall: Date.now() };
 }

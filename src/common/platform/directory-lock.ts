@@ -1,15 +1,16 @@
 import { spawn } from 'node:child_process';
-import * as fs from 'node:fs';
+import { constants } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { createServer } from 'node:net';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import process from 'node:process';
-import { DiskError, type Logger } from '../base/index.ts';
+import type { DiskError, DiskLock, Logger } from '../base/index.ts';
 import { DirectoryClaim, lockedError, ownerOf } from './directory-claim.ts';
-import { call, diskError } from './file-call.ts';
+import { closeFile, diskError, openFile } from './file-call.ts';
+import { holdSocket } from './live-socket.ts';
 
 /** Name of the lock file that C nodes since 1.16.5 lock too (disk-format.md §10). */
 export const LOCK_NAME = 'dqlite-lock';
+const OPEN_OR_CREATE = constants.O_RDWR | constants.O_CREAT;
 /** open(2) flag of macOS and the BSDs: take a flock while opening. */
 const O_EXLOCK_BSD = 0x20;
 /** libuv's flag for Windows: open without sharing. */
@@ -17,10 +18,9 @@ const UV_O_EXLOCK_WINDOWS = 0x10000000;
 /** Exit code of util-linux's and busybox's `flock -n` if another process holds the lock. */
 const FLOCK_CONFLICT = 1;
 
-export interface DirectoryLock {
+export interface DirectoryLock extends DiskLock {
   /** To be checked before each write; undefined if the system's lock is enough. */
   readonly claim: DirectoryClaim | undefined;
-  release(): Promise<void>;
 }
 
 /**
@@ -37,100 +37,57 @@ export async function lockDirectory(
   log: Logger,
   lost: (error: DiskError) => void,
 ): Promise<DirectoryLock> {
-  if (process.platform !== 'linux') return lockByOpening(join(path, LOCK_NAME), log);
-  const held = await lockOnLinux(path, log);
+  if (process.platform !== 'linux') return lockByOpening(path, log);
+  const file = join(path, LOCK_NAME);
+  const descriptor = await openFile(file, OPEN_OR_CREATE);
+  let closeSocket: (() => Promise<void>) | undefined;
+  let claim: DirectoryClaim | undefined;
+  const release = async (): Promise<void> => {
+    await claim?.release();
+    await closeSocket?.();
+    await closeFile(file, descriptor);
+  };
   try {
-    const claim = await DirectoryClaim.take(path, { isLocked: held.isLocked, log, lost });
-    return {
-      claim,
-      release: async () => {
-        await claim.release();
-        await held.release();
-      },
-    };
+    const status = await runFlock(descriptor);
+    if (status === FLOCK_CONFLICT)
+      throw lockedError(path, await ownerOf(path).catch(() => undefined));
+    if (status !== 0) closeSocket = await lockBySocket(path, log);
+    claim = await DirectoryClaim.take(path, { isLocked: status === 0, log, lost });
+    return { claim, release };
   } catch (error) {
-    await held.release();
+    await release();
     throw diskError(error, `lock ${path}`);
   }
 }
 
-async function lockOnLinux(
-  path: string,
-  log: Logger,
-): Promise<{ readonly isLocked: boolean; release(): Promise<void> }> {
-  const file = join(path, LOCK_NAME);
-  const descriptor = await openLockFile(file, 0);
-  const release = () => call<void>(`close ${file}`, (done) => fs.close(descriptor, done));
-  try {
-    const status = await runFlock(descriptor);
-    if (status === 0) return { isLocked: true, release };
-    if (status === FLOCK_CONFLICT)
-      throw lockedError(path, await ownerOf(path).catch(() => undefined));
-    log('warn', 'the program "flock" cannot be used: a dqlite C node could open this directory', {
-      path,
-    });
-    return { isLocked: false, release: await lockBySocket(path, release) };
-  } catch (error) {
-    await release();
-    throw error;
-  }
-}
-
-function openLockFile(file: string, extraFlags: number): Promise<number> {
-  const flags = fs.constants.O_RDWR | fs.constants.O_CREAT | extraFlags;
-  return call<number>(`open ${file}`, (done) => fs.open(file, flags, 0o600, done));
-}
-
-/** Returns the exit code of `flock`; undefined if the program is missing or failed in another way. */
-function runFlock(descriptor: number): Promise<number | undefined> {
+/** Returns the exit code of `flock`; null if the program is missing or was killed. */
+function runFlock(descriptor: number): Promise<number | null> {
   return new Promise((resolve) => {
     const child = spawn('flock', ['-n', '-x', '3'], {
       stdio: ['ignore', 'ignore', 'ignore', descriptor],
     });
-    child.on('error', () => resolve(undefined));
-    child.on('close', (status) =>
-      resolve(status === 0 || status === FLOCK_CONFLICT ? status : undefined),
-    );
+    child.on('error', () => resolve(null)).on('close', resolve);
   });
 }
 
 /** macOS, BSD and Windows can lock a file while opening it. There are no C nodes on these systems. */
-async function lockByOpening(file: string, log: Logger): Promise<DirectoryLock> {
+async function lockByOpening(path: string, log: Logger): Promise<DirectoryLock> {
+  const file = join(path, LOCK_NAME);
   const flags =
-    process.platform === 'win32'
-      ? UV_O_EXLOCK_WINDOWS
-      : O_EXLOCK_BSD | (fs.constants.O_NONBLOCK ?? 0);
-  try {
-    const descriptor = await openLockFile(file, flags);
-    log('debug', 'the data directory is locked by opening its lock file exclusively', { file });
-    return {
-      claim: undefined,
-      release: () => call<void>(`close ${file}`, (done) => fs.close(descriptor, done)),
-    };
-  } catch (error) {
-    if (error instanceof DiskError && ['EAGAIN', 'EWOULDBLOCK', 'EBUSY'].includes(error.code)) {
-      throw lockedError(dirname(file));
-    }
-    throw error;
-  }
+    process.platform === 'win32' ? UV_O_EXLOCK_WINDOWS : O_EXLOCK_BSD | (constants.O_NONBLOCK ?? 0);
+  const descriptor = await openFile(file, OPEN_OR_CREATE | flags).catch((error: DiskError) => {
+    throw ['EAGAIN', 'EWOULDBLOCK', 'EBUSY'].includes(error.code) ? lockedError(path) : error;
+  });
+  log('debug', 'the data directory is locked by opening its lock file exclusively', { file });
+  return { claim: undefined, release: () => closeFile(file, descriptor) };
 }
 
 /** For Linux without `flock`: an abstract socket named after the directory, which nodes of release 0.1 take, too. */
-async function lockBySocket(
-  path: string,
-  release: () => Promise<void>,
-): Promise<() => Promise<void>> {
-  const info = await stat(path, { bigint: true });
-  const server = createServer((socket) => socket.destroy());
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) =>
-      reject(error.code === 'EADDRINUSE' ? lockedError(path) : error),
-    );
-    server.listen(`\0quorate-lock-${info.dev}-${info.ino}`, resolve);
+async function lockBySocket(path: string, log: Logger): Promise<() => Promise<void>> {
+  const warning = 'the program "flock" cannot be used: a dqlite C node could open this directory';
+  log('warn', warning, { path });
+  const { dev, ino } = await stat(path, { bigint: true });
+  return await holdSocket(`\0quorate-lock-${dev}-${ino}`).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'EADDRINUSE' ? lockedError(path) : error;
   });
-  server.unref();
-  return async () => {
-    await new Promise<void>((resolve) => server.close(() => resolve()));
-    await release();
-  };
 }

@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import { mkdir, stat } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import {
@@ -7,7 +7,9 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  type DiskLock,
   type FileInfo,
+  ignoreMissing,
   type Logger,
   type OpenMode,
   silent,
@@ -15,8 +17,11 @@ import {
 import type { DirectoryClaim } from './directory-claim.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { withKeys } from './encrypted-disk.ts';
-import { call, diskError, notFound, urgentCall } from './file-call.ts';
+import { call, diskError, openFile, urgentCall } from './file-call.ts';
 import { RealDiskFile } from './real-disk-file.ts';
+
+const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
+const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
 
 export interface DiskOptions {
   /** Receives warnings about weaker guarantees of this platform, such as a lock that C nodes do not see. */
@@ -36,7 +41,7 @@ export interface DiskOptions {
  */
 export async function openDisk(path: string, options: DiskOptions = {}): Promise<Disk> {
   if (options.existing !== true) await makeDirectory(path);
-  const info = await call<fs.Stats>(`look at ${path}`, (done) => fs.stat(path, done));
+  const info = await lookAt(path);
   if (!info.isDirectory()) throw new DiskError('ENOTDIR', `${path} is not a directory`);
   const disk = new RealDisk(path, options.log ?? silent);
   return await withKeys(disk, options.encryptionKey, options.existing);
@@ -48,19 +53,19 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
  */
 async function makeDirectory(path: string): Promise<void> {
   const parent = dirname(path);
-  if ((await infoOf(parent)) === undefined && parent !== path) await makeDirectory(parent);
+  if (parent !== path) await lookAt(parent).catch(() => makeDirectory(parent));
   try {
     await mkdir(path, { mode: 0o700 });
   } catch (error) {
     // Copies that start at the same moment create the same directories.
-    if ((await infoOf(path))?.isDirectory()) return;
+    if ((await lookAt(path).catch(() => undefined))?.isDirectory()) return;
     throw diskError(error, `create the directory ${path}`);
   }
   await syncDirectoryAt(parent);
 }
 
-function infoOf(path: string): Promise<fs.Stats | undefined> {
-  return stat(path).catch(() => undefined);
+function lookAt(path: string): Promise<fs.Stats> {
+  return call(`look at ${path}`, (done) => fs.stat(path, done));
 }
 
 class RealDisk implements Disk {
@@ -81,28 +86,16 @@ class RealDisk implements Disk {
     const files: FileInfo[] = [];
     for (const entry of entries) {
       if (!entry.isFile()) continue;
-      try {
-        const info = await call<fs.Stats>(`look at ${this.#at(entry.name)}`, (done) =>
-          fs.stat(this.#at(entry.name), done),
-        );
-        files.push({ name: entry.name, sizeBytes: info.size });
-      } catch (error) {
-        if (!notFound(error)) throw error;
-      }
+      const info = await lookAt(this.#at(entry.name)).catch(ignoreMissing);
+      if (info !== undefined) files.push({ name: entry.name, sizeBytes: info.size });
     }
     return files;
   }
 
   async open(name: string, mode: OpenMode): Promise<DiskFile> {
-    const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
-    const flags =
-      mode === 'read' ? O_RDONLY : mode === 'write' ? O_RDWR : O_RDWR | O_CREAT | O_EXCL;
     const path = this.#at(name);
     if (mode === 'create') await this.claim?.check();
-    const descriptor = await call<number>(`open ${path}`, (done) =>
-      fs.open(path, flags, 0o600, done),
-    );
-    return new RealDiskFile(path, descriptor, this);
+    return new RealDiskFile(path, await openFile(path, FLAGS[mode]), this);
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -113,20 +106,14 @@ class RealDisk implements Disk {
 
   async remove(name: string): Promise<void> {
     await this.claim?.check();
-    try {
-      await urgentCall(`remove ${this.#at(name)}`, ['unlink', this.#at(name)]);
-    } catch (error) {
-      if (!notFound(error)) throw error;
-    }
+    await urgentCall(`remove ${this.#at(name)}`, ['unlink', this.#at(name)]).catch(ignoreMissing);
   }
 
   syncDirectory(): Promise<void> {
     return syncDirectoryAt(this.path);
   }
 
-  async lock(
-    lost: (error: DiskError) => void = () => undefined,
-  ): Promise<{ release(): Promise<void> }> {
+  async lock(lost: (error: DiskError) => void = () => undefined): Promise<DiskLock> {
     const lock = await lockDirectory(this.path, this.#log, lost);
     this.claim = lock.claim;
     return {

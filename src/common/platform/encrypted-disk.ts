@@ -3,11 +3,12 @@ import {
   DiskError,
   type DiskFile,
   DiskLayer,
+  type DiskLock,
   type FileInfo,
+  ignoreMissing,
   type OpenMode,
 } from '../base/index.ts';
 import { EncryptedFile, sizeOfContent } from './encrypted-file.ts';
-import { notFound } from './file-call.ts';
 import { FileCipher, HEADER_BYTES, keyIdIn, SEALED_BYTES } from './file-cipher.ts';
 import { type FileKey, parseFileKeys } from './file-keys.ts';
 
@@ -59,7 +60,7 @@ export class EncryptedDisk extends DiskLayer {
   }
 
   /** Takes the lock, and wraps the keys of all files with the first key of the key file. */
-  override async lock(lost?: (error: DiskError) => void): Promise<{ release(): Promise<void> }> {
+  override async lock(lost?: (error: DiskError) => void): Promise<DiskLock> {
     const lock = await this.disk.lock(lost);
     try {
       const names = (await this.disk.list()).map(({ name }) => name);
@@ -67,10 +68,8 @@ export class EncryptedDisk extends DiskLayer {
       for (const name of files) await this.#rotate(name);
       // The marker comes last, so that it needs the older key as long as any other file does. A new one must be durable
       // before any other file exists.
-      const marker = await this.open(
-        ENCRYPTION_NAME,
-        names.includes(ENCRYPTION_NAME) ? 'write' : 'create',
-      );
+      const mode = names.includes(ENCRYPTION_NAME) ? 'write' : 'create';
+      const marker = await this.open(ENCRYPTION_NAME, mode);
       await marker.sync().finally(() => marker.close());
       await this.disk.syncDirectory();
       await this.#rotate(ENCRYPTION_NAME);
@@ -115,9 +114,9 @@ export async function withKeys(
 ): Promise<Disk> {
   const keys = text === undefined ? [] : parseFileKeys(text);
   const isGiven = keys.length > 0;
-  const marker = await headerIn(disk, ENCRYPTION_NAME);
+  const marker = await readHeader(disk, ENCRYPTION_NAME).catch(ignoreMissing);
   // A copy may lack the marker.
-  const header = marker ?? (await headerIn(disk, 'info.yaml'));
+  const header = marker ?? (await readHeader(disk, 'info.yaml').catch(ignoreMissing));
   const needed = header && keyIdIn(header);
   if (header === undefined || (marker === undefined && needed === undefined)) {
     if (!isGiven) return disk;
@@ -141,16 +140,6 @@ function missingKey(path: string, needed: string | undefined, keys: readonly Fil
     `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right one (--key-file, or encryptionKey). If it is lost, nobody ` +
       'can read this directory; a member of a cluster can get all data from the others in a new directory',
   );
-}
-
-/** Returns undefined if there is no such file. */
-async function headerIn(disk: Disk, name: string): Promise<Uint8Array | undefined> {
-  try {
-    return await readHeader(disk, name);
-  } catch (error) {
-    if (notFound(error)) return undefined;
-    throw error;
-  }
 }
 
 async function readHeader(disk: Disk, name: string): Promise<Uint8Array> {

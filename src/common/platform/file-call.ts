@@ -64,7 +64,16 @@ export function call<T>(what: string, run: (done: Done<T>) => void): Promise<T> 
   });
 }
 
-/** Does the same for a call on which others wait. */
+/** Opens a file, which only its owner may use if it is new. Returns its descriptor. */
+export function openFile(path: string, flags: number): Promise<number> {
+  return call(`open ${path}`, (done) => open(path, flags, 0o600, done));
+}
+
+export function closeFile(path: string, descriptor: number): Promise<void> {
+  return call(`close ${path}`, (done) => close(descriptor, done));
+}
+
+/** Like `call`, for a call on which others wait. */
 export async function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
   const begun = performance.now();
   if (isPoolBusy && begun - lookedAt > LOOK_AGAIN_MS) lookAtPool();
@@ -86,8 +95,4 @@ export function diskError(error: unknown, what: string): DiskError {
   if (error instanceof DiskError) return error;
   const { code, message } = error as NodeJS.ErrnoException;
   return new DiskError(code ?? 'EIO', `cannot ${what}: ${message}`, error);
-}
-
-export function notFound(error: unknown): boolean {
-  return error instanceof DiskError && error.code === 'ENOENT';
 }

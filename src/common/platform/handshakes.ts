@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { formatAddress } from '../base/index.ts';
+import { addressOf } from './tcp-connection.ts';
 
 /** This many consecutive hang-ups have a reason. Members also hang up when they only check whether a node listens. */
 const HANG_UPS = 10;
@@ -21,11 +21,9 @@ export class Handshakes {
   begin(socket: Socket): void {
     const address = addressOf(socket);
     if (this.#sockets.size >= this.#most) {
-      for (const [first, oldest] of this.#sockets) {
-        this.#sockets.delete(first);
-        oldest.destroy();
-        break;
-      }
+      const [first] = this.#sockets.keys();
+      this.#sockets.get(first)?.destroy();
+      this.#sockets.delete(first);
     }
     this.#sockets.set(address, socket);
     socket.once('close', () => {
@@ -52,9 +50,4 @@ export class Handshakes {
   close(): void {
     for (const socket of this.#sockets.values()) socket.destroy();
   }
-}
-
-/** A socket that was asked for its address once still knows it after it is closed. */
-export function addressOf(socket: Socket): string {
-  return formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0);
 }

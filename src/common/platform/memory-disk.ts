@@ -2,6 +2,7 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  type DiskLock,
   type FileInfo,
   type OpenMode,
 } from '../base/index.ts';
@@ -40,12 +41,10 @@ export class MemoryDisk implements Disk {
     this.#files.delete(name);
   }
 
-  syncDirectory(): Promise<void> {
-    return Promise.resolve();
-  }
+  async syncDirectory(): Promise<void> {}
 
-  lock(): Promise<{ release(): Promise<void> }> {
-    return Promise.resolve({ release: () => Promise.resolve() });
+  async lock(): Promise<DiskLock> {
+    return { release: () => Promise.resolve() };
   }
 }
 
@@ -78,9 +77,7 @@ class MemoryFile implements DiskFile {
     return this.write(offset, chunks);
   }
 
-  sync(): Promise<void> {
-    return Promise.resolve();
-  }
+  async sync(): Promise<void> {}
 
   async allocate(sizeBytes: number): Promise<void> {
     this.#grow(sizeBytes);
@@ -92,9 +89,7 @@ class MemoryFile implements DiskFile {
     this.sizeBytes = sizeBytes;
   }
 
-  close(): Promise<void> {
-    return Promise.resolve();
-  }
+  async close(): Promise<void> {}
 
   #grow(sizeBytes: number): void {
     if (sizeBytes <= this.sizeBytes) return;

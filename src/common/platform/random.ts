@@ -1,19 +1,10 @@
-import { randomFillSync } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import type { Random } from '../base/index.ts';
 
-const POOL_WORDS = 1024;
-
-/** Random numbers of the operating system, fetched in blocks. */
+/** Random numbers of the operating system. Node fetches them in blocks. */
 export class SystemRandom implements Random {
-  readonly #pool = new Uint32Array(POOL_WORDS);
-  #next = POOL_WORDS;
-
   uint32(): number {
-    if (this.#next === POOL_WORDS) {
-      randomFillSync(this.#pool);
-      this.#next = 0;
-    }
-    return this.#pool[this.#next++];
+    return randomInt(2 ** 32);
   }
 
   float(): number {

@@ -155,7 +155,7 @@ export class TcpConnection implements Connection {
     this.#isPlain = !('encrypted' in socket);
     this.#socket = socket;
     this.#reading = reading;
-    this.remoteAddress = formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0);
+    this.remoteAddress = addressOf(socket);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.on('error', (error) => {
@@ -230,7 +230,8 @@ export class TcpConnection implements Connection {
   flush(): void {
     if (this.#chunks.length === 0) return;
     const bytes = this.#queuedBytes;
-    const chunks = bytes <= COPY_BYTES ? [joined(this.#chunks, bytes)] : this.#chunks;
+    const joins = this.#chunks.length > 1 && bytes <= COPY_BYTES;
+    const chunks = joins ? [Buffer.concat(this.#chunks, bytes)] : this.#chunks;
     this.#chunks = [];
     this.#queuedBytes = 0;
     // The other side has ended the connection, so nobody would read this.
@@ -291,13 +292,7 @@ export class TcpConnection implements Connection {
   }
 }
 
-function joined(chunks: readonly Uint8Array[], bytes: number): Uint8Array {
-  if (chunks.length === 1) return chunks[0];
-  const all = new Uint8Array(bytes);
-  let at = 0;
-  for (const chunk of chunks) {
-    all.set(chunk, at);
-    at += chunk.length;
-  }
-  return all;
+/** A socket that was asked for its address once still knows it after it is closed. */
+export function addressOf(socket: Socket): string {
+  return formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0);
 }

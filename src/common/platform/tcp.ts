@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers';
 import {
@@ -11,34 +12,24 @@ import {
 import { SocketReading, TcpConnection } from './tcp-connection.ts';
 import { isTlsHandshake, isWrongProtocolAlert, wrongProtocolAlert } from './tls-alert.ts';
 
-function listening(server: Server, asked: string): Listener {
-  const bound = server.address();
-  const address =
-    typeof bound === 'object' && bound !== null ? formatAddress(bound.address, bound.port) : asked;
-  return {
-    address,
-    close: () =>
-      new Promise((resolve) => {
-        // The callback of `close` waits for all accepted connections, which belong to others.
-        server.close();
-        setImmediate(resolve);
-      }),
-  };
-}
-
 /** Makes a server listen on this machine. Rejects with the system's error. */
 export async function listenOn(server: Server, address: string): Promise<Listener> {
   const { host, port } = parseAddress(address);
-  return await new Promise<Listener>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host, port, exclusive: true }, () => {
-      server.off('error', reject);
-      // Later errors are failed accepts, for example without free descriptors. The connection is lost, but not the
-      // listener.
-      server.on('error', () => undefined);
-      resolve(listening(server, address));
-    });
-  });
+  await once(server.listen({ host, port, exclusive: true }), 'listening');
+  // Later errors are failed accepts, for example without free descriptors. The connection is lost, but not the listener.
+  server.on('error', () => undefined);
+  const bound = server.address();
+  return {
+    address:
+      typeof bound === 'object' && bound !== null
+        ? formatAddress(bound.address, bound.port)
+        : address,
+    close: async () => {
+      // The callback of `close` waits for all accepted connections, which belong to others.
+      server.close();
+      await new Promise((resolve) => setImmediate(resolve));
+    },
+  };
 }
 
 /** Resolves to a dialling socket when `event` has come. If that takes too long, nothing stays open. */
@@ -73,10 +64,8 @@ function withText(error: Error): Error {
   if (!(error instanceof AggregateError) || error.message !== '') return error;
   const text = error.errors.map((each: unknown) => (each instanceof Error ? each.message : each));
   const code = 'code' in error ? { code: error.code } : {};
-  return Object.assign(new Error(text.join('; '), { cause: error }), {
-    ...code,
-    syscall: 'connect',
-  });
+  const explained = new Error(text.join('; '), { cause: error });
+  return Object.assign(explained, code, { syscall: 'connect' });
 }
 
 /** Called when a client was refused, with the reason. */

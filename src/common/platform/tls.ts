@@ -11,10 +11,10 @@ import {
 } from '../base/index.ts';
 import { CertificateRefusals } from './certificate-refusals.ts';
 import { Credentials, tlsReason } from './credentials.ts';
-import { addressOf, Handshakes } from './handshakes.ts';
+import { Handshakes } from './handshakes.ts';
 import { platformTls } from './platform-tls.ts';
 import { dialled, listenOn, type Refused, TcpNetwork } from './tcp.ts';
-import { SocketReading, TcpConnection } from './tcp-connection.ts';
+import { addressOf, SocketReading, TcpConnection } from './tcp-connection.ts';
 import { wrongProtocolAlert } from './tls-alert.ts';
 import type { TlsOptions } from './tls-options.ts';
 
@@ -33,7 +33,7 @@ export function openNetwork(
 }
 
 /** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate. */
-export class TlsNetwork implements Network {
+class TlsNetwork implements Network {
   readonly #credentials: Credentials;
   readonly #refused: Refused;
   readonly #limits: HandshakeLimits;
@@ -59,12 +59,9 @@ export class TlsNetwork implements Network {
     });
     secure.on('tlsClientError', (error, socket) => {
       this.#tellRefused(error, socket, handshakes);
-      if (speaksNoTls(error)) {
-        socketBelow(socket).end(wrongProtocolAlert(), () => socket.destroy());
-        return;
-      }
-      // After a timeout Node only reports the socket.
-      socket.destroy();
+      // Node only reports the socket after a timeout, and does not end it.
+      if (!speaksNoTls(error)) socket.destroy();
+      else socketBelow(socket).end(wrongProtocolAlert(), () => socket.destroy());
     });
     const server = createServer({ noDelay: true }, (socket) => {
       handshakes.begin(socket);

@@ -1,6 +1,7 @@
 import {
   assert,
   type Configuration,
+  type DiskLock,
   type Entry,
   encodeConfiguration,
   type NodeId,
@@ -66,7 +67,7 @@ export class DurableLog {
   readonly #segments: SegmentWriter;
   readonly #entries: EntryReader;
   readonly #snapshots: SnapshotStore;
-  readonly #lock: { release(): Promise<void> };
+  readonly #lock: DiskLock;
   readonly #queue: PersistQueue;
   #snapshotWriter: SnapshotFileWriter | undefined;
   #closed: Promise<void> | undefined;
@@ -89,12 +90,7 @@ export class DurableLog {
   readonly pages: PageFile;
 
   /** Only `openLog` calls this. */
-  constructor(
-    disk: CountingDisk,
-    lock: { release(): Promise<void> },
-    loaded: LoadedDirectory,
-    segmentBytes: number,
-  ) {
+  constructor(disk: CountingDisk, lock: DiskLock, loaded: LoadedDirectory, segmentBytes: number) {
     this.#disk = disk;
     this.#lock = lock;
     this.pages = loaded.pages;

@@ -1,0 +1,26 @@
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+
+/**
+ * Listens on a local socket only to show that this process is alive. Returns the function that ends this. Rejects with
+ * the system's error.
+ */
+export async function holdSocket(path: string): Promise<() => Promise<void>> {
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(path), 'listening');
+  // A failed accept does not end the listener.
+  server.on('error', () => undefined).unref();
+  return () => new Promise((resolve) => server.close(() => resolve()));
+}
+
+/** Whether a process accepts connections at the socket; undefined if that is unknown, for example without a socket. */
+export async function isHeld(path: string): Promise<boolean | undefined> {
+  const socket = connect(path);
+  try {
+    await once(socket, 'connect');
+    socket.destroy();
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? false : undefined;
+  }
+}
