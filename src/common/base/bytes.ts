@@ -71,13 +71,6 @@ export class ByteReader {
   i64(): bigint {
     return wordAt(this.bytes, this.skip(8)).getBigInt64(0, true);
   }
-  /** Reads an i64, as a number if that is exact. */
-  integer(): number | bigint {
-    const at = this.skip(8);
-    const high = u32At(this.bytes, at + 4) | 0;
-    if (high < 0x200000 && high >= -0x1fffff) return high * 2 ** 32 + u32At(this.bytes, at);
-    return wordAt(this.bytes, at).getBigInt64(0, true);
-  }
   f64(): number {
     return wordAt(this.bytes, this.skip(8)).getFloat64(0, true);
   }

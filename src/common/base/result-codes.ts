@@ -66,9 +66,6 @@ export function baseName(code: number): string {
 
 /** Returns SQLITE_…_… for an extended code, or the base name if it has no other. */
 export function extendedName(code: number): string {
-  const base = BASE[code & 255] ?? 'ERROR';
-  const detail = EXTENDED[base]?.split(' ')[(code >>> 8) - 1];
-  return (
-    DQLITE.get(code) ?? `SQLITE_${base}${detail === undefined || detail === '' ? '' : `_${detail}`}`
-  );
+  const detail = EXTENDED[BASE[code & 255] ?? 'ERROR']?.split(' ')[(code >>> 8) - 1];
+  return DQLITE.get(code) ?? (detail ? `${baseName(code)}_${detail}` : baseName(code));
 }

@@ -46,11 +46,8 @@ export function exposition(families: readonly MetricFamily[], format: Format): s
   return `${lines.join('\n')}\n`;
 }
 
-function histogramLines(
-  name: string,
-  labels: Labels,
-  { boundsMs, counts, totalMs }: LatencyHistogram,
-): readonly string[] {
+function histogramLines(name: string, labels: Labels, histogram: LatencyHistogram): string[] {
+  const { boundsMs, counts, totalMs } = histogram;
   let count = 0;
   const buckets = counts.map((each, i) => {
     count += each;

@@ -34,9 +34,12 @@ function familyOf([name, [help, value]]: [string, Metric]): MetricFamily {
   return { name, type, help, samples: isHistogram ? [{ value }] : value };
 }
 
+function seconds(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : ms / 1_000;
+}
+
 function ofNode(measured: NodeMeasurements): Metrics {
   const { version, address, state, startedAt, certificateEndsAt, logged, memory } = measured;
-  const seconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1_000);
   return {
     quorate_info: [
       'Version and address of the node.',
@@ -97,6 +100,7 @@ function ofRaft({ raft }: NodeMeasurements): Metrics {
 }
 
 function ofRequests({ requests }: NodeMeasurements): Metrics {
+  const failures = { ...ALERTED, ...requests.failures };
   return {
     quorate_commit_duration_seconds: [
       'Duration of requests that changed data, until a majority had the change. On the leader.',
@@ -108,10 +112,7 @@ function ofRequests({ requests }: NodeMeasurements): Metrics {
     ],
     quorate_request_failures_total: [
       'Requests that failed, by error code.',
-      Object.entries({ ...ALERTED, ...requests.failures }).map(([code, value]) => ({
-        labels: { code },
-        value,
-      })),
+      Object.entries(failures).map(([code, value]) => ({ labels: { code }, value })),
     ],
     quorate_waiting_writers: ['Writers that wait.', requests.waitingWriters],
   };
@@ -138,8 +139,10 @@ function ofLog({ log }: NodeMeasurements): Metrics {
   };
 }
 
-function ofData({ state, databases, memory }: NodeMeasurements): Metrics {
-  const isKnown = state !== 'starting';
+function ofData(measured: NodeMeasurements): Metrics {
+  const { databases } = measured;
+  const isKnown = measured.state !== 'starting';
+  const memory = isKnown ? measured.memory : undefined;
   const shown = databases.toSorted((a, b) => b.bytes - a.bytes).slice(0, DATABASES_SHOWN);
   const bytes = databases.reduce((sum, each) => sum + each.bytes, 0);
   return {
@@ -153,21 +156,15 @@ function ofData({ state, databases, memory }: NodeMeasurements): Metrics {
       `Transactions that this node ran as leader; of the ${DATABASES_SHOWN} largest databases.`,
       shown.map(({ name, transactions: value }) => ({ labels: { database: name }, value })),
     ],
-    quorate_page_memory_bytes: [
-      'Memory for pages of databases.',
-      isKnown ? memory.pageBytes : undefined,
-    ],
-    quorate_page_memory_free_bytes: [
-      'Free part of the memory for pages.',
-      isKnown ? memory.pageBytesFree : undefined,
-    ],
+    quorate_page_memory_bytes: ['Memory for pages of databases.', memory?.pageBytes],
+    quorate_page_memory_free_bytes: ['Free part of the memory for pages.', memory?.pageBytesFree],
     quorate_pages_read_total: [
       'Pages that were read from the disk, because they were not in memory.',
-      isKnown ? memory.pagesRead : undefined,
+      memory?.pagesRead,
     ],
     quorate_sqlite_memory_bytes: [
       'Memory of the SQLite instance that writes.',
-      isKnown ? memory.sqliteBytes : undefined,
+      memory?.sqliteBytes,
     ],
   };
 }
@@ -180,11 +177,11 @@ function ofBackups({ backup }: NodeMeasurements): Metrics {
   return {
     quorate_last_backup_time_seconds: [
       'Time of the newest scheduled backup, in seconds since 1970.',
-      lastAt === undefined ? undefined : lastAt / 1_000,
+      seconds(lastAt),
     ],
     quorate_backup_log_time_seconds: [
       'The log beside the newest backup has everything committed before this time, in seconds since 1970.',
-      backup?.loggedTo === undefined ? undefined : backup.loggedTo / 1_000,
+      seconds(backup?.loggedTo),
     ],
     quorate_backup_failing: [
       '1: this node could not make a scheduled backup, or write the log beside it.',

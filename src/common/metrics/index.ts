@@ -1,10 +1,4 @@
-export {
-  CONTENT_TYPES,
-  exposition,
-  formatFor,
-  type MetricFamily,
-  type Sample,
-} from './exposition.ts';
+export * from './exposition.ts';
 export { metricFamilies } from './families.ts';
 export { addHistograms, Latency } from './latency.ts';
 export { NodeRecorder } from './node-recorder.ts';

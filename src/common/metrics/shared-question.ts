@@ -1,4 +1,4 @@
-import type { Clock } from '../base/index.ts';
+import { type Clock, withResolvers } from '../base/index.ts';
 
 /** An answer, or the previous one if the thread is too busy to answer. */
 export interface LatestAnswer<T> {
@@ -23,14 +23,11 @@ export class SharedQuestion<T> {
   /** Resolves within the given patience. Never rejects. */
   async latest(): Promise<LatestAnswer<T>> {
     this.#asking ??= this.#next();
-    const asking = this.#asking;
-    const isCurrent = await new Promise<boolean>((resolve) => {
-      const timer = this.#clock.after(this.#patienceMs, () => resolve(false));
-      void asking.then((answered) => {
-        timer.cancel();
-        resolve(answered);
-      });
-    });
+    const { promise, resolve } = withResolvers<boolean>();
+    const timer = this.#clock.after(this.#patienceMs, () => resolve(false));
+    void this.#asking.then(resolve);
+    const isCurrent = await promise;
+    timer.cancel();
     return { value: this.#last, isCurrent };
   }
 

@@ -1,4 +1,4 @@
-import { isBlank, tokens } from './tokenizer.ts';
+import { type Piece, piecesOf } from './tokenizer.ts';
 
 const PLAIN = /^[a-z_\u0080-\uffff][a-z0-9_$\u0080-\uffff]*$/;
 /** Keywords that are never names. `except` and `intersect` are missing, as in the stored fingerprints of schemas. */
@@ -19,25 +19,16 @@ export type SchemaRow = readonly [type: string, name: string, table: string, sql
  * quotes, which ALTER TABLE changes. Equal schemas have equal texts, whatever the order of the rows.
  */
 export function canonicalSchema(rows: readonly SchemaRow[]): string {
-  return rows
-    .map(
-      ([type, name, table, sql]) =>
-        `${type} ${canonicalName(name)} ${canonicalName(table)} ${normalized(sql)}`,
-    )
-    .sort()
-    .join('\n');
+  const lines = rows.map(([type, name, table, sql]) => {
+    const definition = Array.from(piecesOf(sql), normalized).join(' ');
+    return `${type} ${canonicalName(name)} ${canonicalName(table)} ${definition}`;
+  });
+  return lines.sort().join('\n');
 }
 
-function normalized(statement: string): string {
-  const parts: string[] = [];
-  for (const token of tokens(statement)) {
-    if (isBlank(token)) continue;
-    const piece = statement.slice(token.start, token.end);
-    if (token.kind === 'word') parts.push(lowered(piece));
-    else if (token.kind === 'quoted') parts.push(canonicalName(unquoted(piece)));
-    else parts.push(piece);
-  }
-  return parts.join(' ');
+function normalized({ kind, text }: Piece): string {
+  if (kind === 'word') return lowered(text);
+  return kind === 'quoted' ? canonicalName(unquoted(text)) : text;
 }
 
 /** Returns a name in lower case, in quotes only if it needs them, as `"a b"` and `"primary"` do. */

@@ -1,86 +1,61 @@
 import type { Value } from '../base/index.ts';
 import { plainText } from './format-values.ts';
-import type { TableOptions } from './table-options.ts';
+import type { Table } from './table-options.ts';
 import { textWidth, truncateText } from './text-width.ts';
 
 const COLUMN_WIDTH_MIN = 5;
 
-type Rows = readonly (readonly Value[])[];
-
 /** The printed cells of a result, and the width of each column. */
 interface Cells {
   readonly names: readonly string[];
-  readonly rows: readonly (readonly string[])[];
+  readonly cells: readonly (readonly string[])[];
   readonly widths: number[];
 }
 
-function cellsOf(columns: readonly string[], rows: Rows, nullText: string): Cells {
+function cellsOf({ columns, rows, mode, nullText = mode === 'table' ? 'NULL' : '' }: Table): Cells {
   const names = columns.map((name) => plainText(name, ''));
   const cells = rows.map((row) => columns.map((_, i) => plainText(row[i] ?? null, nullText)));
   const widths = names.map((name, i) =>
     cells.reduce((max, row) => Math.max(max, textWidth(row[i])), Math.max(1, textWidth(name))),
   );
-  return { names, rows: cells, widths };
+  return { names, cells, widths };
 }
 
 /** Prints lines between the columns. */
-export function formatGrid(columns: readonly string[], rows: Rows, options: TableOptions): string {
+export function formatGrid(table: Table): string {
+  const { columns, rows, mode, width } = table;
   if (columns.length === 0) return '';
-  const { mode, width } = options;
   const isOurs = mode === 'table';
-  const {
-    names,
-    rows: cells,
-    widths,
-  } = cellsOf(columns, rows, options.nullText ?? (isOurs ? 'NULL' : ''));
+  const { names, cells, widths } = cellsOf(table);
   if (width !== undefined) shrink(widths, width - (3 * columns.length + 1));
-  const bar = mode === 'markdown' ? '|' : '│';
-  const line = (left: string, middle: string, right: string) =>
-    left + widths.map((w) => (mode === 'markdown' ? '-' : '─').repeat(w + 2)).join(middle) + right;
-  const print = (row: readonly string[], isRight: (column: number) => boolean) =>
+  const [bar, dash] = mode === 'markdown' ? '|-' : '│─';
+  const line = ([left, middle, right]: string): string =>
+    left + widths.map((w) => dash.repeat(w + 2)).join(middle) + right;
+  const print = (row: readonly string[], isRight: (column: number) => boolean): string =>
     `${bar} ${row.map((cell, i) => pad(cell, widths[i], isRight(i))).join(` ${bar} `)} ${bar}`;
-  const head = isOurs ? names : names.map((name, i) => centred(name, widths[i]));
+  const titles = isOurs ? names : names.map((name, i) => centred(name, widths[i]));
+  const head = print(titles, () => false);
   const body = cells.map((row, r) => print(row, (i) => isOurs && isNumber(rows[r][i])));
-  if (mode === 'markdown') return [print(head, never), line('|', '|', '|'), ...body].join('\n');
-  return [
-    line('┌', '┬', '┐'),
-    print(head, never),
-    line('├', '┼', '┤'),
-    ...body,
-    line('└', '┴', '┘'),
-  ].join('\n');
+  if (mode === 'markdown') return [head, line('|||'), ...body].join('\n');
+  return [line('┌┬┐'), head, line('├┼┤'), ...body, line('└┴┘')].join('\n');
 }
 
-const never = (): boolean => false;
-
 /** Prints two blanks between the columns. */
-export function formatSpaced(
-  columns: readonly string[],
-  rows: Rows,
-  { headers = true, nullText = '' }: TableOptions,
-): string {
-  const { names, rows: cells, widths } = cellsOf(columns, rows, nullText);
+export function formatSpaced(table: Table): string {
+  const { names, cells, widths } = cellsOf(table);
   const print = (row: readonly string[]): string =>
     row.map((cell, i) => pad(cell, widths[i], false)).join('  ');
-  const head = headers ? [print(names), print(widths.map((w) => '-'.repeat(w)))] : [];
-  return [...head, ...cells.map(print)].join('\n');
+  const head = (table.headers ?? true) ? [names, widths.map((w) => '-'.repeat(w))] : [];
+  return [...head, ...cells].map(print).join('\n');
 }
 
 /** Prints each value on its own line, after the name of its column. */
-export function formatLines(
-  columns: readonly string[],
-  rows: Rows,
-  { nullText = '' }: TableOptions,
-): string {
+export function formatLines({ columns, rows, nullText = '' }: Table): string {
   const names = columns.map((name) => plainText(name, ''));
   const width = Math.max(5, ...names.map(textWidth));
-  return rows
-    .map((row) =>
-      names
-        .map((name, i) => `${pad(name, width, true)} = ${plainText(row[i] ?? null, nullText)}`)
-        .join('\n'),
-    )
-    .join('\n\n');
+  const print = (row: readonly Value[]): string[] =>
+    names.map((name, i) => `${pad(name, width, true)} = ${plainText(row[i] ?? null, nullText)}`);
+  return rows.map((row) => print(row).join('\n')).join('\n\n');
 }
 
 function isNumber(value: Value | undefined): boolean {

@@ -1,7 +1,20 @@
-import type { Value } from '../base/index.ts';
 import { formatGrid, formatLines, formatSpaced } from './format-columns.ts';
 import { formatInserts, formatJson, formatSeparated } from './format-values.ts';
-import type { TableOptions } from './table-options.ts';
+import type { Table, TableMode, TableOptions } from './table-options.ts';
+
+const FORMATS: Readonly<Record<TableMode, (table: Table) => string>> = {
+  table: formatGrid,
+  box: formatGrid,
+  markdown: formatGrid,
+  column: formatSpaced,
+  line: formatLines,
+  csv: formatSeparated,
+  list: formatSeparated,
+  tabs: formatSeparated,
+  quote: formatSeparated,
+  insert: formatInserts,
+  json: formatJson,
+};
 
 /**
  * Prints a result, without a newline at the end. 'table': a grid, numbers to the right; 'csv': RFC 4180; 'json': an
@@ -12,26 +25,8 @@ import type { TableOptions } from './table-options.ts';
  */
 export function formatTable(
   columns: readonly string[],
-  rows: readonly (readonly Value[])[],
+  rows: Table['rows'],
   options: TableOptions,
 ): string {
-  switch (options.mode) {
-    case 'table':
-    case 'box':
-    case 'markdown':
-      return formatGrid(columns, rows, options);
-    case 'column':
-      return formatSpaced(columns, rows, options);
-    case 'line':
-      return formatLines(columns, rows, options);
-    case 'csv':
-    case 'list':
-    case 'tabs':
-    case 'quote':
-      return formatSeparated(columns, rows, options);
-    case 'insert':
-      return formatInserts(columns, rows, options);
-    case 'json':
-      return formatJson(columns, rows);
-  }
+  return FORMATS[options.mode]({ ...options, columns, rows });
 }

@@ -1,8 +1,6 @@
 import { printable, type Value } from '../base/index.ts';
 import { formatBlob, plainIdentifier, realText, sqlValue } from './quote.ts';
-import type { TableOptions } from './table-options.ts';
-
-type Rows = readonly (readonly Value[])[];
+import type { Table } from './table-options.ts';
 
 /** Spreadsheets read texts that begin like this as numbers or formulas, and a formula can send data elsewhere. */
 const FORMULA = /^[=+\-@\t\r]/;
@@ -23,15 +21,11 @@ export function plainText(value: Value, nullText: string): string {
 const QUOTED_CELL = { csv: /[",\r\n]|^\s|\s$|^$/, tabs: /[\t\r\n]|^"/ } as const;
 
 /** Prints values with a separator between them. */
-export function formatSeparated(
-  columns: readonly string[],
-  rows: Rows,
-  options: TableOptions,
-): string {
-  const { mode, headers = mode === 'csv', rowSeparator = '\n', nullText = '' } = options;
+export function formatSeparated(table: Table): string {
+  const { mode, headers = mode === 'csv', rowSeparator = '\n', nullText = '' } = table;
   const isCsv = mode === 'csv';
   const usual = mode === 'tabs' ? '\t' : mode === 'list' ? '|' : ',';
-  const separator = isCsv || mode === 'list' ? (options.separator ?? usual) : usual;
+  const separator = isCsv || mode === 'list' ? (table.separator ?? usual) : usual;
   const needsQuotes = (text: string): boolean =>
     isCsv
       ? QUOTED_CELL.csv.test(text) || text.includes(separator)
@@ -40,28 +34,29 @@ export function formatSeparated(
     if (mode === 'quote') return sqlValue(value);
     if (isCsv && value === null) return nullText;
     const text = exactText(value, nullText);
-    const hasRisk = options.isForSpreadsheet && typeof value === 'string' && FORMULA.test(text);
+    const hasRisk = table.isForSpreadsheet && typeof value === 'string' && FORMULA.test(text);
     const safe = hasRisk ? `'${text}` : text;
     return needsQuotes(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
   };
-  return [...(headers ? [columns] : []), ...rows]
+  return [...(headers ? [table.columns] : []), ...table.rows]
     .map((row) => row.map(field).join(separator))
     .join(rowSeparator);
 }
 
 /** Prints INSERT statements that store the rows again. */
-export function formatInserts(
-  columns: readonly string[],
-  rows: Rows,
-  { headers = false, table = '"table"' }: TableOptions,
-): string {
+export function formatInserts({
+  columns,
+  rows,
+  headers = false,
+  table = '"table"',
+}: Table): string {
   const names = headers ? `(${columns.map(plainIdentifier).join(',')})` : '';
   return rows
     .map((row) => `INSERT INTO ${table}${names} VALUES(${row.map(sqlValue).join(',')});`)
     .join('\n');
 }
 
-export function formatJson(columns: readonly string[], rows: Rows): string {
+export function formatJson({ columns, rows }: Table): string {
   const keys = columns.map((name) => JSON.stringify(name));
   const objects = rows.map(
     (row) => `{${keys.map((key, i) => `${key}:${jsonValue(row[i] ?? null)}`).join(',')}}`,

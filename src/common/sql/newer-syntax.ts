@@ -1,4 +1,4 @@
-import { isBlank, type Token, tokens } from './tokenizer.ts';
+import { piecesOf } from './tokenizer.ts';
 
 /** Syntax that older releases of SQLite cannot read. */
 export interface NewerSyntax {
@@ -16,6 +16,8 @@ const RAISED_EXPRESSION: NewerSyntax = { name: 'an expression in RAISE()', since
 
 /** Words that may precede a parenthesis without being a function. */
 const NOT_A_CALL = new Set(['over', 'as', 'in', 'filter', 'exists', 'materialized', 'on']);
+const OUTER = new Set(['right', 'full']);
+const QUERY = new Set(['select', 'with', 'values']);
 
 interface Parenthesis {
   /** Name of the function whose arguments are in this parenthesis, in lower case; undefined = something else. */
@@ -31,21 +33,20 @@ export function newerSyntax(definition: string): NewerSyntax | undefined {
   let last = '';
   let beforeLast = '';
   const isTable = /^\s*create\s+table\b/i.test(definition);
-  for (const token of tokens(definition)) {
-    if (isBlank(token)) continue;
-    const text = textOf(definition, token);
+  for (const token of piecesOf(definition)) {
+    const text = token.kind === 'text' || token.kind === 'quoted' ? "'" : token.text.toLowerCase();
     // CREATE TABLE … AS SELECT stores only the columns.
     if (isTable && open.length === 0 && last === 'as' && text === 'select') return undefined;
     if (token.kind === 'number' && text.includes('_')) return DIGIT_GROUPS;
     if (token.kind === 'operator' && text.startsWith('->')) return JSON_OPERATOR;
-    if (text === 'join' && isOuter(last === 'outer' ? beforeLast : last)) return OUTER_JOIN;
+    if (text === 'join' && OUTER.has(last === 'outer' ? beforeLast : last)) return OUTER_JOIN;
     if (last === 'distinct' && (beforeLast === 'is' || beforeLast === 'not')) return DISTINCT_FROM;
     const inside = open.at(-1);
     if (text === 'by' && last === 'order' && inside?.call !== undefined) return ORDERED_AGGREGATE;
     if (text === ')') open.pop();
     else if (inside !== undefined) {
       // A query in parentheses may have its own ORDER BY.
-      if (inside.commas === 0 && inside.length === 0 && isQuery(text)) inside.call = undefined;
+      if (inside.commas === 0 && inside.length === 0 && QUERY.has(text)) inside.call = undefined;
       if (text === ',') {
         inside.commas++;
         inside.length = 0;
@@ -59,19 +60,6 @@ export function newerSyntax(definition: string): NewerSyntax | undefined {
     last = token.kind === 'quoted' ? '"' : text;
   }
   return undefined;
-}
-
-function textOf(definition: string, { kind, start, end }: Token): string {
-  if (kind === 'text' || kind === 'quoted') return "'";
-  return definition.slice(start, end).toLowerCase();
-}
-
-function isOuter(word: string): boolean {
-  return word === 'right' || word === 'full';
-}
-
-function isQuery(word: string): boolean {
-  return word === 'select' || word === 'with' || word === 'values';
 }
 
 function callOf(last: string): string | undefined {

@@ -1,5 +1,5 @@
 import { CLOSING, closingEnd } from './closing.ts';
-import { isBlank, skipBlank, tokens } from './tokenizer.ts';
+import { piecesOf, skipBlank } from './tokenizer.ts';
 
 /** A statement, and the number of the line on which it begins. */
 export interface FoundStatement {
@@ -65,11 +65,6 @@ export class StatementReader {
     return found;
   }
 
-  /** Returns what is left at the end of the text; undefined if it is blank. */
-  end(): FoundStatement | undefined {
-    return this.#finished();
-  }
-
   /** Drops the current statement. */
   clear(): void {
     this.#pieces = [];
@@ -92,27 +87,24 @@ export class StatementReader {
     this.#sinceSemicolon = [];
     if (isFirst) this.#isTrigger = beginsTrigger(part);
     if (this.#isTrigger && (isFirst || !isEnd(part))) return undefined;
-    return this.#finished();
+    return this.end();
   }
 
-  #finished(): FoundStatement | undefined {
+  /** Ends the current statement, as the end of the text does. Returns undefined if the statement is blank. */
+  end(): FoundStatement | undefined {
     const text = this.#pieces.join('');
-    const firstLine = this.#firstLine;
     this.clear();
     const start = skipBlank(text, 0);
     if (start === text.length || text[start] === ';') return undefined;
-    let line = firstLine;
-    for (let at = text.indexOf('\n'); at >= 0 && at < start; at = text.indexOf('\n', at + 1))
-      line++;
+    const line = this.#firstLine + text.slice(0, start).split('\n').length - 1;
     return { sql: text.slice(start).trimEnd(), line };
   }
 }
 
 function words(text: string, most: number): string[] {
   const found: string[] = [];
-  for (const token of tokens(text)) {
-    if (isBlank(token)) continue;
-    found.push(text.slice(token.start, token.end).toUpperCase());
+  for (const piece of piecesOf(text)) {
+    found.push(piece.text.toUpperCase());
     if (found.length === most) break;
   }
   return found;

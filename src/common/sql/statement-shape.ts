@@ -1,5 +1,5 @@
 import { firstKeyword } from './statements.ts';
-import { isBlank, type Token, tokens } from './tokenizer.ts';
+import { piecesOf, type TokenKind } from './tokenizer.ts';
 import { wordsOf } from './words.ts';
 
 /** First words of statements that read or write rows. */
@@ -7,6 +7,13 @@ const ABOUT_ROWS = new Set(['SELECT', 'VALUES', 'WITH', 'INSERT', 'REPLACE', 'UP
 /** Consecutive rows of VALUES that are equal. */
 const SAME_ROWS = /(\((?:\?|1|''|null|, ?)+\))(?:, ?\1)+/gi;
 const SAME_ELEMENTS = /\b(in ?\()(\?|1|'')(?:, ?\2)+\)/gi;
+
+const WITHOUT_DATA: Partial<Record<TokenKind, string>> = {
+  text: "''",
+  blob: "x''",
+  number: '1',
+  parameter: '?',
+};
 
 /** Followed by a name. SQLite reads a text there as a name, too. */
 const BEFORE_NAMES = new Set('into update from join as .'.split(' '));
@@ -18,38 +25,18 @@ const BEFORE_NAMES = new Set('into update from join as .'.split(' '));
 export function statementShape(sql: string): string | undefined {
   if (!ABOUT_ROWS.has(firstKeyword(sql))) return undefined;
   let shape = '';
-  let gap = '';
   let before = '';
-  for (const token of tokens(sql)) {
-    if (isBlank(token)) {
-      gap = ' ';
-      continue;
-    }
-    if (token.kind === 'semicolon') break;
-    if (shape !== '') shape += gap;
-    gap = '';
-    const piece = sql.slice(token.start, token.end);
-    const isName = token.kind === 'text' && BEFORE_NAMES.has(before);
-    shape += isName ? piece : withoutData(piece, token);
+  let endBefore = 0;
+  for (const { kind, start, end, text } of piecesOf(sql)) {
+    if (kind === 'semicolon') break;
+    if (shape !== '' && start > endBefore) shape += ' ';
+    endBefore = end;
+    const isName = kind === 'text' && BEFORE_NAMES.has(before);
+    shape += isName ? text : (WITHOUT_DATA[kind] ?? text);
     // `is distinct from` is followed by a value.
-    before = token.kind === 'text' || before === 'distinct' ? '' : piece.toLowerCase();
+    before = kind === 'text' || before === 'distinct' ? '' : text.toLowerCase();
   }
   return shape.replace(SAME_ROWS, '$1').replace(SAME_ELEMENTS, '$1$2)');
-}
-
-function withoutData(piece: string, { kind }: Token): string {
-  switch (kind) {
-    case 'text':
-      return "''";
-    case 'blob':
-      return "x''";
-    case 'number':
-      return '1';
-    case 'parameter':
-      return '?';
-    default:
-      return piece;
-  }
 }
 
 export interface InsertTarget {

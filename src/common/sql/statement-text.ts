@@ -39,16 +39,15 @@ export function placeholdersOf(sql: string): Placeholders {
 function numbered(sql: string): Placeholders {
   let count = 0;
   const names = new Map<number, string>();
-  const numbers = new Map<string, number>();
+  const seen = new Set<string>();
   for (const placeholder of placeholdersIn(sql)) {
     if (placeholder.length > 1 && placeholder[0] === '?') {
       const number = Number(placeholder.slice(1));
       count = Math.max(count, number);
       if ((names.get(number) ?? '?') === '?') names.set(number, placeholder);
-    } else if (placeholder === '?') names.set(++count, placeholder);
-    else if (!numbers.has(placeholder)) {
-      numbers.set(placeholder, ++count);
-      names.set(count, placeholder);
+    } else if (placeholder === '?' || !seen.has(placeholder)) {
+      seen.add(placeholder);
+      names.set(++count, placeholder);
     }
   }
   return count === 0 ? NONE : { count, names };

@@ -1,3 +1,5 @@
+import type { Value } from '../base/index.ts';
+
 /** The modes in which a result is printed, with the names of SQLite's shell. 'table' has a look of its own. */
 export const TABLE_MODES = [
   'table',
@@ -30,4 +32,10 @@ export interface TableOptions {
   readonly table?: string | undefined;
   /** In 'csv': puts an apostrophe before texts that a spreadsheet would read as a formula. */
   readonly isForSpreadsheet?: boolean | undefined;
+}
+
+/** A result, and how to print it. */
+export interface Table extends TableOptions {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly Value[])[];
 }

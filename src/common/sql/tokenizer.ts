@@ -84,6 +84,18 @@ export function isBlank({ kind }: Token): boolean {
   return kind === 'space' || kind === 'comment';
 }
 
+/** A token other than a blank, with its text as it was written. */
+export interface Piece extends Token {
+  readonly text: string;
+}
+
+export function* piecesOf(sql: string): Generator<Piece, void, undefined> {
+  for (const token of tokens(sql)) {
+    const { kind, start, end } = token;
+    if (!isBlank(token)) yield { kind, start, end, text: sql.slice(start, end) };
+  }
+}
+
 /** Returns the end of the word that begins at `start`; `start` if there is none. */
 export function wordEnd(text: string, start: number): number {
   const { kind, end } = tokenAt(text, start);

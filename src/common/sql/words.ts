@@ -1,8 +1,8 @@
 import { unquoted } from './canonical-schema.ts';
-import { isBlank, type Token, tokens } from './tokenizer.ts';
+import { piecesOf, type Token } from './tokenizer.ts';
 
 /** A token other than a blank, as rules read it. */
-export interface Word extends Pick<Token, 'kind' | 'start' | 'end'> {
+export interface Word extends Token {
   /** Names and texts without quotes, everything else as written. */
   readonly written: string;
   /** Keywords in lower case, names without quotes and in lower case, everything else unchanged. */
@@ -14,10 +14,8 @@ export interface Word extends Pick<Token, 'kind' | 'start' | 'end'> {
 /** Returns the tokens of a statement without blanks and semicolons. */
 export function wordsOf(statement: string): readonly Word[] {
   const words: Word[] = [];
-  for (const token of tokens(statement)) {
-    if (isBlank(token) || token.kind === 'semicolon') continue;
-    const { kind, start, end } = token;
-    const piece = statement.slice(start, end);
+  for (const { kind, start, end, text: piece } of piecesOf(statement)) {
+    if (kind === 'semicolon') continue;
     const written = kind === 'quoted' || kind === 'text' ? unquoted(piece) : piece;
     const text = kind === 'word' || kind === 'quoted' ? written.toLowerCase() : piece;
     words.push({ kind, start, end, written, text, doubleQuoted: piece.startsWith('"') });
