@@ -1,5 +1,5 @@
 import type * as FileSystem from 'node:fs';
-import { MessageChannel, Worker } from 'node:worker_threads';
+import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 
 /** Most bytes of one write. An entry with 512 pages is written at once. */
 const COPY_BYTES = 2.25 * 1024 * 1024;
@@ -13,21 +13,10 @@ export type FileTask =
   | readonly ['syncDirectory', path: string];
 
 type Done = (error: NodeJS.ErrnoException | null, value?: unknown) => void;
-type Question = readonly [number: number, task: FileTask];
-type Answer = readonly [
-  number: number,
-  error: { code?: string; message: string } | null,
-  value?: unknown,
-];
+type Answer = readonly [error: { code?: string; message: string } | null, value?: unknown];
 
 /** Runs in the thread, which gets only its source text. So it must not use anything outside of this function. */
-function serve(
-  port: {
-    on(event: 'message', run: (message: Question) => void): void;
-    postMessage(answer: Answer): void;
-  },
-  fs: typeof FileSystem,
-): void {
+function serve(port: MessagePort, fs: typeof FileSystem): void {
   const syncDirectorySync = (path: string): void => {
     const descriptor = fs.openSync(path, 'r');
     try {
@@ -37,14 +26,14 @@ function serve(
     }
   };
   const calls = { ...fs, syncDirectorySync };
-  port.on('message', ([number, [name, ...args]]) => {
+  port.on('message', ([name, ...args]: FileTask) => {
     try {
       // The arguments are those of the function with this name.
       const run = calls[`${name}Sync`] as (...args: unknown[]) => unknown;
-      port.postMessage([number, null, run(...args)]);
+      port.postMessage([null, run(...args)] satisfies Answer);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      port.postMessage([number, code === undefined ? { message } : { code, message }]);
+      port.postMessage([code === undefined ? { message } : { code, message }] satisfies Answer);
     }
   });
 }
@@ -56,10 +45,11 @@ const SOURCE = `(${serve.toString()})(require('node:worker_threads').workerData,
  * compress the data of the program. Without this thread each commit would wait behind that work.
  */
 export class FileThread {
-  readonly #tasks = new Map<number, Done>();
-  readonly #port;
-  #number = 0;
-  #isReady = false;
+  /** Whether it accepts tasks. Only this class changes it. */
+  isReady = false;
+  /** The thread runs one task after another, so its answers come in this order. */
+  readonly #waiting: Done[] = [];
+  readonly #port: MessagePort;
   /** Memory for the next writes, `COPY_BYTES` each. There are as many as there ever were writes at once. */
   readonly #free: SharedArrayBuffer[] = [];
 
@@ -75,20 +65,14 @@ export class FileThread {
     });
     worker.unref();
     worker.on('online', () => {
-      this.#isReady = true;
+      this.isReady = true;
     });
     worker.on('error', (error) => this.#end(error));
     worker.on('exit', () => this.#end(new Error('the thread for files has ended')));
-    port1.on('message', ([number, error, value]: Answer) => {
-      const done = this.#take(number);
-      done?.(error === null ? null : Object.assign(new Error(error.message), error), value);
+    port1.on('message', ([error, value]: Answer) => {
+      this.#finish(error === null ? null : Object.assign(new Error(error.message), error), value);
     });
     port1.unref();
-  }
-
-  /** Whether it accepts tasks. */
-  get isReady(): boolean {
-    return this.#isReady;
   }
 
   run(task: FileTask, done: Done): void {
@@ -116,21 +100,20 @@ export class FileThread {
   }
 
   #post(task: FileTask, done: Done): void {
-    if (this.#tasks.size === 0) this.#port.ref();
-    this.#tasks.set(++this.#number, done);
-    this.#port.postMessage([this.#number, task]);
+    this.#port.postMessage(task);
+    if (this.#waiting.push(done) === 1) this.#port.ref();
   }
 
-  #take(number: number): Done | undefined {
-    const done = this.#tasks.get(number);
-    this.#tasks.delete(number);
+  /** Ends the oldest task. */
+  #finish(error: Error | null, value?: unknown): void {
+    const done = this.#waiting.shift();
     // Lets the process end when nothing is left to do.
-    if (this.#tasks.size === 0) this.#port.unref();
-    return done;
+    if (this.#waiting.length === 0) this.#port.unref();
+    done?.(error, value);
   }
 
   #end(error: Error): void {
-    this.#isReady = false;
-    for (const number of [...this.#tasks.keys()]) this.#take(number)?.(error);
+    this.isReady = false;
+    while (this.#waiting.length > 0) this.#finish(error);
   }
 }

@@ -10,7 +10,7 @@ import {
   QuorateError,
 } from '../base/index.ts';
 import { SocketReading, TcpConnection } from './tcp-connection.ts';
-import { isTlsHandshake, isWrongProtocolAlert, wrongProtocolAlert } from './tls-alert.ts';
+import { isTlsHandshake, isWrongProtocolAlert, WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
 
 /** Makes a server listen on this machine. Rejects with the system's error. */
 export async function listenOn(server: Server, address: string): Promise<Listener> {
@@ -89,7 +89,7 @@ export class TcpNetwork implements Network {
         if (!isTlsHandshake(first)) return undefined;
         const reason = 'it uses TLS, but this node runs without certificates';
         this.#refused(connection.remoteAddress, reason);
-        return { reason: new Error(reason), answer: wrongProtocolAlert() };
+        return { reason: new Error(reason), answer: WRONG_PROTOCOL_ALERT };
       });
       accept(connection);
     });

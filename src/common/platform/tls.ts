@@ -15,7 +15,7 @@ import { Handshakes } from './handshakes.ts';
 import { platformTls } from './platform-tls.ts';
 import { dialled, listenOn, type Refused, TcpNetwork } from './tcp.ts';
 import { addressOf, SocketReading, TcpConnection } from './tcp-connection.ts';
-import { wrongProtocolAlert } from './tls-alert.ts';
+import { WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
 import type { TlsOptions } from './tls-options.ts';
 
 /** Limits for connections that have not shown a certificate yet. */
@@ -61,7 +61,7 @@ class TlsNetwork implements Network {
       this.#tellRefused(error, socket, handshakes);
       // Node only reports the socket after a timeout, and does not end it.
       if (!speaksNoTls(error)) socket.destroy();
-      else socketBelow(socket).end(wrongProtocolAlert(), () => socket.destroy());
+      else socketBelow(socket).end(WRONG_PROTOCOL_ALERT, () => socket.destroy());
     });
     const server = createServer({ noDelay: true }, (socket) => {
       handshakes.begin(socket);

@@ -267,7 +267,7 @@ export class DurableLog {
   async #close(): Promise<void> {
     await this.#queue.end();
     try {
-      if (this.#snapshotWriter !== undefined) await this.#snapshotWriter.discard();
+      await this.#snapshotWriter?.discard();
       if (this.#queue.broken !== undefined) await this.#segments.abandon();
       else {
         await this.#segments.close();
@@ -289,7 +289,9 @@ export class DurableLog {
   ): Promise<SnapshotWriter> {
     assert(this.#snapshotWriter === undefined, 'another snapshot is being written');
     this.#queue.checkUsable();
-    const makeRoom = () => this.#makeRoomForSnapshot();
+    // The older snapshot goes before the prepared segments, since it is about as large as the new one.
+    const makeRoom = async (): Promise<boolean> =>
+      (await this.makeRoom()) || (await this.#queue.control(() => this.#segments.pool.hold()));
     let writer: SnapshotFileWriter | undefined;
     const end = (): void => {
       if (this.#snapshotWriter !== writer) return;
@@ -317,11 +319,6 @@ export class DurableLog {
       },
       abort: () => reported(file.discard(), 'writing a snapshot').finally(end),
     };
-  }
-
-  /** Removes the older snapshot before the prepared segments, since it is about as large as the new one. */
-  async #makeRoomForSnapshot(): Promise<boolean> {
-    return (await this.makeRoom()) || (await this.#queue.control(() => this.#segments.pool.hold()));
   }
 
   async #removeSuperseded(): Promise<boolean> {
@@ -375,9 +372,11 @@ export class DurableLog {
   }
 
   async #writeMetadata(newTerm: Term, vote: NodeId): Promise<void> {
-    const { term: current } = this.#metadata;
+    const { version, term: current } = this.#metadata;
     assert(newTerm >= current, () => `the term falls from ${current} to ${newTerm}`);
-    this.#metadata = await storeMetadata(this.#disk, this.#metadata, newTerm, vote);
+    const metadata = { version: version + 1, term: newTerm, vote };
+    await storeMetadata(this.#disk, metadata);
+    this.#metadata = metadata;
     await this.rememberVote();
   }
 

@@ -15,10 +15,10 @@ interface LoadedSegment {
 /** Reads entries that have left memory. It keeps its last closed segment, since the next entries are wanted soon. */
 export class EntryReader {
   readonly #disk: Disk;
-  readonly #segments: Pick<SegmentWriter, 'find' | 'cuts' | 'renamed'>;
+  readonly #segments: SegmentWriter;
   #kept: LoadedSegment | undefined;
 
-  constructor(disk: Disk, segments: Pick<SegmentWriter, 'find' | 'cuts' | 'renamed'>) {
+  constructor(disk: Disk, segments: SegmentWriter) {
     this.#disk = disk;
     this.#segments = segments;
   }

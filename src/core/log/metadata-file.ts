@@ -1,10 +1,4 @@
-import {
-  assert,
-  type Disk,
-  type NodeId,
-  type Term,
-  term as toTerm,
-} from '../../common/base/index.ts';
+import { assert, type Disk, type QuorateError, term } from '../../common/base/index.ts';
 import {
   decodeMetadata,
   encodeMetadata,
@@ -36,11 +30,8 @@ export async function loadMetadata(
     await loadCopy(disk, sizes, 'metadata2'),
   ];
   const [newest, other] = copies.sort((a, b) => (b?.version ?? 0) - (a?.version ?? 0));
-  if (!newest) return { version: 0, term: toTerm(0), vote: 0n, doubt: undefined };
-  if (other?.version === newest.version) {
-    const place = { directory: disk.path, file: 'metadata1' };
-    throw logDamaged(place, `metadata2 has the same version ${newest.version}`, AFFECTED);
-  }
+  if (!newest) return { version: 0, term: term(0), vote: 0n, doubt: undefined };
+  // The versions differ, since each copy is in the file for odd or for even ones.
   if (other !== undefined) checkOrder(disk, other, newest);
   const { version } = newest;
   const expected = version - 1;
@@ -53,14 +44,13 @@ export async function loadMetadata(
 
 /** The files have no checksum. But terms never fall, and a vote does not change within a term. */
 function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
-  const place = { directory: disk.path, file: metadataFileName(newer.version) };
   if (newer.term < older.term) {
     const what = `its term ${newer.term} is lower than term ${older.term} of the version before it, or that one is damaged`;
-    throw logDamaged(place, what, AFFECTED);
+    throw damaged(disk, newer, what);
   }
   if (newer.term === older.term && older.vote !== 0n && newer.vote !== older.vote) {
     const what = `in term ${newer.term} it votes for ${newer.vote}, the version before it for ${older.vote}`;
-    throw logDamaged(place, what, AFFECTED);
+    throw damaged(disk, newer, what);
   }
 }
 
@@ -68,9 +58,12 @@ function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
 export function checkAgainstFloor(disk: Disk, found: LoadedMetadata, floor: Metadata): void {
   if (floor.version !== found.version || found.version === 0) return;
   if (floor.term === found.term && floor.vote === found.vote) return;
-  const place = { directory: disk.path, file: metadataFileName(found.version) };
   const what = `it says term ${found.term} and vote ${found.vote}, but term ${floor.term} and vote ${floor.vote} were durable`;
-  throw logDamaged(place, what, AFFECTED);
+  throw damaged(disk, found, what);
+}
+
+function damaged(disk: Disk, { version }: Metadata, what: string): QuorateError {
+  return logDamaged({ directory: disk.path, file: metadataFileName(version) }, what, AFFECTED);
 }
 
 async function loadCopy(
@@ -90,15 +83,8 @@ async function loadCopy(
   throw logDamaged(place, `version ${metadata.version} belongs into the other file`, AFFECTED);
 }
 
-/** Writes term and vote alternately to the two files. Returns the new metadata. */
-export async function storeMetadata(
-  disk: Disk,
-  current: Metadata,
-  term: Term,
-  vote: NodeId,
-): Promise<Metadata> {
-  const version = current.version + 1;
-  assert(Number.isSafeInteger(version), 'metadata versions are used up');
-  await writeInPlace(disk, metadataFileName(version), encodeMetadata({ version, term, vote }));
-  return { version, term, vote };
+/** Writes the next version. Versions go alternately to the two files. */
+export function storeMetadata(disk: Disk, metadata: Metadata): Promise<void> {
+  assert(Number.isSafeInteger(metadata.version), 'metadata versions are used up');
+  return writeInPlace(disk, metadataFileName(metadata.version), encodeMetadata(metadata));
 }

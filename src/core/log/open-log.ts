@@ -1,4 +1,4 @@
-import { type Disk, type Logger, silent } from '../../common/base/index.ts';
+import type { Disk, Logger } from '../../common/base/index.ts';
 import { applyCleanup } from './apply-cleanup.ts';
 import { CountingDisk } from './counting-disk.ts';
 import { DurableLog } from './durable-log.ts';
@@ -36,9 +36,7 @@ export async function openLog(
     const { term, vote } = found;
     await applyCleanup(counting, found.cleanup);
     await finishRecovery(counting, found.snapshot?.index ?? 0);
-    for (const note of found.notes) {
-      (options.log ?? silent)('warn', note, { directory: disk.path });
-    }
+    for (const note of found.notes) options.log?.('warn', note, { directory: disk.path });
     const log = new DurableLog(counting, lock, found, options.segmentBytes ?? SEGMENT_BYTES);
     // If only a log entry shows the term, the term is stored, because that entry may be truncated.
     if (term > found.metadata.term) await log.persist([{ kind: 'metadata', term, vote }]);

@@ -1,5 +1,7 @@
 import { assert, ByteReader, DecodeError, PAGE_SIZE_BYTES, pad8, utf8 } from '../../base/index.ts';
 
+/** Format, type, `PART`, and unused bytes. */
+const HEADER_BYTES = 8;
 const FORMAT = 1;
 const TYPE_OPEN = 1;
 const TYPE_FRAMES = 2;
@@ -45,12 +47,12 @@ export function encodeFrames(
   assert(count > 0, 'a FRAMES command without pages');
   assert(name.length > 0 && name.length <= DATABASE_NAME_BYTES_MAX, 'a bad database name');
   assert(!name.includes(0), 'a database name with NUL');
-  const headerBytes = 8 + pad8(name.length + 1) + 16 + 8 + count * 8;
+  const headerBytes = HEADER_BYTES + pad8(name.length + 1) + 16 + 8 + count * 8;
   const bytes = new Uint8Array(headerBytes + count * PAGE_SIZE_BYTES);
   const view = new DataView(bytes.buffer);
   bytes[0] = FORMAT;
   bytes[1] = TYPE_FRAMES;
-  bytes.set(name, 8);
+  bytes.set(name, HEADER_BYTES);
   let at = headerBytes - count * 8 - 16;
   if (part.before > 0 || !part.isLast) bytes[2] = PART;
   // Old programs had a transaction id here. Unused fields stay zero.
@@ -98,15 +100,10 @@ export function requireKnownCommand(data: Uint8Array): void {
 /** Decodes the data of a command entry without copying pages. Throws DecodeError on anything unknown. */
 export function decodeCommand(bytes: Uint8Array): Command {
   requireKnownCommand(bytes);
-  const reader = new ByteReader(bytes);
-  reader.skip(1);
-  const type = reader.u8();
-  const isPart = reader.u8() === PART;
-  reader.skip(5);
-  return type === TYPE_FRAMES ? decodeFrames(reader, isPart) : { kind: 'historic' };
-}
-
-function decodeFrames(reader: ByteReader, isPart: boolean): FramesCommand {
+  if (bytes.length < HEADER_BYTES) throw new DecodeError(`a command of ${bytes.length} bytes`);
+  if (bytes[1] !== TYPE_FRAMES) return { kind: 'historic' };
+  const isPart = bytes[2] === PART;
+  const reader = new ByteReader(bytes, HEADER_BYTES);
   const database = readDatabaseName(reader);
   const before = isPart ? reader.u32() : 0;
   reader.skip(isPart ? 8 : 12);
