@@ -92,12 +92,7 @@ export class DirectRun {
   describe(connection: Connection, sql: string, format: RowFormat): Described | undefined {
     // Some pragmas already act when they are compiled.
     if (guess(sql).placement === 'state') return undefined;
-    return attempt(() =>
-      this.within(connection, () => ({
-        kind: 'described',
-        description: describe(connection, sql, format),
-      })),
-    );
+    return attempt(() => this.within(connection, () => describe(connection, sql, format)));
   }
 
   /** Calls `work`, which may use SQLite, within the limit. */

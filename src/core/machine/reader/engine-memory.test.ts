@@ -2,10 +2,8 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
-import { SeededRandom } from '../../../common/base/index.ts';
-import { compileSqlite, ENGINE_REST_MS, ENGINE_RESTING_BYTES, Engine } from '../../engine/index.ts';
-import { ManualClock, ReaderWorld, useSqlite, World } from '../testing/world.ts';
-import { ReaderPool } from './pool.ts';
+import { ENGINE_REST_MS, ENGINE_RESTING_BYTES } from '../../engine/index.ts';
+import { ReaderWorld, useSqlite, World } from '../testing/world.ts';
 
 const bytes = readFileSync(
   createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
@@ -28,31 +26,21 @@ test('the SQL thread gives back the memory that a large value has taken', () => 
 
 test('a reader does, when nobody uses its connections', () => {
   const world = new World();
-  const engines: Engine[] = [];
-  const module = compileSqlite(bytes);
-  const pool = new ReaderPool(
-    () => {
-      const engine = new Engine(module, {
-        clock: new ManualClock(),
-        random: new SeededRandom(1),
-      });
-      engines.push(engine);
-      return engine;
-    },
-    world.machine.directory,
-    {},
-    2 ** 30,
-  );
-  const pooled = pool.take('main.db');
-  pooled.connection.execute(LARGE);
-  expect(pool.isLarge).toBe(true);
-  pool.shrink();
-  expect(engines).toHaveLength(1);
-  pool.giveBack(pooled);
-  pool.shrink();
-  expect(engines).toHaveLength(2);
-  expect(pool.isLarge).toBe(false);
-  pool.close();
+  const readers = new ReaderWorld(world.machine.directory, world.clock);
+  const { reader } = readers;
+  const { engine } = reader;
+  readers.rows('begin', { session: 1, transactionTotalMs: 2 * ENGINE_REST_MS });
+  readers.rows(LARGE.replace(', 0 /* changes() */', ''));
+  expect(engine.memory.buffer.byteLength).toBeGreaterThan(ENGINE_RESTING_BYTES);
+  for (let waited = 0; waited <= ENGINE_REST_MS; waited += 1000) {
+    readers.rows('select 1', { session: 1 });
+    world.clock.advance(1000);
+  }
+  expect(reader.engine).toBe(engine);
+  readers.rows('commit', { session: 1 });
+  world.clock.advance(ENGINE_REST_MS);
+  expect(reader.engine).not.toBe(engine);
+  expect(reader.engine.memory.buffer.byteLength).toBeLessThan(ENGINE_RESTING_BYTES);
 });
 
 test('a reader goes on afterwards', () => {

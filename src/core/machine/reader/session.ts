@@ -1,38 +1,16 @@
-import { type Deadlines, failure, type Limits, limitNamed } from '../../../common/base/index.ts';
-import { freshCounters } from '../../engine/index.ts';
-import type { Observed, RequestFailure, SessionState, Submit } from '../messages.ts';
-import { Expiry } from '../statement/expiry.ts';
+import { failure, type Limits, limitNamed } from '../../../common/base/index.ts';
+import type { RequestFailure, SessionState, Submit } from '../messages.ts';
+import type { Expiry } from '../statement/expiry.ts';
 import { RAW_CODE, TOO_LONG } from '../statement/failure.ts';
 import type { Job } from '../statement/job.ts';
+import { Session } from '../statement/session.ts';
 import type { PooledConnection } from './pool.ts';
 
-/** A read-only session. Session 0 exists only for the duration of one request. */
-export class ReaderSession {
-  readonly id: number;
-  readonly counters = freshCounters();
-  readonly #deadlines: Deadlines;
-  readonly #timedOut: (session: ReaderSession, reason: RequestFailure) => void;
+/** A session on a reader. It can only read. */
+export class ReaderSession extends Session {
   pooled: PooledConnection | undefined;
-  current: Job<ReaderSession> | undefined;
-  inTransaction = false;
-  /** Version that the open transaction sees. */
-  base: Observed | undefined;
+  current: ReaderJob | undefined;
   aborted: RequestFailure | undefined;
-  transactionDeadline = Number.POSITIVE_INFINITY;
-  /** Limits of the open transaction: without work, and in total. */
-  #idleMs = 0;
-  #idleTimer: Expiry | undefined;
-  #totalTimer: Expiry | undefined;
-
-  constructor(
-    id: number,
-    deadlines: Deadlines,
-    timedOut: (session: ReaderSession, reason: RequestFailure) => void,
-  ) {
-    this.id = id;
-    this.#deadlines = deadlines;
-    this.#timedOut = timedOut;
-  }
 
   get state(): SessionState {
     return {
@@ -42,44 +20,22 @@ export class ReaderSession {
     };
   }
 
-  begin({ transactionIdleMs, transactionTotalMs }: Submit, limits: Limits): void {
-    const idleMs = transactionIdleMs || limits.transactionIdleMs;
-    const totalMs = transactionTotalMs || limits.transactionTotalMs;
+  /** `aborting` returns a timer that ends the transaction for a reason. */
+  begin(submit: Submit, limits: Limits, aborting: (reason: RequestFailure) => Expiry): void {
+    const timer = (code: string, why: string, rawCode: number): Expiry =>
+      aborting(failure(code, `the transaction was ended: ${why}`, { rawCode }));
     this.inTransaction = true;
-    this.transactionDeadline = this.#deadlines.clock.now() + totalMs;
-    const idle = `nothing happened in it for ${idleMs} ms (${limitNamed('transactionIdleMs')})`;
-    this.#idleMs = idleMs;
-    this.#idleTimer = this.#expiry('TRANSACTION_IDLE', idle, RAW_CODE.busySnapshot);
-    this.#totalTimer = this.#expiry('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, RAW_CODE.abort);
-    this.#totalTimer.set(totalMs);
-  }
-
-  #expiry(code: string, why: string, rawCode: number): Expiry {
-    const reason = failure(code, `the transaction was ended: ${why}`, { rawCode });
-    return new Expiry(this.#deadlines, () => this.#timedOut(this, reason));
-  }
-
-  end(): void {
-    this.inTransaction = false;
-    this.base = undefined;
-    this.transactionDeadline = Number.POSITIVE_INFINITY;
-    this.active();
-    this.#totalTimer?.cancel();
-  }
-
-  /** Call this when the session works. */
-  active(): void {
-    this.#idleTimer?.cancel();
+    this.setLimits(submit, limits);
+    const idle = `nothing happened in it for ${this.idleMs} ms (${limitNamed('transactionIdleMs')})`;
+    this.idleTimer = timer('TRANSACTION_IDLE', idle, RAW_CODE.busySnapshot);
+    this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, RAW_CODE.abort));
   }
 
   /** Call this when the session waits for its client. */
   idle(): void {
-    if (this.inTransaction) this.#idleTimer?.set(this.#idleMs);
-  }
-
-  /** Ends a transaction whose time is over. Timers do this too, unless a statement holds the thread. */
-  expire(nowMs: number): void {
-    this.#idleTimer?.check(nowMs);
-    this.#totalTimer?.check(nowMs);
+    if (this.inTransaction) this.idleTimer?.set(this.idleMs);
   }
 }
+
+/** A request of a `ReaderSession`. */
+export type ReaderJob = Job<ReaderSession>;

@@ -16,7 +16,7 @@ import {
   type TextWork,
 } from '../../../common/wire/index.ts';
 import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts';
-import type { RowFormat, RowMode, StatementDescription, Submit } from '../messages.ts';
+import type { Described, RowFormat, RowMode, Submit } from '../messages.ts';
 import { RAW_CODE } from './failure.ts';
 import { GUESSED_LENGTH_MAX } from './placement.ts';
 
@@ -179,21 +179,15 @@ export function workCursor({ work, format }: Submit): WorkCursor | undefined {
 }
 
 /** Compiles a statement and describes it. Throws QuorateError: SQLite's errors, EMPTY_STATEMENT. */
-export function describe(
-  connection: Connection,
-  sql: string,
-  format: RowFormat,
-): StatementDescription {
+export function describe(connection: Connection, sql: string, format: RowFormat): Described {
   const statement = connection.prepare(sql, quotesOf(format));
   if (statement === undefined) throw new QuorateError('EMPTY_STATEMENT', 'empty statement');
   const { columns, parameterNames, readonly, tail } = statement;
   statement.release();
+  const { names, types } = columns;
   return {
-    parameters: parameterNames,
-    columns: columns.names,
-    columnTypes: columns.types,
-    readonly,
-    tail,
+    kind: 'described',
+    description: { parameters: parameterNames, columns: names, columnTypes: types, readonly, tail },
   };
 }
 

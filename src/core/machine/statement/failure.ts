@@ -112,6 +112,9 @@ export const madeRoom = (limitMs: number): RequestFailure =>
 /** Message for a transaction that took longer than permitted, unless it set the limit itself. */
 export const TOO_LONG = `took too long (${limitNamed('transactionTotalMs')})`;
 
+export const transactionTooLong = (): RequestFailure =>
+  failure('TRANSACTION_TOO_LONG', `the transaction ${TOO_LONG}`, { rawCode: RAW_CODE.abort });
+
 export const queueTimedOut = (): RequestFailure =>
   failure(
     'WRITE_QUEUE_TIMEOUT',

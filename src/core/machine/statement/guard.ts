@@ -1,10 +1,20 @@
 import { assert, type Clock } from '../../../common/base/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
-import { RAW_CODE, statementTooLong } from './failure.ts';
-import { type Job, type JobSession, resultOf, type StopReason } from './job.ts';
+import {
+  handedOver,
+  interrupted,
+  madeRoom,
+  notLeader,
+  RAW_CODE,
+  statementTooLong,
+  timedOut,
+  transactionTooLong,
+} from './failure.ts';
+import { type Job, resultOf, type StopReason } from './job.ts';
 import { guess } from './placement.ts';
 import { rowsNotExpected } from './run.ts';
+import type { Session } from './session.ts';
 
 /**
  * How long a statement runs before others get their first turn, in ms. A suspended statement continues only after the
@@ -56,12 +66,12 @@ export interface GuardOptions {
  * statement is interrupted if a message or a time limit demands it. Nothing here calls SQLite, with one exception: a
  * long statement is suspended from time to time, and others run inside its hook.
  */
-export class SqlGuard<S extends JobSession = JobSession> {
+export class SqlGuard<S extends Session = Session> {
   readonly #clock: Clock;
   readonly #statementMs: number;
   readonly #options: GuardOptions;
   /** Suspended statements, the innermost last. */
-  readonly #suspended: Job<JobSession>[] = [];
+  readonly #suspended: Job[] = [];
   /**
    * Requests whose statement was stopped because another one was suspended for it. They begin again, the oldest first.
    */
@@ -82,7 +92,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   /** True if the epoch has ended while statements were running. */
   #epochEnded = false;
   /** The request for which SQLite has been called. */
-  running: Job<JobSession> | undefined;
+  running: Job | undefined;
   /**
    * What the requests that share a transaction now (`GroupCommit`) have used, because all of them wait for its end.
    * SQLite interrupts the statement that exceeds the limits.
@@ -116,7 +126,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   }
 
   /** Whether the request has held the thread for so long that others must get a turn before its next statement. */
-  mustPause(request: Job<JobSession>): boolean {
+  mustPause(request: Job): boolean {
     const { busySince } = request;
     if (busySince === undefined) return false;
     if (this.#clock.now() - busySince < this.#statementMs / 2) return false;
@@ -124,25 +134,35 @@ export class SqlGuard<S extends JobSession = JobSession> {
     return true;
   }
 
-  /** Returns the error for a statement that ran for too long. */
-  statementTooLong(): RequestFailure {
-    return statementTooLong(this.#statementMs);
+  /** Returns why the statement of a request was stopped; undefined = nobody asked for that. */
+  whyStopped({ stop }: Job): RequestFailure | undefined {
+    if (stop === 'timeout') return timedOut();
+    if (stop === 'total') return transactionTooLong();
+    if (stop === 'epoch') return notLeader();
+    if (stop === 'transfer') return handedOver();
+    if (stop === 'statement') return statementTooLong(this.#statementMs);
+    if (stop === 'room') return madeRoom(this.#options.unlimitedMs);
+    return stop === undefined ? undefined : interrupted();
   }
 
   /**
    * Returns the matching request among those for which SQLite has been called and has not returned: the running one,
    * and suspended ones.
    */
-  underWay(fits: (request: Job<JobSession>) => boolean): Job<JobSession> | undefined {
+  underWay(fits: (request: Job) => boolean): Job | undefined {
     if (this.running !== undefined && fits(this.running)) return this.running;
     return this.#suspended.find(fits);
+  }
+
+  /** Whether a statement of this session is running or suspended. */
+  isUnderWay(sessionId: number): boolean {
+    return this.underWay(({ session }) => session.id === sessionId) !== undefined;
   }
 
   /** Carries out what a message demands of these requests. Returns true if nothing else remains to be done for it. */
   heeds(message: ToMachine | ToReader): boolean {
     if (message.kind === 'close-session') {
-      const closed = this.underWay(({ session }) => session.id === message.session);
-      closed?.end('closed');
+      this.underWay(({ session }) => session.id === message.session)?.end('closed');
       return false;
     }
     if (message.kind !== 'interrupt' && message.kind !== 'credit') return false;
@@ -167,7 +187,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   }
 
   /** Runs SQL on behalf of a request. */
-  run<T>(request: Job<JobSession>, action: () => T): T {
+  run<T>(request: Job, action: () => T): T {
     this.#enter(request);
     try {
       return action();
@@ -177,7 +197,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   }
 
   /** Call this before a call of SQLite. The caller resets `running` afterwards. */
-  #enter(request: Job<JobSession>): void {
+  #enter(request: Job): void {
     assert(this.running === undefined, 'SQL inside SQL');
     this.running = request;
     if (this.#suspended.length === 0) this.#epochEnded = false;
@@ -194,7 +214,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
    * Compiles the current statement of a request. The guard is needed because some statements act while they are
    * compiled, and compiling reads the schema. Throws the errors of `WorkCursor.prepare` and `Job.checkCounters`.
    */
-  prepare(request: Job<JobSession>, connection: Connection): Statement | undefined {
+  prepare(request: Job, connection: Connection): Statement | undefined {
     return this.run(request, () => {
       const statement = request.cursor?.prepare(connection);
       if (statement?.usesCounters) request.checkCounters(statement);
@@ -261,7 +281,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
     }
   }
 
-  #deferredStop({ submit, session }: Job<JobSession>): StopReason | undefined {
+  #deferredStop({ submit, session }: Job): StopReason | undefined {
     for (const message of this.#options.deferred) {
       if (message.kind === 'interrupt' && message.request === submit.request) return 'interrupt';
       if (message.kind === 'close-session' && message.session === session.id) return 'closed';
@@ -311,7 +331,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   }
 
   /** Whether others are suspended for the statement, and its attempt has taken long enough. */
-  #mustMakeRoom(request: Job<JobSession>, now: number): boolean {
+  #mustMakeRoom(request: Job, now: number): boolean {
     if (this.#suspended.length === 0 || !request.isRepeatable || this.#changed) return false;
     return this.#ranMs + now - this.#wentOn >= tryMs(request);
   }
@@ -357,7 +377,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
    * statement has run for as long as the new attempt may take, so that both get an equal share. Beside one that can be
    * preempted, it would only delay the statements below.
    */
-  #mayRepeat(request: Job<JobSession>): boolean {
+  #mayRepeat(request: Job): boolean {
     const beside = this.#suspended.at(-1);
     if (beside === undefined) return true;
     if (!this.#isSteady(beside)) return false;
@@ -365,7 +385,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   }
 
   /** Whether the last suspended request, or the running one, keeps its changes when others run. */
-  #isSteady(request: Job<JobSession>): boolean {
+  #isSteady(request: Job): boolean {
     return !request.isRepeatable || this.#suspended[0] === request;
   }
 
@@ -379,7 +399,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
     return this.isNested && this.#clock.now() >= this.#turnEnd;
   }
 
-  #reasonToStop(request: Job<JobSession>, now: number): StopReason | undefined {
+  #reasonToStop(request: Job, now: number): StopReason | undefined {
     if (now >= request.deadline) return 'timeout';
     if (now >= request.session.transactionDeadline) return 'total';
     if (now >= this.graceEnd) return 'transfer';
@@ -390,7 +410,7 @@ export class SqlGuard<S extends JobSession = JobSession> {
   }
 
   /** Suspends the statement while others have a turn. */
-  #giveWay(request: Job<JobSession>, now: number): void {
+  #giveWay(request: Job, now: number): void {
     // A statement that may not take long needs no turns of others.
     if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
     // The answer to a commit must name its seal before another one is made.
@@ -420,6 +440,6 @@ export class SqlGuard<S extends JobSession = JobSession> {
 }
 
 /** Returns how long the next attempt of a request may take while others are suspended for it, in ms. */
-function tryMs({ preemption }: Job<JobSession>): number {
+function tryMs({ preemption }: Job): number {
   return FIRST_TURN_MS * 2 ** (preemption?.times ?? 0);
 }

@@ -9,7 +9,12 @@ import {
   type Port,
   type Timer,
 } from '../../../common/base/index.ts';
-import type { EngineOptions } from '../../engine/index.ts';
+import {
+  ENGINE_REST_MS,
+  ENGINE_RESTING_BYTES,
+  Engine,
+  type EngineOptions,
+} from '../../engine/index.ts';
 import type {
   FromReader,
   Observed,
@@ -19,13 +24,12 @@ import type {
   Submit,
 } from '../messages.ts';
 import { interrupted, timedOut } from './failure.ts';
-import { SqlGuard } from './guard.ts';
+import { type GuardOptions, SqlGuard } from './guard.ts';
 import { Job, resultOf } from './job.ts';
 import type { StatementRun } from './run.ts';
 import type { Session } from './session.ts';
 
-export interface LoopOptions
-  extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'cacheBytes'> {
+export interface LoopOptions extends EngineOptions {
   /** SQLite, compiled by `compileSqlite`. */
   readonly module: WebAssembly.Module;
   readonly clock: Clock;
@@ -43,8 +47,13 @@ export interface LoopOptions
  */
 export abstract class RequestLoop<S extends Session & { current: Job<S> | undefined }> {
   abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
+  readonly #options: LoopOptions;
   readonly clock: Clock;
   readonly limits: Limits;
+  /** Replaced when its memory has grown too large. */
+  engine: Engine;
+  /** Runs while the engine uses more memory than most work needs. */
+  #renewal: Timer | undefined;
   readonly guard: SqlGuard<S>;
   /** Time limits of transactions. */
   readonly deadlines: Deadlines;
@@ -59,8 +68,10 @@ export abstract class RequestLoop<S extends Session & { current: Job<S> | undefi
   #inTurn = false;
   protected isDead = false;
 
-  /** For `mayOutlast` see `GuardOptions`. */
-  constructor({ clock, limits, statementMs }: LoopOptions, mayOutlast: boolean) {
+  constructor(options: LoopOptions, { mayOutlast }: Pick<GuardOptions, 'mayOutlast'>) {
+    const { clock, limits, statementMs } = options;
+    this.#options = options;
+    this.engine = this.newEngine();
     this.clock = clock;
     this.limits = { ...LIMITS, ...limits };
     this.guard = new SqlGuard({
@@ -85,8 +96,10 @@ export abstract class RequestLoop<S extends Session & { current: Job<S> | undefi
   protected abstract poll(): void;
   /** Does everything that is possible beside suspended statements, including what timers would do. */
   protected abstract serveOthers(): void;
+  /** Forgets all connections, since the engine is about to be replaced. False = a session still needs one. */
+  protected abstract releaseEngine(): boolean;
   protected abstract newSession(id: number): S;
-  /** Rolls back the transaction of a session that its client has closed, and takes its connection away. */
+  /** Rolls back the transaction of a session, and takes its connection away. */
   protected abstract leave(session: S): void;
   /** Runs one step of a request. Returns false if it must wait or has ended. */
   protected abstract advance(job: Job<S>): boolean;
@@ -135,10 +148,40 @@ export abstract class RequestLoop<S extends Session & { current: Job<S> | undefi
     };
   }
 
-  /** Nothing is handled afterwards. */
+  protected newEngine(): Engine {
+    return new Engine(this.#options.module, this.#options);
+  }
+
+  /**
+   * The memory of an instance of SQLite never shrinks. So one that has grown large is replaced, as soon as no session
+   * needs it (S8). Call this only between statements.
+   */
+  protected renewEngine(): void {
+    const { byteLength } = this.engine.memory.buffer;
+    if (byteLength > this.limits.engineBytes) this.#replaceEngine();
+    else if (byteLength > ENGINE_RESTING_BYTES && !this.isDead) {
+      this.#renewal ??= this.after(ENGINE_REST_MS, () => {
+        this.#renewal = undefined;
+        this.#replaceEngine();
+      });
+    }
+  }
+
+  #replaceEngine(): void {
+    if (!this.releaseEngine()) return;
+    this.engine.closeAll();
+    this.engine = this.newEngine();
+    this.limitEngine();
+  }
+
+  /** Gives a new engine its limits. */
+  protected limitEngine(): void {}
+
+  /** Closes all connections. No messages are handled afterwards. */
   close(): void {
     this.isDead = true;
     for (const timer of this.#timers) timer.cancel();
+    this.engine.closeAll();
   }
 
   protected enqueue(message: SessionMessage): void {
@@ -149,8 +192,7 @@ export abstract class RequestLoop<S extends Session & { current: Job<S> | undefi
   /** Takes the oldest message that can be handled now. A session cannot be closed inside its own statement. */
   nextMessage(): SessionMessage | undefined {
     const message = take(this.messages, (each) => {
-      if (each.kind !== 'close-session') return true;
-      return this.guard.underWay(({ session }) => session.id === each.session) === undefined;
+      return each.kind !== 'close-session' || !this.guard.isUnderWay(each.session);
     });
     if (this.#endings.length > 0) take(this.#endings, (each) => each === message);
     return message;

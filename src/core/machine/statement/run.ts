@@ -4,6 +4,9 @@ import { COLUMN_TYPE, type Statement } from '../../engine/index.ts';
 import type { RowFormat, RowMode } from '../messages.ts';
 import { RAW_CODE } from './failure.ts';
 
+/** Pins a version and reads its schema, as the first statement of a transaction. */
+export const LOOK = 'SELECT 1 FROM sqlite_schema LIMIT 1';
+
 export function rowsWriter(format: RowFormat): RowsWriter {
   return format === 'dqlite' ? new RowSetWriter() : new ExtensionRowsWriter();
 }
@@ -32,8 +35,6 @@ export class StatementRun {
   /** Created for the first batch, since most writing statements have none. */
   #writer: RowsWriter | undefined;
   #columns = 0;
-  /** True after at least one step. SQLite has then pinned the version that the statement sees. */
-  stepped = false;
   /** True if the statement has finished, and its last batch, if any, was returned. */
   done = false;
 
@@ -52,10 +53,7 @@ export class StatementRun {
     assert(!this.done, 'a finished statement was advanced');
     const { statement } = this;
     let batch: RowsWriter | undefined;
-    for (;;) {
-      const isRow = statement.step();
-      this.stepped = true;
-      if (!isRow) break;
+    while (statement.step()) {
       if (this.#mode === 'drop') continue;
       if (this.#mode === 'refuse') throw rowsNotExpected();
       batch ??= this.#beginBatch();
@@ -79,12 +77,6 @@ export class StatementRun {
       this.#writer.beginFirst(names, types);
     } else this.#writer.beginNext();
     return this.#writer;
-  }
-
-  /** Resets the statement and returns it to its connection. */
-  release(): void {
-    this.done = true;
-    this.statement.release();
   }
 }
 
