@@ -1,12 +1,10 @@
+import { type Clock, DamagedPage, must, QuorateError } from '../../../common/base/index.ts';
 import {
-  type Clock,
-  DamagedPage,
-  must,
-  QuorateError,
-  type Random,
-  type TemporaryFile,
-} from '../../../common/base/index.ts';
-import { type Connection, type ConnectionOptions, Engine } from '../../engine/index.ts';
+  type Connection,
+  type ConnectionOptions,
+  Engine,
+  type EngineOptions,
+} from '../../engine/index.ts';
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../fence/schema-fence.ts';
 import type { RequestFailure } from '../messages.ts';
@@ -23,7 +21,7 @@ const IDLE_MAX = 256;
 export type EngineLimit = readonly [id: number, value: number];
 
 /** What a thread needs to read published databases. */
-export interface Published {
+export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile'> {
   /** Called from the first read on. */
   readonly directory: () => ReaderDirectory;
   /** Returns the compiled SQLite. Called at the first read. */
@@ -31,9 +29,6 @@ export interface Published {
   /** If SQLite uses more memory than this, in bytes, its instance is replaced between reads (S8). */
   readonly engineBytes: number;
   readonly clock: Clock;
-  readonly random: Random;
-  /** See `EngineOptions`. Queries with a budget do not need it. */
-  readonly temporaryFile?: (() => TemporaryFile) | undefined;
 }
 
 export interface ForksOptions extends Published {

@@ -9,7 +9,7 @@ import {
 import { decodeCommand, type FramesCommand } from '../../../common/wire/index.ts';
 import { LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
 import type { ToMachine } from '../messages.ts';
-import { handedOver, notLeader, RAW_CODE } from '../statement/failure.ts';
+import { HANDED_OVER, NOT_LEADER, RAW_CODE } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { SnapshotRestorer } from './snapshot-restorer.ts';
@@ -50,10 +50,10 @@ export class ClusterState {
     state.epoch = undefined;
     // The sessions still have their transactions, and their requests get an error that these are lost.
     for (const job of state.jobs.values()) {
-      this.#state.requests.fail(job, notLeader());
+      this.#state.requests.fail(job, NOT_LEADER);
     }
     for (const session of state.sessions.values())
-      this.#state.transactions.lose(session, notLeader());
+      this.#state.transactions.lose(session, NOT_LEADER);
     state.engine.closeAll();
     for (const database of state.databases.values()) {
       database.forgetConnections();
@@ -115,7 +115,7 @@ export class ClusterState {
     this.#drainTimer?.cancel();
     this.#drainTimer = this.#state.after(graceMs, () => {
       for (const session of [...this.#state.allSessions()]) {
-        transactions.abort(session, handedOver());
+        transactions.abort(session, HANDED_OVER);
       }
     });
   }

@@ -18,14 +18,6 @@ export const RAW_CODE = {
   leadershipLost: 10506,
 } as const;
 
-/** For a transaction whose version was taken away (S5). */
-export function tooOld(): RequestFailure {
-  return failure('SNAPSHOT_TOO_OLD', 'others needed the memory of the old data that it read', {
-    rawCode: RAW_CODE.abort,
-    retryable: true,
-  });
-}
-
 /** Returns an error that `failureOf` turns back into this failure. */
 export function errorOf(reason: RequestFailure): QuorateError {
   return new QuorateError(reason.code, reason.message, reason);
@@ -58,25 +50,33 @@ export function needsOwnConnection(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'SESSION_STATE';
 }
 
-export const notLeader = (): RequestFailure =>
-  failure('NOT_LEADER', 'not leader', {
-    rawCode: RAW_CODE.notLeader,
-    retryable: true,
-    outcome: 'rolled-back',
-  });
+/** For a transaction whose version was taken away (S5). */
+export const TOO_OLD: RequestFailure = failure(
+  'SNAPSHOT_TOO_OLD',
+  'others needed the memory of the old data that it read',
+  { rawCode: RAW_CODE.abort, retryable: true },
+);
+
+export const NOT_LEADER: RequestFailure = failure('NOT_LEADER', 'not leader', {
+  rawCode: RAW_CODE.notLeader,
+  retryable: true,
+  outcome: 'rolled-back',
+});
 
 /** For a request that ended because another node is to lead. Nothing of it has happened. */
-export const handedOver = (): RequestFailure =>
-  failure('LEADERSHIP_TRANSFER', 'leadership is being transferred', {
-    rawCode: RAW_CODE.leadershipLost,
-    retryable: true,
-  });
+export const HANDED_OVER: RequestFailure = failure(
+  'LEADERSHIP_TRANSFER',
+  'leadership is being transferred',
+  { rawCode: RAW_CODE.leadershipLost, retryable: true },
+);
 
-export const interrupted = (): RequestFailure =>
-  failure('SQLITE_INTERRUPT', 'interrupted', { rawCode: RAW_CODE.interrupt });
+export const INTERRUPTED: RequestFailure = failure('SQLITE_INTERRUPT', 'interrupted', {
+  rawCode: RAW_CODE.interrupt,
+});
 
-export const timedOut = (): RequestFailure =>
-  failure('TIMEOUT', 'the request ran into its deadline', { rawCode: RAW_CODE.interrupt });
+export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request ran into its deadline', {
+  rawCode: RAW_CODE.interrupt,
+});
 
 /**
  * For an idle transaction. Often a program has forgotten that its statements belong to the transaction, and waits for
@@ -89,10 +89,11 @@ export const idleFor = (idleMs: number): RequestFailure =>
     { rawCode: RAW_CODE.busySnapshot },
   );
 
-export const stalled = (): RequestFailure =>
-  failure('QUERY_STALLED', 'the client read no rows, and others needed the connection', {
-    rawCode: RAW_CODE.abort,
-  });
+export const STALLED: RequestFailure = failure(
+  'QUERY_STALLED',
+  'the client read no rows, and others needed the connection',
+  { rawCode: RAW_CODE.abort },
+);
 
 export const statementTooLong = (limitMs: number): RequestFailure =>
   failure(
@@ -112,24 +113,25 @@ export const madeRoom = (limitMs: number): RequestFailure =>
 /** Message for a transaction that took longer than permitted, unless it set the limit itself. */
 export const TOO_LONG = `took too long (${limitNamed('transactionTotalMs')})`;
 
-export const transactionTooLong = (): RequestFailure =>
-  failure('TRANSACTION_TOO_LONG', `the transaction ${TOO_LONG}`, { rawCode: RAW_CODE.abort });
+export const TRANSACTION_TOO_LONG: RequestFailure = failure(
+  'TRANSACTION_TOO_LONG',
+  `the transaction ${TOO_LONG}`,
+  { rawCode: RAW_CODE.abort },
+);
 
-export const queueTimedOut = (): RequestFailure =>
-  failure(
-    'WRITE_QUEUE_TIMEOUT',
-    `database is locked: the turn to write did not come in time (${limitNamed('writeQueueMs')})`,
-    { rawCode: RAW_CODE.busy, retryable: true },
-  );
+export const QUEUE_TIMED_OUT: RequestFailure = failure(
+  'WRITE_QUEUE_TIMEOUT',
+  `database is locked: the turn to write did not come in time (${limitNamed('writeQueueMs')})`,
+  { rawCode: RAW_CODE.busy, retryable: true },
+);
 
-export const queueFull = (): RequestFailure =>
-  failure(
-    'WRITE_QUEUE_FULL',
-    `too many writes wait for this database (${limitNamed('writeQueue')})`,
-    { rawCode: RAW_CODE.busy, retryable: true },
-  );
+export const QUEUE_FULL: RequestFailure = failure(
+  'WRITE_QUEUE_FULL',
+  `too many writes wait for this database (${limitNamed('writeQueue')})`,
+  { rawCode: RAW_CODE.busy, retryable: true },
+);
 
-export const emptyStatement = (): RequestFailure => failure('EMPTY_STATEMENT', 'empty statement');
+export const EMPTY_STATEMENT: RequestFailure = failure('EMPTY_STATEMENT', 'empty statement');
 
 export const badName = (name: string): RequestFailure =>
   failure(
@@ -138,23 +140,20 @@ export const badName = (name: string): RequestFailure =>
     { rawCode: RAW_CODE.error },
   );
 
-export const leftOpen = (): RequestFailure =>
-  failure(
-    'TRANSACTION_OPEN',
-    'the text leaves a transaction open, and was rolled back: use transaction(), or end it in the same text',
-    { rawCode: RAW_CODE.error },
-  );
+export const LEFT_OPEN: RequestFailure = failure(
+  'TRANSACTION_OPEN',
+  'the text leaves a transaction open, and was rolled back: use transaction(), or end it in the same text',
+  { rawCode: RAW_CODE.error },
+);
 
-export const stateLost = (): RequestFailure =>
-  failure(
-    'SESSION_STATE',
-    'the statement only changes its connection, and that of a single call ends with the call: run it in one script with what needs it (db.executeMultiple), or on a connection that you hold (db.connection())',
-    { rawCode: RAW_CODE.error },
-  );
+export const STATE_LOST: RequestFailure = failure(
+  'SESSION_STATE',
+  'the statement only changes its connection, and that of a single call ends with the call: run it in one script with what needs it (db.executeMultiple), or on a connection that you hold (db.connection())',
+  { rawCode: RAW_CODE.error },
+);
 
-export const countersLost = (): RequestFailure =>
-  failure(
-    'SESSION_STATE',
-    'last_insert_rowid(), changes() and total_changes() are about earlier statements of the same connection, and a single call has none: use lastInsertRowid and rowsAffected of the result, or RETURNING, or run both in a transaction, a batch or on a connection that you hold (db.connection())',
-    { rawCode: RAW_CODE.error },
-  );
+export const COUNTERS_LOST: RequestFailure = failure(
+  'SESSION_STATE',
+  'last_insert_rowid(), changes() and total_changes() are about earlier statements of the same connection, and a single call has none: use lastInsertRowid and rowsAffected of the result, or RETURNING, or run both in a transaction, a batch or on a connection that you hold (db.connection())',
+  { rawCode: RAW_CODE.error },
+);

@@ -2,14 +2,14 @@ import { assert, type Clock } from '../../../common/base/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
 import {
-  handedOver,
-  interrupted,
+  HANDED_OVER,
+  INTERRUPTED,
   madeRoom,
-  notLeader,
+  NOT_LEADER,
   RAW_CODE,
   statementTooLong,
-  timedOut,
-  transactionTooLong,
+  TIMED_OUT,
+  TRANSACTION_TOO_LONG,
 } from './failure.ts';
 import { type Job, resultOf, type StopReason } from './job.ts';
 import { guess } from './placement.ts';
@@ -30,9 +30,7 @@ const FIRST_TURN_MS = 200;
  */
 const TURN_MS = 2;
 const TURN_MS_MAX = 200;
-/**
- * Maximum number of suspended statements. Each waits in its progress hook for the one that runs, and uses some stack.
- */
+/** Maximum number of suspended statements. Each waits in its progress hook, and uses some stack. */
 const SUSPENDED_MAX = 8;
 
 /**
@@ -72,10 +70,8 @@ export class SqlGuard<S extends Session = Session> {
   readonly #options: GuardOptions;
   /** Suspended statements, the innermost last. */
   readonly #suspended: Job[] = [];
-  /**
-   * Requests whose statement was stopped because another one was suspended for it. They begin again, the oldest first.
-   */
-  readonly preempted: Job<S>[] = [];
+  /** Requests that were stopped because another statement was suspended for them. They begin again in order. */
+  readonly #preempted: Job<S>[] = [];
   /** Time when SQLite was called for the running request. */
   #started = 0;
   /** Time of the hook's first call for the running statement; 0 = not yet. */
@@ -136,19 +132,16 @@ export class SqlGuard<S extends Session = Session> {
 
   /** Returns why the statement of a request was stopped; undefined = nobody asked for that. */
   whyStopped({ stop }: Job): RequestFailure | undefined {
-    if (stop === 'timeout') return timedOut();
-    if (stop === 'total') return transactionTooLong();
-    if (stop === 'epoch') return notLeader();
-    if (stop === 'transfer') return handedOver();
+    if (stop === 'timeout') return TIMED_OUT;
+    if (stop === 'total') return TRANSACTION_TOO_LONG;
+    if (stop === 'epoch') return NOT_LEADER;
+    if (stop === 'transfer') return HANDED_OVER;
     if (stop === 'statement') return statementTooLong(this.#statementMs);
     if (stop === 'room') return madeRoom(this.#options.unlimitedMs);
-    return stop === undefined ? undefined : interrupted();
+    return stop === undefined ? undefined : INTERRUPTED;
   }
 
-  /**
-   * Returns the matching request among those for which SQLite has been called and has not returned: the running one,
-   * and suspended ones.
-   */
+  /** Finds a request among the running one and the suspended ones. */
   underWay(fits: (request: Job) => boolean): Job | undefined {
     if (this.running !== undefined && fits(this.running)) return this.running;
     return this.#suspended.find(fits);
@@ -159,7 +152,7 @@ export class SqlGuard<S extends Session = Session> {
     return this.underWay(({ session }) => session.id === sessionId) !== undefined;
   }
 
-  /** Carries out what a message demands of these requests. Returns true if nothing else remains to be done for it. */
+  /** Applies a message to the running and suspended requests. Returns true if the message needs nothing more. */
   heeds(message: ToMachine | ToReader): boolean {
     if (message.kind === 'close-session') {
       this.underWay(({ session }) => session.id === message.session)?.end('closed');
@@ -352,28 +345,25 @@ export class SqlGuard<S extends Session = Session> {
     };
     // A script continues with the stopped statement, since those before it are committed.
     if (request.submit.work.action !== 'script') request.rewind();
-    this.preempted.push(request);
+    this.#preempted.push(request);
     return true;
   }
 
-  /**
-   * Returns the next of these requests that may begin now, perhaps beside a suspended statement. It may have ended
-   * meanwhile.
-   */
+  /** Takes the next preempted request that may begin now, or that has ended meanwhile. */
   nextPreempted(isFree: (request: Job<S>) => boolean = () => true): Job<S> | undefined {
-    const at = this.preempted.findIndex(
+    const at = this.#preempted.findIndex(
       (request) => request.done || (this.#mayRepeat(request) && isFree(request)),
     );
-    return at < 0 ? undefined : this.preempted.splice(at, 1)[0];
+    return at < 0 ? undefined : this.#preempted.splice(at, 1)[0];
   }
 
-  /** Returns those whose time limit has passed. */
+  /** Returns the preempted requests whose time limit has passed. */
   overduePreempted(nowMs: number): Job<S>[] {
-    return this.preempted.filter(({ done, deadline }) => !done && nowMs >= deadline);
+    return this.#preempted.filter(({ done, deadline }) => !done && nowMs >= deadline);
   }
 
   /**
-   * Whether such a request may begin again now. Beside a statement that cannot be preempted, it may do so once that
+   * Whether a preempted request may begin now. Beside a statement that cannot be preempted, it may do so once that
    * statement has run for as long as the new attempt may take, so that both get an equal share. Beside one that can be
    * preempted, it would only delay the statements below.
    */

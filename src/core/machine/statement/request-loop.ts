@@ -23,7 +23,7 @@ import type {
   SessionMessage,
   Submit,
 } from '../messages.ts';
-import { interrupted, timedOut } from './failure.ts';
+import { INTERRUPTED, TIMED_OUT } from './failure.ts';
 import { type GuardOptions, SqlGuard } from './guard.ts';
 import { Job, resultOf } from './job.ts';
 import type { StatementRun } from './run.ts';
@@ -206,7 +206,7 @@ export abstract class RequestLoop<S extends Session & { current: Job<S> | undefi
       const job = this.jobs.get(message.request);
       if (job === undefined) return;
       if (message.kind === 'credit') this.credit(job, message.batches);
-      else this.fail(job, interrupted());
+      else this.fail(job, INTERRUPTED);
     }
   }
 
@@ -268,7 +268,7 @@ export abstract class RequestLoop<S extends Session & { current: Job<S> | undefi
   limitWait(job: Job<S>): void {
     if (job.deadline === Number.POSITIVE_INFINITY) return;
     const left = Math.max(0, job.deadline - this.clock.now());
-    job.timer = this.after(left, () => this.fail(job, timedOut()));
+    job.timer = this.after(left, () => this.fail(job, TIMED_OUT));
   }
 
   /** Sends the rows of a query. Returns true at their end, and false if the client must read some first. */

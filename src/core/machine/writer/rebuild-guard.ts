@@ -6,9 +6,10 @@ import {
   REFERRING_TABLES,
   statementStart,
 } from '../../../common/sql/index.ts';
-import type { Connection } from '../../engine/index.ts';
+import type { Connection, Statement } from '../../engine/index.ts';
 import { SchemaSql, text } from '../migration/sql.ts';
 import { RAW_CODE } from '../statement/failure.ts';
+import { guess } from '../statement/placement.ts';
 import type { WriterSession } from './session.ts';
 
 const KEYS =
@@ -57,5 +58,22 @@ export function checkReferences(session: WriterSession, connection: Connection):
         `before the transaction, on a connection of its own (db.connection()); if their loss is meant, DELETE FROM ${quoteIdentifier(table)} before the drop`,
       { rawCode: RAW_CODE.error },
     );
+  }
+}
+
+/** Returns the error of `checkReferences` for a statement that commits the transaction, and then releases it. */
+export function refusedCommit(
+  session: WriterSession,
+  connection: Connection,
+  statement: Statement,
+): unknown {
+  const { sql } = statement;
+  if (session.droppedAlone.size === 0) return undefined;
+  try {
+    if (guess(sql).isCommit || session.isReleasedBy(sql)) checkReferences(session, connection);
+    return undefined;
+  } catch (error) {
+    statement.release();
+    return error;
   }
 }

@@ -1,5 +1,5 @@
 import type { RequestEnd, RequestFailure, Submit } from '../messages.ts';
-import { queueFull } from '../statement/failure.ts';
+import { QUEUE_FULL } from '../statement/failure.ts';
 import type { WriteQueue } from './queue.ts';
 import type { SessionJob } from './session.ts';
 import type { MachineState } from './state.ts';
@@ -22,7 +22,7 @@ export class RequestTable {
     const job = this.#state.accept(submit);
     // A transaction that has begun must not fail because its next statement came at a bad time.
     if (!job.session.inTransaction) job.waitsSince = this.#state.clock.now();
-    if (this.ready.length >= this.#state.limits.writeQueue) this.fail(job, queueFull());
+    if (this.ready.length >= this.#state.limits.writeQueue) this.fail(job, QUEUE_FULL);
     else this.ready.push(job);
   }
 

@@ -1,4 +1,4 @@
-import { timedOut } from '../statement/failure.ts';
+import { TIMED_OUT } from '../statement/failure.ts';
 import { take } from '../statement/request-loop.ts';
 import { GroupCommit } from './group-commit.ts';
 import type { MachineParts } from './parts.ts';
@@ -27,7 +27,7 @@ export class Scheduler {
   serve(): void {
     const { clock, guard, transactions, queue, requests } = this.#state;
     transactions.expire();
-    for (const job of guard.overduePreempted(clock.now())) requests.fail(job, timedOut());
+    for (const job of guard.overduePreempted(clock.now())) requests.fail(job, TIMED_OUT);
     while (this.#state.decisions.length === 0 && !guard.turnIsOver && this.step());
     queue.expire(requests.ready);
   }
