@@ -91,7 +91,13 @@ export class CallQueue {
     const turn: Turn = { name, alone, begin: () => undefined };
     try {
       if (this.#waiting.length === 0 && this.#mayBegin(turn)) this.#running.add(turn);
-      else await this.#wait(turn, call);
+      else {
+        await this.#wait(turn, call);
+        // The call keeps its place while it wakes up. Otherwise a call made in that moment would overtake it.
+        this.#waiting.shift();
+        this.#running.add(turn);
+        this.#wakeFirst();
+      }
       return await work();
     } catch (error) {
       // If the program cancelled the call itself, it did not lose anything.
@@ -160,13 +166,13 @@ export class CallQueue {
       const at = this.#waiting.indexOf(turn);
       if (at >= 0) this.#waiting.splice(at, 1);
     }
-    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      if (!this.#mayBegin(next)) return;
-      this.#waiting.shift();
-      this.#running.add(next);
-      next.begin();
-    }
+    this.#wakeFirst();
     if (this.idle) this.#settled?.();
+  }
+
+  #wakeFirst(): void {
+    const first = this.#waiting[0];
+    if (first !== undefined && this.#mayBegin(first)) first.begin();
   }
 
   close(by: string): void {

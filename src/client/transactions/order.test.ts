@@ -330,3 +330,24 @@ test('timeoutMs of a batch limits all of its statements together', async () => {
   expect(error).toMatchObject({ code: 'TIMEOUT', statementIndex: 1, outcome: 'rolled-back' });
   expect(error.message).toContain('1000 ms');
 });
+
+test.each([
+  ['savepoint', (tx) => tx.savepoint((inner) => inner.execute('insert 1'))],
+  ['batch', (tx) => tx.batch(['insert 1'])],
+] satisfies [string, (tx: Transaction) => Promise<unknown>][])(
+  'a call made right after a %s does not overtake those that have waited for it',
+  async (_, alone) => {
+    const cluster = new FakeCluster();
+    obey(cluster.a);
+    const tx = await opened(cluster);
+    const program = async (): Promise<unknown> => {
+      const first = alone(tx);
+      const waiting = [tx.execute('insert 2'), tx.execute('insert 3')];
+      await first;
+      return Promise.all([...waiting, tx.execute('insert 4')]);
+    };
+    await cluster.clock.until(program());
+    const inserts = cluster.a.statements.filter((sql) => sql.startsWith('insert'));
+    expect(inserts).toEqual(['insert 1', 'insert 2', 'insert 3', 'insert 4']);
+  },
+);
