@@ -27,25 +27,23 @@ export class PreparedStatement<R extends object> implements Prepared<R> {
     return this.#owner.given(this.sql, () => Promise.reject(closedError('prepared statement')));
   }
 
-  describe(options: CallOptions = {}): Promise<StatementInfo> {
+  // These four are bound, since programs pass them on without their object.
+  readonly describe = (options: CallOptions = {}): Promise<StatementInfo> => {
     if (this.#disposed) return this.#refuse();
     return this.#owner.given(this.sql, async () => {
       this.#info ??= await this.#owner.describe(this.sql, options);
       return this.#info;
     });
-  }
+  };
 
-  execute(args?: Args, options?: CallOptions): Promise<ResultSet<R>> {
-    return this.#disposed ? this.#refuse() : resultAs(this.#owner.execute(this.sql, args, options));
-  }
+  readonly execute = (args?: Args, options?: CallOptions): Promise<ResultSet<R>> =>
+    this.#disposed ? this.#refuse() : resultAs(this.#owner.execute(this.sql, args, options));
 
-  all(args?: Args, options?: CallOptions): Promise<R[]> {
-    return this.#disposed ? this.#refuse() : this.#owner.query<R>(this.sql, args, options);
-  }
+  readonly all = (args?: Args, options?: CallOptions): Promise<R[]> =>
+    this.#disposed ? this.#refuse() : this.#owner.query<R>(this.sql, args, options);
 
-  first(args?: Args, options?: CallOptions): Promise<R | undefined> {
-    return this.#disposed ? this.#refuse() : this.#owner.first<R>(this.sql, args, options);
-  }
+  readonly first = (args?: Args, options?: CallOptions): Promise<R | undefined> =>
+    this.#disposed ? this.#refuse() : this.#owner.first<R>(this.sql, args, options);
 
   stream(args?: Args, options?: CallOptions): AsyncIterableIterator<R> {
     if (this.#disposed) throw closedError('prepared statement');

@@ -322,3 +322,14 @@ test('a transaction that the server ended with an answer is rolled back, not clo
   const error = await failure(cluster, tx.commit());
   expect(error).toMatchObject({ code: 'TX_ABORTED', outcome: 'rolled-back', retryable: true });
 });
+
+test('the methods of a prepared statement work without their object', async () => {
+  const cluster = new FakeCluster();
+  obey(cluster.a);
+  const run = cluster.client.database('d').transaction(async (tx) => {
+    const { execute, all, first } = tx.prepare('insert ?');
+    for (const method of [execute, all, first]) await method([1]);
+  });
+  await cluster.clock.until(run);
+  expect(cluster.a.statements.filter((sql) => sql === 'insert ?')).toHaveLength(3);
+});
