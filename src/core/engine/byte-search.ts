@@ -1,11 +1,16 @@
 /** Up to this number of comparisons, the platform's search is used. It is faster, unless the bytes were made for it. */
 const PLAIN_STEPS = 2 ** 22;
+/** A needle of at most this length is searched in plain steps, however long the haystack is. */
+const SHORT_BYTES = 16;
+/** Over this distance a short needle is searched without the platform, whose calls are slow if matches are frequent. */
+const NEAR_PLACES = 32;
 
 /**
  * Returns a function that finds the first position of `needle` at or after `from`; -1 = none. The time grows with the sum
  * of both lengths, never with their product (Knuth, Morris and Pratt).
  */
 export function byteSearch(haystack: Buffer, needle: Buffer): (from: number) => number {
+  if (needle.length <= SHORT_BYTES) return (from) => findShort(haystack, needle, from);
   if (haystack.length * needle.length <= PLAIN_STEPS)
     return (from) => haystack.indexOf(needle, from);
   if (needle.length > haystack.length) return () => -1;
@@ -24,4 +29,15 @@ export function byteSearch(haystack: Buffer, needle: Buffer): (from: number) => 
     }
     return -1;
   };
+}
+
+function findShort(haystack: Buffer, needle: Buffer, from: number): number {
+  const end = haystack.length - needle.length + 1;
+  const far = Math.min(end, from + NEAR_PLACES);
+  for (let at = from; at < far; at++) {
+    let matched = 0;
+    while (matched < needle.length && haystack[at + matched] === needle[matched]) matched++;
+    if (matched === needle.length) return at;
+  }
+  return far < end ? haystack.indexOf(needle, far) : -1;
 }
