@@ -39,7 +39,8 @@ async function runDashboard(input: CommandInput): Promise<number> {
   const certificates = certificatesOf(input);
   const page = pageOf(place, certificates === undefined ? 'http' : 'https');
   const token = input.parsed('http-token-file', tokensOf)?.[0];
-  const ticket = await ticketFor(page, token, certificates);
+  const response = await post(new URL('api/ticket', page), token, certificates);
+  const ticket = await ticketOf(page, response);
   // Without a token the browser can use the plain address.
   const address =
     token === undefined ? page.href : `${page.href}#ticket=${encodeURIComponent(ticket)}`;
@@ -72,13 +73,8 @@ function pageOf(place: string, scheme: string): URL {
   return new URL(url.pathname.endsWith('/dashboard/') ? url.pathname : '/dashboard/', url.origin);
 }
 
-/** Returns a ticket for the browser. Also checks that the dashboard exists. Throws QuorateError. */
-async function ticketFor(
-  page: URL,
-  token: string | undefined,
-  certificates: Certificates | undefined,
-): Promise<string> {
-  const response = await post(new URL('api/ticket', page), token, certificates);
+/** Returns the ticket in the answer of the port. Throws QuorateError, also if the dashboard does not exist. */
+async function ticketOf(page: URL, response: IncomingMessage): Promise<string> {
   const status = response.statusCode ?? 0;
   const text = await textOf(response);
   if (status === 404) {

@@ -34,7 +34,7 @@ export interface Following {
   readonly view: View;
   readonly where: Where;
   /** undefined = no limit. */
-  readonly timeoutMs: number | undefined;
+  readonly timeoutMs?: number | undefined;
   /** Aborted when the user wants it to end. */
   readonly signal: AbortSignal;
   look(options: CallOptions): Promise<Step>;

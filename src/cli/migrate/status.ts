@@ -40,28 +40,21 @@ async function runStatus(input: CommandInput): Promise<number> {
       : {};
     const look = (options: CallOptions): Promise<Look> =>
       lookAt(database, namespace, { ...local, ...options });
-    if (input.has('watch')) return await watch(look, where, input.has('json'));
+    if (input.has('watch')) {
+      const view = new View(standardScreen, input.has('json'));
+      const show = (found: Look): void => {
+        const board = { lines: text(found, where).split('\n'), progress: [] };
+        view.board(board, { event: 'status', namespaces: statusJson(found, where) });
+      };
+      await untilStopped((signal) => follow({ view, show, signal, where, look }));
+      return 0;
+    }
     const found = await waitingFor(servers, () => look({}));
     printResult(input, statusJson(found, where), () => text(found, where, namespace));
     const hint = found.statuses.length === 0 ? await missingDatabase(database) : '';
     if (hint !== '') console.error(`quorate: ${hint}`);
     return 0;
   });
-}
-
-async function watch(
-  look: (options: CallOptions) => Promise<Look>,
-  where: Where,
-  json: boolean,
-): Promise<number> {
-  const view = new View(standardScreen, json);
-  const show = (found: Look): void =>
-    view.board(
-      { lines: text(found, where).split('\n'), progress: [] },
-      { event: 'status', namespaces: statusJson(found, where) },
-    );
-  await untilStopped((signal) => follow({ view, show, signal, where, timeoutMs: undefined, look }));
-  return 0;
 }
 
 function text({ statuses, waits }: Look, where: Where, namespace?: string): string {

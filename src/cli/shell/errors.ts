@@ -1,5 +1,5 @@
 import { printable, QuorateError } from '../../common/base/index.ts';
-import { reasonOf } from '../output.ts';
+import { fileFailure, reasonOf } from '../output.ts';
 
 /** After these errors the connection has ended, or its node no longer leads. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);
@@ -19,9 +19,10 @@ export function causeOf(error: unknown): unknown {
   return error instanceof PlacedError ? error.cause : error;
 }
 
-/** Whether the operating system has refused something. */
-export function isSystemError(error: unknown): boolean {
-  return error instanceof Error && 'syscall' in error;
+/** Returns FILE_FAILED if the operating system has refused to read the file; undefined for other errors. */
+export function unreadable(path: string, error: unknown): QuorateError | undefined {
+  const isRefused = error instanceof Error && 'syscall' in error;
+  return isRefused ? fileFailure(`${path} cannot be read`, error) : undefined;
 }
 
 export function isConnectionGone(error: unknown): boolean {

@@ -1,8 +1,6 @@
-import { createReadStream } from 'node:fs';
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
-import { fileFailure } from '../output.ts';
-import { isSystemError, PlacedError } from './errors.ts';
+import { PlacedError } from './errors.ts';
 import { decodedText } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { ScriptLoader } from './load/script-loader.ts';
@@ -12,7 +10,7 @@ import type { Session } from './session.ts';
 export const TYPED = '';
 
 /** Runs a dot command, given with its point. */
-export type CommandRunner = (session: Session, line: string) => Promise<void>;
+type CommandRunner = (session: Session, line: string) => Promise<void>;
 
 /** Runs the statements and dot commands of a text that arrives line by line. */
 export class Script {
@@ -34,6 +32,26 @@ export class Script {
   /** Whether the next line can be a dot command. */
   get isBetween(): boolean {
     return this.#reader.isBetween;
+  }
+
+  /** Runs a whole text whose bytes arrive in pieces. */
+  async read(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const session = this.#session;
+    const name = this.#name ?? 'standard input';
+    const text = decodedText(chunks, { name, encoding: session.encoding });
+    try {
+      for await (const { lines, first } of linesOf(text)) {
+        session.output.progress.show(() => `${name} line ${first}`);
+        await this.add(lines, first);
+        if (session.isOver) return;
+      }
+    } catch (error) {
+      // After Ctrl-C, any error of reading or of a statement is ignored.
+      if (session.signal?.aborted !== true) throw error;
+    } finally {
+      session.output.progress.clear();
+    }
+    await this.end();
   }
 
   /**
@@ -109,42 +127,4 @@ function lineOf(error: unknown, { sql, line }: FoundStatement): number {
   if (offset === undefined) return line;
   const before = Buffer.from(sql).subarray(0, offset);
   return line + before.filter((byte) => byte === 10).length;
-}
-
-/** Runs a text whose bytes arrive in pieces. `name`: name of the file; undefined for standard input. */
-export async function runBytes(
-  chunks: AsyncIterable<Uint8Array>,
-  name: string | undefined,
-  session: Session,
-  command: CommandRunner,
-): Promise<void> {
-  const script = new Script(name, session, command);
-  const options = { name: name ?? 'standard input', encoding: session.encoding };
-  const { progress } = session.output;
-  try {
-    for await (const { lines, first } of linesOf(decodedText(chunks, options))) {
-      progress.show(() => `${options.name} line ${first}`);
-      await script.add(lines, first);
-      if (session.isOver) return;
-    }
-  } catch (error) {
-    // After Ctrl-C, any error of reading or of a statement is ignored.
-    if (session.signal?.aborted !== true) throw error;
-  } finally {
-    progress.clear();
-  }
-  await script.end();
-}
-
-/** Runs a file. Throws PlacedError with its name, and FILE_FAILED. */
-export async function runFile(
-  path: string,
-  session: Session,
-  command: CommandRunner,
-): Promise<void> {
-  try {
-    await runBytes(createReadStream(path), path, session, command);
-  } catch (error) {
-    throw isSystemError(error) ? fileFailure(`${path} cannot be read`, error) : error;
-  }
 }

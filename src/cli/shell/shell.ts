@@ -12,7 +12,7 @@ import { causeOf, describeError } from './errors.ts';
 import { encodingOf } from './input/encoding.ts';
 import { textsOf } from './input/words.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
-import { runBytes, Script } from './script.ts';
+import { Script } from './script.ts';
 import { Session } from './session.ts';
 import { interact } from './terminal.ts';
 
@@ -117,7 +117,7 @@ async function runArguments(session: Session, args: readonly string[]): Promise<
 async function runInput(session: Session): Promise<boolean> {
   let failure: unknown;
   try {
-    await runBytes(process.stdin, undefined, session, runCommand);
+    await new Script(undefined, session, runCommand).read(process.stdin);
   } catch (error) {
     if (session.signal?.aborted === true) throw error;
     failure = error;

@@ -1,9 +1,11 @@
+import { createReadStream } from 'node:fs';
 import { formatTable } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
 import { nearest } from '../../nearest.ts';
+import { unreadable } from '../errors.ts';
 import { encodingOf } from '../input/encoding.ts';
 import { wordsOf } from '../input/words.ts';
-import { runFile } from '../script.ts';
+import { Script } from '../script.ts';
 import type { Session } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 import { DUMP_COMMAND } from './dump.ts';
@@ -20,7 +22,8 @@ const ALL_COMMANDS: ShellCommands = {
     help: 'run the statements and commands of a file',
     run: async (session, [path, ...more]) => {
       if (path === undefined || more.length > 0) throw new UsageError('.read takes a file');
-      await runFile(path, session, runCommand);
+      const running = new Script(path, session, runCommand).read(createReadStream(path));
+      await running.catch((error: unknown) => Promise.reject(unreadable(path, error) ?? error));
     },
   },
   '.encoding [NAME]': {

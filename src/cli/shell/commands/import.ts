@@ -3,12 +3,11 @@ import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
-import { fileFailure } from '../../output.ts';
 import { headerOf, layoutFor, type TableColumn } from '../csv/columns.ts';
 import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
 import { type CellRules, RowWriter } from '../csv/row-writer.ts';
 import { hasBlanks, separatorOf, toldSeparator } from '../csv/separator.ts';
-import { isSystemError } from '../errors.ts';
+import { unreadable } from '../errors.ts';
 import { decodedText, encodingOf } from '../input/encoding.ts';
 import { isMissingReference, withMissingReferences } from '../load/missing-references.ts';
 import type { Session } from '../session.ts';
@@ -163,8 +162,7 @@ async function store(
 }
 
 function notImported(error: unknown, path: string): unknown {
-  if (isSystemError(error)) return fileFailure(`${path} cannot be read`, error);
-  if (!(error instanceof QuorateError)) return error;
+  if (!(error instanceof QuorateError)) return unreadable(path, error) ?? error;
   const where = error.message.startsWith(path) ? '' : `${path} `;
   const { outcome, retryable } = error;
   const message = `${where}${error.message}${outcome === 'unknown' ? '' : '; nothing was imported'}`;

@@ -4,7 +4,7 @@ import type { TableMode } from '../../../common/sql/index.ts';
 import { runCommand } from '../commands/commands.ts';
 import { describeError } from '../errors.ts';
 import { Output } from '../output/output.ts';
-import { runBytes } from '../script.ts';
+import { Script } from '../script.ts';
 import { Session } from '../session.ts';
 
 /** What a text printed, and how it failed; '' when it did not. */
@@ -31,7 +31,7 @@ export async function startShellWorld(): Promise<ShellWorld> {
       let error = '';
       try {
         const bytes = [typeof text === 'string' ? new TextEncoder().encode(text) : text];
-        await runBytes(chunksOf(bytes), undefined, session, runCommand);
+        await new Script(undefined, session, runCommand).read(chunksOf(bytes));
         if (session.inTransaction) error = 'in a transaction';
       } catch (failure) {
         error = describeError(failure);
