@@ -20,6 +20,9 @@ export function newBaton(): string {
   return randomBytes(BATON_BYTES).toString('base64url');
 }
 
+/** Answers a POST of the protocol, whose body is a JSON object. */
+export type Answer = (exchange: Exchange, body: Fields, streams: HttpStreams) => Promise<void>;
+
 export interface HttpStream {
   readonly database: string;
   readonly texts: SqlTexts;

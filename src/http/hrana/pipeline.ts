@@ -3,15 +3,11 @@ import type { Exchange } from '../exchange.ts';
 import { cursorEntries } from './cursor.ts';
 import { failureOf } from './failure.ts';
 import { type Fields, listOf, ProtocolError, recordOf } from './fields.ts';
-import { type HttpStreams, newBaton } from './http-streams.ts';
+import { type Answer, newBaton } from './http-streams.ts';
 import { decodeBatch, decodeRequest } from './request.ts';
 
 /** `POST v2/pipeline` and `v3/pipeline`: several requests on one stream, answered together. */
-export async function answerPipeline(
-  exchange: Exchange,
-  body: Fields,
-  streams: HttpStreams,
-): Promise<void> {
+export const answerPipeline: Answer = async (exchange, body, streams) => {
   const requests = listOf(body.requests, 'requests').map((each) => recordOf(each, 'a request'));
   const results: string[] = [];
   let baton: string | null = null;
@@ -42,14 +38,10 @@ export async function answerPipeline(
   });
   const head = headJson(baton, streams.context, exchange);
   exchange.answer(200, 'application/json', `${head.slice(0, -1)},"results":[${results.join()}]}`);
-}
+};
 
 /** `POST v3/cursor`: a batch whose rows are sent while they are read. */
-export async function answerCursor(
-  exchange: Exchange,
-  body: Fields,
-  streams: HttpStreams,
-): Promise<void> {
+export const answerCursor: Answer = async (exchange, body, streams) => {
   await streams.use(exchange, body, async ({ sql, texts }) => {
     const baton = newBaton();
     const steps = decodeBatch(body.batch, texts);
@@ -60,7 +52,7 @@ export async function answerCursor(
   });
   // The stream is ready before the last byte is sent, because the client may then continue at once.
   exchange.end();
-}
+};
 
 /** Requests that run no statement. The client for Rust asks before the end whether a transaction is open. */
 const WITHOUT_SQL: ReadonlySet<unknown> = new Set(['get_autocommit', 'close_sql']);

@@ -1,11 +1,8 @@
-import type { Exchange } from '../exchange.ts';
 import type { Endpoint, Service } from '../service.ts';
-import { type Fields, parseRecord } from './fields.ts';
-import type { HttpStreams } from './http-streams.ts';
+import { parseRecord } from './fields.ts';
+import type { Answer, HttpStreams } from './http-streams.ts';
 import { answerCursor, answerPipeline } from './pipeline.ts';
 import { answerRequest, answerStatements } from './single-request.ts';
-
-type Answer = (exchange: Exchange, body: Fields, streams: HttpStreams) => Promise<void>;
 
 const CALLS: Readonly<Record<string, Answer>> = {
   '': answerStatements,

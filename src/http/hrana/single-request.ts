@@ -3,8 +3,8 @@ import { firstKeyword, TRANSACTION_CONTROL } from '../../common/sql/index.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { type Failure, failureOf } from './failure.ts';
-import { type Fields, listOf, ProtocolError, recordOf, textOf } from './fields.ts';
-import type { HttpStreams } from './http-streams.ts';
+import { listOf, ProtocolError, recordOf, textOf } from './fields.ts';
+import type { Answer, HttpStreams } from './http-streams.ts';
 import {
   bareStatement,
   type Condition,
@@ -17,8 +17,8 @@ import type { SqlTexts } from './sql-texts.ts';
 import { decodeValue, floatJson } from './value.ts';
 
 /** `POST v1/execute` and `v1/batch`: one Hrana request on a stream that ends with it. */
-export function answerRequest(type: 'execute' | 'batch') {
-  return async (exchange: Exchange, body: Fields, streams: HttpStreams): Promise<void> => {
+export function answerRequest(type: 'execute' | 'batch'): Answer {
+  return async (exchange, body, streams) => {
     const text = await runAlone(exchange, streams, (texts) =>
       decodeRequest({ ...body, type }, texts),
     );
@@ -43,11 +43,7 @@ interface JsonBatch {
 }
 
 /** `POST /`, from before Hrana: statements in one transaction, with plain JSON values. */
-export async function answerStatements(
-  exchange: Exchange,
-  body: Fields,
-  streams: HttpStreams,
-): Promise<void> {
+export const answerStatements: Answer = async (exchange, body, streams) => {
   const statements = listOf(body.statements, 'statements').map(decodeQuery);
   if (statements.some(({ sql }) => TRANSACTION_CONTROL.has(firstKeyword(sql)))) {
     throw new ProtocolError(
@@ -66,7 +62,7 @@ export async function answerStatements(
     return `{"results":{"columns":${columns},"rows":[${values.join()}]}}`;
   });
   exchange.answer(200, 'application/json', `[${answers.join()}]`);
-}
+};
 
 /** Runs a request on a new stream, and returns the JSON of its response. */
 async function runAlone(
