@@ -21,9 +21,8 @@ const UNKNOWN: Live = { cluster: undefined, failure: undefined, history: History
 export function useLive(): Live {
   const [live, setLive] = useState(UNKNOWN);
   useEffect(() => {
-    let timer = 0;
     let history: History | undefined;
-    const ask = async (): Promise<void> => {
+    repeatWhileVisible(async () => {
       try {
         const cluster = await call<ClusterReport>('cluster', {});
         history ??= History.of((await call<Past>('past', {})).list, cluster.address);
@@ -33,17 +32,24 @@ export function useLive(): Live {
         const failure = error instanceof CallError ? error : new CallError(String(error));
         setLive((before) => ({ ...before, failure }));
       }
-    };
-    const look = async (): Promise<void> => {
-      if (!document.hidden) await ask();
-      timer = setTimeout(look, LOOK_MS);
-    };
-    void look();
-    document.addEventListener('visibilitychange', () => {
-      if (document.hidden) return;
-      clearTimeout(timer);
-      timer = setTimeout(look, 0);
     });
   }, []);
   return live;
+}
+
+/** Calls `ask` with pauses while the page is visible, and at once when the page is shown again. */
+export function repeatWhileVisible(ask: () => Promise<void>): void {
+  let timer = 0;
+  const look = async (): Promise<void> => {
+    if (!document.hidden) await ask();
+    // A second look has begun if the page was shown again meanwhile. Only one of them goes on.
+    clearTimeout(timer);
+    timer = setTimeout(look, LOOK_MS);
+  };
+  void look();
+  document.addEventListener('visibilitychange', () => {
+    if (document.hidden) return;
+    clearTimeout(timer);
+    timer = setTimeout(look, 0);
+  });
 }
