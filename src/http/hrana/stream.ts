@@ -94,7 +94,13 @@ export class SqlStream {
   /** Throws TOO_MANY_STREAMS. */
   constructor(context: HttpContext, caller: Caller, readOnly: boolean, isResumed = false) {
     this.database = context.database(caller.database);
-    this.#leave = enterStream(context.streams, caller.client);
+    try {
+      this.#leave = enterStream(context.streams, caller.client);
+    } catch (error) {
+      // The node's client keeps every database object until it is closed.
+      this.close();
+      throw error;
+    }
     this.readOnly = readOnly;
     this.#isResumed = isResumed;
   }

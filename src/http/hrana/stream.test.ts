@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import type { HttpContext } from '../context.ts';
+import { Places } from '../places.ts';
+import { SqlStream } from './stream.ts';
+
+const CALLER = { client: '127.0.0.1', database: 'app' };
+
+function contextWith(database: () => object): HttpContext {
+  const context: object = { streams: new Places(1, 1), database };
+  return context as HttpContext;
+}
+
+test('a stream that finds no place leaves no database object open', () => {
+  let open = 0;
+  const context = contextWith(() => {
+    open++;
+    return { close: async () => open-- };
+  });
+  const first = new SqlStream(context, CALLER, false);
+  expect(() => new SqlStream(context, CALLER, false)).toThrow('too many streams');
+  first.close();
+  expect(open).toBe(0);
+});
+
+test('a stream whose database is refused takes no place', () => {
+  const context = contextWith(() => {
+    throw new Error('the node is starting');
+  });
+  expect(() => new SqlStream(context, CALLER, false)).toThrow('the node is starting');
+  expect(() => new SqlStream(context, CALLER, false)).toThrow('the node is starting');
+});
