@@ -33,6 +33,19 @@ test('each database has a separate file, whatever its name', () => {
   for (const file of files) expect(file).toMatch(/^[A-Za-z0-9_-][A-Za-z0-9._-]{0,110}\.sqlite$/);
 });
 
+test('manifests of earlier releases are read', () => {
+  const databases = `[{"name": "my db", "file": "my_db.sqlite", "bytes": 8192, "sha256": "${'a'.repeat(64)}"}]`;
+  const first = `"format": 1, "time": "2026-12-20T14:00:05.000Z", "period": "2026-12-20T14:00:00.000Z",
+    "index": 1734, "cluster": "k3f9x2ab", "node": "n1:9001", "databases": ${databases}`;
+  const expected = { ...MANIFEST, databases: JSON.parse(databases) };
+  expect(parseManifest(`{${first}}`, 'here')).toEqual(expected);
+  // A restored cluster counts its entries from the time of the restore.
+  for (const logAfter of [0, 1_797_775_205_000]) {
+    const text = `{${first}, "logAfter": ${logAfter}}`;
+    expect(parseManifest(text, 'here')).toEqual({ ...expected, logAfter });
+  }
+});
+
 test('a manifest is read as it was written, and anything else is refused', () => {
   expect(parseManifest(manifestText(MANIFEST), 'here')).toEqual(MANIFEST);
   const withDeleted = { ...MANIFEST, deleted: ['gone'] };
