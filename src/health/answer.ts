@@ -74,8 +74,6 @@ export function answerOf(
 ): MemberAnswer {
   const answer = answers.get(address) ?? { kind: 'none', reason: 'it was not asked' };
   if (answer.kind !== 'state' || answer.state.id === id) return answer;
-  const elsewhere = [...answers.values()].find(
-    (other) => other.kind === 'state' && other.state.id === id,
-  );
-  return elsewhere ?? { kind: 'other', id: answer.state.id };
+  const state = statesOf(answers.values()).find((other) => other.id === id);
+  return state === undefined ? { kind: 'other', id: answer.state.id } : { kind: 'state', state };
 }

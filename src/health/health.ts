@@ -1,6 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import type { BackupReport, Member, NodeId, Role } from '../common/base/index.ts';
-import type { WorkProgress } from '../common/metrics/index.ts';
+import type { BackupReport, Member } from '../common/base/index.ts';
 import {
   type Answer,
   type Asked,
@@ -11,31 +10,7 @@ import {
 } from './answer.ts';
 import { hindranceOf, joinAnew, type Look, refusal } from './hindrance.ts';
 import { outlookOf } from './outlook.ts';
-import { type Verdict, verdictOf } from './verdict.ts';
-
-export interface MemberHealth {
-  /** Undefined if no node that answers is a member of a cluster. */
-  readonly id: NodeId | undefined;
-  readonly address: string;
-  readonly role: Role | undefined;
-  readonly answers: boolean;
-  /** Whether the member stores what the leader sends, so that it counts for a majority. */
-  readonly stores: boolean;
-  readonly leader: boolean;
-  /** Log entries that the leader has and this node lacks; undefined if unknown. */
-  readonly lag: number | undefined;
-  readonly databases: number | undefined;
-  readonly logBytes: number | undefined;
-  /** Free bytes on its disk. */
-  readonly freeBytes: number | undefined;
-  /** Size of its databases, and how much of them it has in memory. */
-  readonly dataBytes: number | undefined;
-  readonly dataBytesInMemory: number | undefined;
-  /** Long work that is under way. */
-  readonly work: readonly WorkProgress[];
-  /** What is wrong, and what to do; undefined = nothing. */
-  readonly problem: string | undefined;
-}
+import { type MemberHealth, type Verdict, verdictOf } from './verdict.ts';
 
 export interface ClusterHealth extends Verdict {
   readonly members: readonly MemberHealth[];
@@ -79,11 +54,10 @@ export function judge({ members, answers }: Asked): ClusterHealth {
  * the same. Words in capitals stand for values that may be secret or differ.
  */
 function shownOptions(states: readonly NodeStatusReport[]): string {
-  const isShown = (is: (state: NodeStatusReport) => unknown): boolean => states.some(is);
   return [
-    isShown(({ profile }) => profile?.certificateEndsAt) ? ' --cert FILE --key FILE' : '',
-    isShown(({ backup }) => backup) ? ' --backup-every TIME --backup-to PLACE' : '',
-    isShown(({ profile }) => profile?.dashboard) ? ' --http HOST:PORT' : '',
+    states.some(({ profile }) => profile?.certificateEndsAt) ? ' --cert FILE --key FILE' : '',
+    states.some(({ backup }) => backup) ? ' --backup-every TIME --backup-to PLACE' : '',
+    states.some(({ profile }) => profile?.dashboard) ? ' --http HOST:PORT' : '',
   ].join('');
 }
 

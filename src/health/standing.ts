@@ -24,8 +24,7 @@ export function standingOf(own: NodeStatusReport, asked: Asked): Standing {
   const others = [...asked.answers].filter(([address]) => !sameAddress(address, own.address));
   const refused = others.flatMap(([, answer]) => (answer.kind === 'refused' ? answer.reason : []));
   if (refused.length > 0 && others.every(([, { kind }]) => kind === 'refused' || kind === 'none')) {
-    const [reason = ''] = refused;
-    const why = refusal(reason, true, 'has another certificate than the others');
+    const why = refusal(refused[0], true, 'has another certificate than the others');
     return { ...WELL, isCertain: true, why: `this node ${why}` };
   }
   const listed = listedMembers(own, asked);

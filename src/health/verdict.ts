@@ -1,5 +1,30 @@
-import type { Role } from '../common/base/index.ts';
+import type { NodeId, Role } from '../common/base/index.ts';
+import type { WorkProgress } from '../common/metrics/index.ts';
 import type { Look } from './hindrance.ts';
+
+export interface MemberHealth {
+  /** Undefined if no node that answers is a member of a cluster. */
+  readonly id: NodeId | undefined;
+  readonly address: string;
+  readonly role: Role | undefined;
+  readonly answers: boolean;
+  /** Whether the member stores what the leader sends, so that it counts for a majority. */
+  readonly stores: boolean;
+  readonly leader: boolean;
+  /** Log entries that the leader has and this node lacks; undefined if unknown. */
+  readonly lag: number | undefined;
+  readonly databases: number | undefined;
+  readonly logBytes: number | undefined;
+  /** Free bytes on its disk. */
+  readonly freeBytes: number | undefined;
+  /** Size of its databases, and how much of them it has in memory. */
+  readonly dataBytes: number | undefined;
+  readonly dataBytesInMemory: number | undefined;
+  /** Long work that is under way. */
+  readonly work: readonly WorkProgress[];
+  /** What is wrong, and what to do; undefined = nothing. */
+  readonly problem: string | undefined;
+}
 
 export interface Verdict {
   readonly ok: boolean;
@@ -10,16 +35,8 @@ export interface Verdict {
   readonly summary: string;
 }
 
-/** What the verdict needs to know of a member. */
-interface Counted {
-  readonly address: string;
-  readonly role: Role | undefined;
-  readonly answers: boolean;
-  readonly stores: boolean;
-}
-
 /** `refused` is the number of nodes that were not heard because certificates do not match. */
-export function verdictOf(members: readonly Counted[], look: Look, refused: number): Verdict {
+export function verdictOf(members: readonly MemberHealth[], look: Look, refused: number): Verdict {
   const voters = members.filter(({ role }) => role === 'voter');
   const majority = Math.floor(voters.length / 2) + 1;
   const answering = voters.filter(({ answers }) => answers).length;
