@@ -1,20 +1,14 @@
-import { onAbort, QuorateError, withResolvers } from '../common/base/index.ts';
+import { onAbort, QuorateError } from '../common/base/index.ts';
 
 /** Rejects with the reason of the signal once that is aborted, even if `promise` never settles. */
-export async function unlessAborted<T>(
-  promise: Promise<T>,
-  signal: AbortSignal | undefined,
-): Promise<T> {
-  const aborted = withResolvers<never>();
-  const abort = (): void => aborted.reject(signal?.reason);
-  const unlisten = onAbort(signal, abort);
-  if (signal?.aborted) abort();
-  try {
-    // The race also handles a later failure of the promise, which would otherwise end the process.
-    return await Promise.race([aborted.promise, promise]);
-  } finally {
-    unlisten();
-  }
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal?.reason);
+    if (signal?.aborted) abort();
+    const unlisten = onAbort(signal, abort);
+    // This also handles a later failure of the promise, which would otherwise end the process.
+    void promise.then(resolve, reject).finally(unlisten);
+  });
 }
 
 /**

@@ -26,7 +26,7 @@ const STARTING = 'the node is starting';
 export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
-  #question: SharedQuestion<Readiness> | undefined;
+  readonly #question = new SharedQuestion(systemClock, ANSWER_MS, () => this.#node.readiness());
 
   /** Opens the port; undefined = the options ask for none. Throws ADDRESS_IN_USE, CANNOT_LISTEN, BAD_CERTIFICATE. */
   static async open(
@@ -63,7 +63,6 @@ export class HttpPort {
 
   serve(node: ServedNode): void {
     this.#served = node;
-    this.#question = new SharedQuestion(systemClock, ANSWER_MS, () => node.readiness());
   }
 
   get #node(): ServedNode {
@@ -72,7 +71,7 @@ export class HttpPort {
   }
 
   async #readiness(): Promise<Readiness> {
-    if (this.#question === undefined) return notReady(STARTING);
+    if (this.#served === undefined) return notReady(STARTING);
     const { value, isCurrent } = await this.#question.latest();
     if (value !== undefined && isCurrent) return value;
     return notReady('the node is too busy to answer, or has stopped');

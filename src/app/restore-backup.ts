@@ -125,12 +125,9 @@ function matching(databases: Files, only: RestoreBackupOptions['only'], backup: 
 }
 
 /** Whether members have removed the backup meanwhile, as they do with old ones. */
-async function isGone({ place, folder: { name } }: LoggedBackup): Promise<boolean> {
-  try {
-    return (await place.folder(name))?.files.has(MANIFEST) !== true;
-  } catch {
-    return false;
-  }
+function isGone({ place, folder }: LoggedBackup): Promise<boolean> {
+  const lacksManifest = place.folder(folder.name).then((now) => now?.files.has(MANIFEST) !== true);
+  return lacksManifest.catch(() => false);
 }
 
 /** Finds the file that differs from what was written. */

@@ -77,10 +77,12 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
   try {
     const logger = recordingLogger(sink);
     http = await HttpPort.open(options, logger, () => measurements.read());
-    // Programs without scheduled backups do not load their code.
-    const startBackups =
-      backup &&
-      (await (await import('./scheduled-backups.ts')).prepareBackups(backup, nodeServer, logger));
+    let startBackups: StartBackups | undefined;
+    if (backup !== undefined) {
+      // Programs without scheduled backups do not load their code.
+      const { prepareBackups } = await import('./scheduled-backups.ts');
+      startBackups = await prepareBackups(backup, nodeServer, logger);
+    }
     // With threads, this thread needs neither consensus nor server, so their code is not loaded.
     const start =
       options.threads === false

@@ -101,9 +101,8 @@ export class BackupTask {
     const { client, node, place, schedule } = options;
     this.#options = options;
     this.#claims = new Claims(client.database(CLAIMS_DATABASE), String(node.id), node.address);
-    const isWrittenElsewhere = async (): Promise<boolean> => {
-      return (await this.#statusOf(this.#last?.address))?.backup?.loggedTo !== undefined;
-    };
+    const isWrittenElsewhere = async (): Promise<boolean> =>
+      (await this.#statusOf(this.#last?.address))?.backup?.loggedTo !== undefined;
     const log = { place, readLog: node.readLog, isWrittenElsewhere };
     this.#log = schedule.log === false ? undefined : new LogKeeper(log);
     node.tell({ backup: this.#report });

@@ -4,7 +4,7 @@ import * as fs from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { QuorateError } from '../../common/base/index.ts';
-import { codeOf, isDiskFull } from '../error-code.ts';
+import { codeOf, ignore, isDiskFull } from '../error-code.ts';
 import { isLogFile } from './log-files.ts';
 import { backupName, type Manifest, parseBackupName } from './manifest.ts';
 import { type BackupFolder, type BackupPlace, manifestFirst } from './place.ts';
@@ -186,12 +186,6 @@ const CURES: Readonly<Record<string, string>> = {
   EPERM: 'this user may not do that; run this as its owner, or give it to this user',
   EROFS: 'its disk can only be read; mount it so that it can be written, or name another directory',
 };
-
-function ignore(...codes: readonly string[]): (error: unknown) => undefined {
-  return (error) => {
-    if (!codes.includes(codeOf(error))) throw error;
-  };
-}
 
 /** Whether a file of the log may be written to a disk. */
 export function leavesRoom(

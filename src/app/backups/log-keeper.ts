@@ -81,11 +81,8 @@ export class LogKeeper {
     const { place, readLog } = this.#options;
     const after = must(await unlessAborted(readLog(undefined), signal)).last;
     this.#next = new BackupLog(after, readLog);
-    this.#next.start(
-      new DirectoryPlace(dirname(staged), place.encryptionKey),
-      basename(staged),
-      true,
-    );
+    const staging = new DirectoryPlace(dirname(staged), place.encryptionKey);
+    this.#next.start(staging, basename(staged), true);
     return after;
   }
 

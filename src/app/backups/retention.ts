@@ -1,4 +1,4 @@
-import { codeOf } from '../error-code.ts';
+import { ignore } from '../error-code.ts';
 import { isLogFile } from './log-files.ts';
 import { type BackupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
 import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';
@@ -29,11 +29,8 @@ export async function removeOld(
     // Backups are ordered by their log index, since clocks may be set back.
     .sort((one, other) => other.name.index - one.name.index || other.name.time - one.name.time);
   for (const { folder } of older.slice(keep - 1)) {
-    const manifest = await readManifest(place, folder.name, signal).catch((error: unknown) => {
-      if (codeOf(error) !== 'BACKUP_DAMAGED') throw error;
-      return newest;
-    });
-    await place.remove(ownFiles(folder, manifest), signal);
+    const manifest = await readManifest(place, folder.name, signal).catch(ignore('BACKUP_DAMAGED'));
+    await place.remove(ownFiles(folder, manifest ?? newest), signal);
   }
   // The databases of that time are no longer known, but are mostly the present ones.
   for (const { folder } of own) {

@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import type { FilePlace } from '../../client/index.ts';
 import { DiskError, QuorateError } from '../../common/base/index.ts';
 import { openDisk } from '../../common/platform/index.ts';
-import { codeOf, messageOf } from '../error-code.ts';
+import { codeOf, ignore, messageOf } from '../error-code.ts';
 
 /** Error codes of file systems without hard links. */
 const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
@@ -28,13 +28,7 @@ export function backupDestination(path: string): () => Promise<FilePlace> {
 
 /** Whether anything has this name, including a device, a pipe or a link. */
 async function exists(path: string): Promise<boolean> {
-  try {
-    await lstat(path);
-    return true;
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return false;
-    throw error;
-  }
+  return (await lstat(path).catch(ignore('ENOENT'))) !== undefined;
 }
 
 /** A link fails if the name has been taken meanwhile, while a rename would replace the other file. */

@@ -115,10 +115,9 @@ function unusableObjects(engine: Engine, store: PageStore): string[] {
 }
 
 function objectsOf(connection: Connection): SchemaObject[] {
-  const statement = connection.prepare(
-    'select type, name, tbl_name, sql from sqlite_schema where sql is not null order by rowid',
-  );
-  const rows = must(statement);
+  const query =
+    'select type, name, tbl_name, sql from sqlite_schema where sql is not null order by rowid';
+  const rows = must(connection.prepare(query));
   const objects: SchemaObject[] = [];
   while (rows.step()) {
     const [type, name, table, sql] = [rows.text(0), rows.text(1), rows.text(2), rows.text(3)];

@@ -19,18 +19,15 @@ export class PresenceNotice {
     this.#term = term;
     for (const { id, state } of followers) {
       const member = members.find((each) => each.id === id);
+      const fields = { id, address: member?.address };
       const wasTold = this.#silent.get(id);
       // Spares are never heard.
       if (state === 'silent' && member !== undefined && member.role !== 'spare') {
         this.#silent.set(id, wasTold !== undefined);
-        if (wasTold === false) this.#tell('a member does not answer', id, member.address);
+        if (wasTold === false) this.#log('info', 'a member does not answer', fields);
       } else if (this.#silent.delete(id) && wasTold && member?.role !== 'spare') {
-        this.#tell('a member answers again', id, member?.address);
+        this.#log('info', 'a member answers again', fields);
       }
     }
-  }
-
-  #tell(message: string, id: NodeId, address: string | undefined): void {
-    this.#log('info', message, { id, address });
   }
 }

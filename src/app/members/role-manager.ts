@@ -173,16 +173,13 @@ export class RoleManager {
     if (change === undefined || !node.isLeader() || this.#stopped) return;
     if (change.role === 'spare' && now - this.#changedAt < HANDOVER_MS) return;
     for (const candidate of change.candidates) {
+      const fields = { id: candidate, role: change.role };
       try {
         await this.#unlessStopped(node.assign(candidate, change.role));
-        if (!this.#stopped) log('info', 'role assigned', { id: candidate, role: change.role });
+        if (!this.#stopped) log('info', 'role assigned', fields);
         return;
       } catch (error) {
-        log('debug', 'role not accepted', {
-          id: candidate,
-          role: change.role,
-          reason: messageOf(error),
-        });
+        log('debug', 'role not accepted', { ...fields, reason: messageOf(error) });
       }
     }
   }

@@ -42,9 +42,11 @@ export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
   dial(): Connection;
 }
 
+type DialledServer = Omit<NodeServerHandle, 'pages' | 'inProcess'>;
+
 /** Adds local reads and transactions to a node server, on whichever thread that runs. */
 export function handleOf(
-  server: Omit<NodeServerHandle, 'pages' | 'inProcess'>,
+  server: DialledServer,
   options: NodeServerOptions,
   access: Pick<NodePagesOptions, 'directory' | 'freshness' | 'statementMs'>,
 ): NodeServerHandle {
@@ -90,7 +92,7 @@ export async function startThreaded(
     directoryPort.unref();
     return directory;
   };
-  const server: Parameters<typeof handleOf>[0] = {
+  const server: DialledServer = {
     ...identity,
     joined: new Promise((resolve) => {
       // A node that ends before it is a member says `stopped`.

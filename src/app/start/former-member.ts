@@ -14,10 +14,8 @@ const ASK_MS = 2_000;
 export class JoinRefused extends QuorateError {}
 
 /** Whether the member that had this node's address still lives. */
-type Evidence = 'alive' | 'gone' | 'unclear';
-
 interface Finding {
-  readonly evidence: Evidence;
+  readonly evidence: 'alive' | 'gone' | 'unclear';
   readonly text: string;
 }
 
@@ -31,7 +29,7 @@ export class FormerMember {
   readonly #clock: Clock;
   readonly #own: Identity;
   #member: NodeId | undefined;
-  #evidence: Evidence = 'unclear';
+  #evidence: Finding['evidence'] = 'unclear';
   #since = 0;
 
   constructor(cluster: Pick<Cluster, 'leader' | 'status'>, clock: Clock, own: Identity) {

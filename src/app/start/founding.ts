@@ -39,10 +39,8 @@ export async function checkWithOthers(
     // both to found a cluster, one gives up waiting first, and the other joins it.
     const startingMs = (other: string): number =>
       other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
-    return joinInstead(
-      plan,
-      await lookAround(network, random, others, { silentMs: 2_000, startingMs }),
-    );
+    const found = await lookAround(network, random, others, { silentMs: 2_000, startingMs });
+    return joinInstead(plan, found);
   }
   if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
     // This wait is shorter, since a node that is to found a cluster may be waiting for this one. A process that

@@ -105,8 +105,8 @@ async function explain(
   if (!(error instanceof QuorateError) || error.code !== 'TIMEOUT') return error;
   // The list may contain this node's own address, where it answers itself.
   const answers = [...(await askAll(cluster, servers)).values()];
-  const refused = answers.find(({ kind }) => kind === 'refused');
-  if (refused?.kind === 'refused') return new QuorateError('TLS_REFUSED', refused.reason);
+  const refused = answers.find((answer) => answer.kind === 'refused');
+  if (refused !== undefined) return new QuorateError('TLS_REFUSED', refused.reason);
   // C nodes do not report this, so they count as members.
   const isMember = answers.some(({ kind }) => kind === 'c') || newestMembers(answers).length > 0;
   const isNew = !isMember && statesOf(answers).length > 0;

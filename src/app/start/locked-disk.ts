@@ -2,6 +2,7 @@ import {
   type Disk,
   DiskError,
   DiskLayer,
+  type DiskLock,
   type Logger,
   QuorateError,
   silent,
@@ -20,7 +21,7 @@ const ADVICE: Readonly<Record<string, string>> = {
  * opened, and a directory in use is not mistaken for a damaged one.
  */
 export class LockedDisk extends DiskLayer {
-  readonly #lock: { release(): Promise<void> };
+  readonly #lock: DiskLock;
   /** Resolves when another process has taken the directory. */
   readonly lost: Promise<DiskError>;
   /** Number of parts that rely on the lock: the caller, and the log while it is open. */
@@ -28,7 +29,7 @@ export class LockedDisk extends DiskLayer {
   /** Releases the caller's share of the lock. Idempotent. */
   readonly release = this.#share();
 
-  private constructor(disk: Disk, lock: { release(): Promise<void> }, lost: Promise<DiskError>) {
+  private constructor(disk: Disk, lock: DiskLock, lost: Promise<DiskError>) {
     super(disk);
     this.#lock = lock;
     this.lost = lost;
@@ -48,7 +49,7 @@ export class LockedDisk extends DiskLayer {
   }
 
   /** Shares the lock with the log. It ends only when both the log and the caller have released it. */
-  override lock(): Promise<{ release(): Promise<void> }> {
+  override lock(): Promise<DiskLock> {
     return Promise.resolve({ release: this.#share() });
   }
 

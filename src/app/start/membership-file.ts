@@ -27,9 +27,7 @@ export function writeAddresses(disk: Disk, addresses: readonly string[]): Promis
 /** A missing or unreadable file counts as empty, since its addresses only help to find other nodes. */
 export async function readAddresses(disk: Disk): Promise<string[]> {
   const addresses = (await readRows(disk)).map((row) => row.Address);
-  return addresses.filter(
-    (address): address is string => typeof address === 'string' && address !== '',
-  );
+  return addresses.filter((address) => typeof address === 'string').filter(Boolean);
 }
 
 /**

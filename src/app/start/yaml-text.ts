@@ -10,7 +10,7 @@ const PLAIN = '[A-Za-z0-9][A-Za-z0-9._-]*:[0-9]{1,5}';
 const PLAIN_ADDRESS = new RegExp(`^${PLAIN}$`);
 const NUMBER = '(0|[1-9][0-9]{0,19})';
 const MAP = new RegExp(`^Address: (${PLAIN})\nID: ${NUMBER}\nRole: ${NUMBER}\n$`);
-const ITEM = new RegExp(`- Address: (${PLAIN})\n {2}ID: ${NUMBER}\n {2}Role: ${NUMBER}\n`, 'y');
+const ITEM = new RegExp(`- Address: (${PLAIN})\n {2}ID: ${NUMBER}\n {2}Role: ${NUMBER}\n`, 'gy');
 
 /**
  * Reads a YAML text, with integers as bigint; undefined = it is not YAML. The library is loaded only for texts that
@@ -45,14 +45,9 @@ export async function stringifyYaml(value: YamlMember | readonly YamlMember[]): 
 function parseSimple(text: string): unknown {
   const map = MAP.exec(text);
   if (map !== null) return memberOf(map);
-  const members: object[] = [];
-  ITEM.lastIndex = 0;
-  for (let at = 0; at < text.length; at = ITEM.lastIndex) {
-    const item = ITEM.exec(text);
-    if (item === null) return undefined;
-    members.push(memberOf(item));
-  }
-  return members.length === 0 ? undefined : members;
+  const items = [...text.matchAll(ITEM)];
+  const isOnlyItems = items.length > 0 && items.map(([item]) => item).join('') === text;
+  return isOnlyItems ? items.map(memberOf) : undefined;
 }
 
 function memberOf([, address, id, role]: RegExpExecArray): object {
