@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { EnginePair, one } from '../../../../test/support/engine-pair.ts';
+import { SeededRandom } from '../../../common/base/index.ts';
 import { emptyState } from '../../../common/migration-rules/index.ts';
 import { SchemaSql } from './sql.ts';
 import { SchemaStore } from './store.ts';
@@ -34,5 +35,29 @@ describe('mixed engine versions', () => {
     expect(() => at.checkFormat()).toThrow(unsupported);
     expect(() => at.putState(at.state())).toThrow(unsupported);
     expect(one(pair.writer, 'select format from __quorate_schema_state')).toBe(9);
+  });
+});
+
+describe('the token of the fence', () => {
+  /** Returns the first token of a new instance of SQLite and the next one, in hexadecimal digits. */
+  function tokens(seed: number): string[] {
+    const { writer } = new EnginePair({ random: new SeededRandom(seed) });
+    writer.privileged = true;
+    const sql = new SchemaSql(writer);
+    const query = "select hex(token) from __quorate_schema_fence where typeof(token) = 'blob'";
+    SchemaStore.create(sql);
+    const first = String(one(writer, query));
+    SchemaStore.touch(sql);
+    return [first, String(one(writer, query))];
+  }
+
+  it('is a blob with the mark that all releases look for, and 16 more bytes', () => {
+    const mark = Buffer.from('QUORATE FENCE 1\0').toString('hex');
+    for (const token of tokens(1)) expect(token).toMatch(new RegExp(`^${mark}[0-9a-f]{32}$`, 'i'));
+  });
+
+  it('differs after a change (M16)', () => {
+    const [first, next] = tokens(1);
+    expect(next).not.toBe(first);
   });
 });
