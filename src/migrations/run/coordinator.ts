@@ -120,7 +120,7 @@ export class Coordinator {
   readonly #options: CoordinatorOptions;
   readonly #applier: Applier;
   /** Callers that wait for the next verdict. */
-  readonly #waiters: (() => void)[] = [];
+  readonly #waiters = new Set<() => void>();
   /** Permanent errors, by `keyOf`. */
   readonly #stuck = new Map<string, QuorateError>();
   /**
@@ -225,9 +225,10 @@ export class Coordinator {
     // Pauses need not keep a process alive, but somebody waits for the next look here, so this timer does.
     const awake = pauses && clock.after(AWAKE_MS, () => undefined);
     const next = withResolvers<void>();
-    this.#waiters.push(next.resolve);
+    this.#waiters.add(next.resolve);
     const unlisten = onAbort(signal, next.resolve);
     await next.promise;
+    this.#waiters.delete(next.resolve);
     unlisten();
     awake?.cancel();
     refuse();
@@ -253,7 +254,7 @@ export class Coordinator {
     this.#options.migrationHooks?.close();
     this.#options.outlook.close();
     this.poke();
-    for (const wake of this.#waiters.splice(0)) wake();
+    for (const wake of this.#waiters) wake();
     const { client, participant, clock } = this.#options;
     // Without a leader, a registration would delay the end of the program by its whole time limit.
     const late = clock.after(LEAVE_MS, () => this.#abandon.abort());
@@ -519,7 +520,7 @@ export class Coordinator {
     if (verdict.kind === 'refused') this.#show(notReady(verdict.error.message));
     const isNews = before === undefined || before.error?.message !== verdict.error?.message;
     if (isNews) this.#announce(verdict, before?.kind === 'serving');
-    for (const wake of this.#waiters.splice(0)) wake();
+    for (const wake of this.#waiters) wake();
   }
 
   #announce({ kind, error }: Verdict, hasServed: boolean): void {
