@@ -8,6 +8,9 @@ const CONFIGURATION = {
   extends: './tsconfig.json',
   compilerOptions: {
     noEmit: false,
+    // All copies share node_modules. With the record of another build there, the compiler would write nothing.
+    incremental: false,
+    tsBuildInfoFile: null,
     rootDir: '.',
     outDir: 'dist',
     noUnusedLocals: false,
