@@ -15,8 +15,13 @@ export function pageMemory(wanted: number | undefined): number {
   return wanted ?? Math.max(PAGE_MEMORY_MIN, quarter);
 }
 
-/** What each thread may take beside the memory for pages, as parts of that memory. */
-export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 8 } as const;
+/** Limits of other memory, as parts of the memory for pages. That of garbage applies to each thread. */
+export const SHARE = {
+  writerCaches: 1 / 4,
+  readerCaches: 1 / 8,
+  garbage: 1 / 8,
+  log: 1 / 16,
+} as const;
 
 /** Returns the default number of reader threads. Each takes about 35 MB while it works. */
 export function readersFor(memoryBytes: number): number {

@@ -49,8 +49,21 @@ export async function readPart(
   throw new DiskError('EIO', `${name} ended after ${at + count} of ${sizeBytes} bytes`);
 }
 
+/** Longer than an entry with its largest usual number of pages. */
+const LONG_BYTES = 2.25 * 1024 * 1024;
+const MAPPED_BYTES = 32 * 1024 * 1024;
+
+/**
+ * Returns zeroed memory for a file. After glibc has freed a block, each thread's heap keeps up to twice as much unused
+ * memory, for good. Blocks of 32 MiB are exempt, and only their used part takes memory.
+ */
+function memoryFor({ sizeBytes }: FileInfo): Uint8Array {
+  const bytes = sizeBytes > LONG_BYTES ? Math.max(sizeBytes, MAPPED_BYTES) : sizeBytes;
+  return new Uint8Array(new ArrayBuffer(bytes), 0, sizeBytes);
+}
+
 export function readWhole(disk: Disk, info: FileInfo): Promise<Uint8Array> {
-  const read = (file: DiskFile) => readPart(file, info, 0, new Uint8Array(info.sizeBytes));
+  const read = (file: DiskFile) => readPart(file, info, 0, memoryFor(info));
   return withFile(disk, info.name, 'read', read);
 }
 
@@ -63,7 +76,7 @@ export function prefetch<T>(reading: Promise<T>): Promise<T> {
 /** Like `readWhole`, for files of mostly zeroes: memory that is never written to takes neither time nor room. */
 export function readSparse(disk: Disk, info: FileInfo): Promise<Uint8Array> {
   return withFile(disk, info.name, 'read', async (file) => {
-    const bytes = new Uint8Array(info.sizeBytes);
+    const bytes = memoryFor(info);
     const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes.length));
     for (let at = 0; at < bytes.length; at += piece.length) {
       const part = await readPart(file, info, at, piece.subarray(0, bytes.length - at));
