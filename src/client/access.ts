@@ -1,7 +1,7 @@
 import { QuorateError } from '../common/base/index.ts';
 import type { StatementResult } from '../common/wire/index.ts';
 import type { DeclaredCode } from './context.ts';
-import { RemoteDatabase, RemoteTransactional } from './database.ts';
+import { DatabaseHandle, TransactionalHandle } from './database.ts';
 import type { DatabaseRequest } from './links/link.ts';
 import { ExecutorBase } from './statements/executor.ts';
 import type { OpenMigration } from './transactions/transaction.ts';
@@ -34,8 +34,8 @@ export interface SchemaAccess {
 }
 
 /** Returns a database that this library has opened, with its functions for migrations. */
-export function schemaAccess(database: AnyDatabase): RemoteDatabase {
-  return ours(database, RemoteDatabase);
+export function schemaAccess(database: AnyDatabase): DatabaseHandle {
+  return ours(database, DatabaseHandle);
 }
 
 /**
@@ -51,8 +51,8 @@ export function runRaw(
 }
 
 /** The database of a session or connection that this library has opened, with its locks. */
-export function wholeDatabase(place: Transactional): RemoteDatabase {
-  return ours(place, RemoteTransactional).whole;
+export function wholeDatabase(place: Transactional): DatabaseHandle {
+  return ours(place, TransactionalHandle).whole;
 }
 
 function ours<T>(place: object, type: abstract new (...args: never[]) => T): T {

@@ -38,7 +38,7 @@ const TIMEOUT_MS = 30_000;
 const LEADER_MS = 3_000;
 
 /** Requests about the cluster in dqlite's own protocol, which nodes of both kinds understand. */
-export class RemoteCluster implements Cluster {
+export class ClusterHandle implements Cluster {
   readonly #context: ClientContext;
   readonly tokens: Tokens;
 

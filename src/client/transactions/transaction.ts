@@ -40,7 +40,7 @@ export interface OpenMigration extends Transaction {
 }
 
 /** The program's handle of a transaction, or of a savepoint in it. */
-export class RemoteTransaction extends ExecutorBase implements Transaction {
+export class TransactionHandle extends ExecutorBase implements Transaction {
   readonly #server: ServerTransaction;
   readonly #calls: CallQueue;
 
@@ -225,7 +225,7 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   async #savepoint<T>(
     name: string,
     options: CallOptions,
-    run: (inner: RemoteTransaction, whole: Call) => Promise<T>,
+    run: (inner: TransactionHandle, whole: Call) => Promise<T>,
   ): Promise<T> {
     this.#server.checkOpen();
     const outer = this.#calls.here;
@@ -241,7 +241,7 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
   async #inSavepoint<T>(
     name: string,
     outer: CallQueue,
-    run: (inner: RemoteTransaction) => Promise<T>,
+    run: (inner: TransactionHandle) => Promise<T>,
   ): Promise<T> {
     const server = this.#server;
     const savepoint = `quorate_${++server.savepoints}`;
@@ -261,7 +261,7 @@ export class RemoteTransaction extends ExecutorBase implements Transaction {
     await send(`savepoint ${savepoint}`);
     const calls = new CallQueue(outer);
     try {
-      const result = await run(new RemoteTransaction(server, calls));
+      const result = await run(new TransactionHandle(server, calls));
       calls.close(`the end of ${name}`);
       if (!calls.idle) await this.within(NO_OPTIONS, (call) => calls.settle(call));
       calls.checkKept(() => name);
