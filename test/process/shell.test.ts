@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { silence } from '../../src/cli/databases.ts';
 import { Output } from '../../src/cli/shell/output/output.ts';
-import { Session } from '../../src/cli/shell/session.ts';
+import { ShellSession } from '../../src/cli/shell/session.ts';
 import { interact } from '../../src/cli/shell/terminal.ts';
 import { freePort } from '../interop/processes.ts';
 import { PROGRAM, Program, quorate, startProgram } from './program.ts';
@@ -190,7 +190,7 @@ async function type(
   const printed: string[] = [];
   const said = vi.spyOn(console, 'error').mockImplementation(() => undefined);
   const database = connect({ servers: [server], database: name });
-  const session = new Session(
+  const session = new ShellSession(
     database,
     new Output({ mode: 'list' }, (text) => void printed.push(text)),
     undefined,

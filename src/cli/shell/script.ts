@@ -4,25 +4,25 @@ import { PlacedError } from './errors.ts';
 import { decodedText } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { ScriptLoader } from './load/script-loader.ts';
-import type { Session } from './session.ts';
+import type { ShellSession } from './session.ts';
 
 /** Stands for the file name of typed input, whose line the user can see. */
 export const TYPED = '';
 
 /** Runs a dot command, given with its point. */
-type CommandRunner = (session: Session, line: string) => Promise<void>;
+type CommandRunner = (session: ShellSession, line: string) => Promise<void>;
 
 /** Runs the statements and dot commands of a text that arrives line by line. */
 export class Script {
   /** Name of the file; undefined for standard input. */
   readonly #name: string | undefined;
-  readonly #session: Session;
+  readonly #session: ShellSession;
   readonly #command: CommandRunner;
   readonly #reader = new StatementReader();
   readonly #loader: ScriptLoader;
   #line = 0;
 
-  constructor(name: string | undefined, session: Session, command: CommandRunner) {
+  constructor(name: string | undefined, session: ShellSession, command: CommandRunner) {
     this.#name = name;
     this.#session = session;
     this.#command = command;

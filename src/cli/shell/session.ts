@@ -9,7 +9,7 @@ import type { Output } from './output/output.ts';
  * The connection that all commands and statements of a shell share, with all that SQLite keeps there, and how results
  * are shown.
  */
-export class Session {
+export class ShellSession {
   readonly database: ClusterDatabase;
   readonly output: Output;
   /** Encoding of files without a byte-order mark; undefined: UTF-8, or what the bytes clearly show. */

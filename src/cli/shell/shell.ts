@@ -13,7 +13,7 @@ import { encodingOf } from './input/encoding.ts';
 import { textsOf } from './input/words.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
 import { Script } from './script.ts';
-import { Session } from './session.ts';
+import { ShellSession } from './session.ts';
 import { interact } from './terminal.ts';
 
 const NO_COMMIT = 'the input ended inside a transaction, which was rolled back; end it with COMMIT';
@@ -65,7 +65,7 @@ async function runShell(input: CommandInput): Promise<number> {
   const isForSpreadsheet = input.has('spreadsheet');
   const output = new Output({ mode, isForSpreadsheet }, writeData);
   if (isForSpreadsheet) writeData(BYTE_ORDER_MARK);
-  const session = new Session(database, output, encoding);
+  const session = new ShellSession(database, output, encoding);
   try {
     if (rest.length === 0 && process.stdin.isTTY) {
       await interact(session, process.stdin, process.stdout);
@@ -96,7 +96,7 @@ async function runShell(input: CommandInput): Promise<number> {
 }
 
 /** Throws at the first failure. */
-async function runArguments(session: Session, args: readonly string[]): Promise<void> {
+async function runArguments(session: ShellSession, args: readonly string[]): Promise<void> {
   const script = new Script(undefined, session, runCommand);
   try {
     for (const text of textsOf(args)) {
@@ -114,7 +114,7 @@ async function runArguments(session: Session, args: readonly string[]): Promise<
 /**
  * Runs standard input until its end or the first failure, which is printed; then it returns false. Throws after Ctrl-C.
  */
-async function runInput(session: Session): Promise<boolean> {
+async function runInput(session: ShellSession): Promise<boolean> {
   let failure: unknown;
   try {
     await new Script(undefined, session, runCommand).read(process.stdin);
@@ -131,7 +131,7 @@ async function runInput(session: Session): Promise<boolean> {
   return failure === undefined;
 }
 
-function tellInterruption(session: Session, error: unknown): void {
+function tellInterruption(session: ShellSession, error: unknown): void {
   console.error(`Error: ${describeError(error)}`);
   console.error(
     session.inTransaction

@@ -8,7 +8,7 @@ import { runCommand } from './commands/commands.ts';
 import { describeError, nextStep } from './errors.ts';
 import { onOneLine } from './input/lines.ts';
 import { Script, TYPED } from './script.ts';
-import type { Session } from './session.ts';
+import type { ShellSession } from './session.ts';
 
 const HISTORY_LINES = 1000;
 /** Commands that other shells accept without a point. No statement begins with these words. */
@@ -16,7 +16,7 @@ const BARE_COMMAND = /^\s*(exit|quit|help)\s*;?\s*$/i;
 
 /** Reads statements and commands from a terminal until its end. */
 export async function interact(
-  session: Session,
+  session: ShellSession,
   input: NodeJS.ReadStream,
   output: NodeJS.WriteStream,
 ): Promise<void> {

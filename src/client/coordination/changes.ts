@@ -20,7 +20,7 @@ const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
 type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
 
 /** Reports changes to all listeners of one database object. Together they send one question at a time. */
-export class Changes {
+export class TableChanges {
   readonly #site: Site;
   /** Newest change of the database, the log index at which it was looked up, and the question in progress. */
   #newest = 0;

@@ -8,7 +8,7 @@ import {
 } from '../../common/sql/index.ts';
 import { invalidArgument } from '../errors.ts';
 import type { Database, PlainRow, RowChange, RowChangesOptions } from '../types.ts';
-import { type Changes, endable } from './changes.ts';
+import { endable, type TableChanges } from './changes.ts';
 import { createTables } from './tables.ts';
 
 /** Entries that are read at once. */
@@ -60,7 +60,7 @@ export async function logRows(
 /** Yields changed rows, which triggers log in the transactions that change them (`core/engine/row-triggers.ts`). */
 export function followRows(
   database: Database,
-  changes: Changes,
+  changes: TableChanges,
   options: RowChangesOptions,
 ): AsyncIterableIterator<RowChange> {
   const { rows, after } = options;

@@ -51,7 +51,7 @@ interface PlainNode {
 }
 
 /** A connection with an open database, and its state as far as the client knows it. */
-interface PlainSession {
+interface OpenDatabase {
   readonly connection: PlainConnection;
   readonly database: string;
   readonly old: boolean;
@@ -75,7 +75,7 @@ export class PlainLink implements Link {
    * order all would ask repeatedly, each on its own connection.
    */
   readonly #turns = new Map<string, Order>();
-  readonly #idle: PlainSession[] = [];
+  readonly #idle: OpenDatabase[] = [];
   readonly #sessions = new Set<PlainConnection>();
   #adminQueue: Promise<unknown> = Promise.resolve();
   /** 0 until it is known. */
@@ -114,7 +114,7 @@ export class PlainLink implements Link {
   }
 
   /** Returns a connection with the open database, an idle one if there is one. */
-  async acquire(database: string, call: Call): Promise<PlainSession> {
+  async acquire(database: string, call: Call): Promise<OpenDatabase> {
     const { address, old, dial } = this.#node;
     for (;;) {
       const at = this.#idle.findIndex((session) => session.database === database);
@@ -142,7 +142,7 @@ export class PlainLink implements Link {
   }
 
   /** Takes a connection back. It is used again only if its state is known to be clean. */
-  release(session: PlainSession, clean: boolean): void {
+  release(session: OpenDatabase, clean: boolean): void {
     if (session.connection.closed) return;
     const isClean = clean && !session.inTransaction && !session.hasState;
     if (isClean && !this.closed && this.#idle.length < IDLE_MAX) {
@@ -160,7 +160,7 @@ export class PlainLink implements Link {
   }
 
   /** Runs work on a connection of its own. */
-  async #lend<T>(database: string, call: Call, work: (on: PlainSession) => Promise<T>): Promise<T> {
+  async #lend<T>(database: string, call: Call, work: (on: OpenDatabase) => Promise<T>): Promise<T> {
     const session = await this.acquire(database, call);
     try {
       const result = await work(session);
@@ -236,10 +236,10 @@ class PlainStream implements LinkStream {
   readonly place: PlainLink;
   readonly #options: StreamOptions;
   /** Set with the first statement. */
-  #opening: Promise<PlainSession> | undefined;
+  #opening: Promise<OpenDatabase> | undefined;
   /** Set while this transaction has the turn among those of this client. */
   #endTurn: (() => void) | undefined;
-  #session: PlainSession | undefined;
+  #session: OpenDatabase | undefined;
   #closed = false;
   /** Statements that have not ended, even if their callers have given them up. */
   #running = 0;
@@ -294,7 +294,7 @@ class PlainStream implements LinkStream {
    * A failure may have ended the transaction, as INSERT OR ROLLBACK does, and no answer says so. Then the next
    * statement would run alone.
    */
-  async #runInside(session: PlainSession, run: Run, call: Call): Promise<RunEnd['results']> {
+  async #runInside(session: OpenDatabase, run: Run, call: Call): Promise<RunEnd['results']> {
     try {
       return await this.place.watched(runPlain(session, run, call));
     } catch (error) {
@@ -307,7 +307,7 @@ class PlainStream implements LinkStream {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    const release = (session: PlainSession): void => {
+    const release = (session: OpenDatabase): void => {
       this.place.release(session, this.#running === 0 && !session.inTransaction);
       this.#endTurn?.();
     };

@@ -6,7 +6,7 @@ import { unreadable } from '../errors.ts';
 import { encodingOf } from '../input/encoding.ts';
 import { wordsOf } from '../input/words.ts';
 import { Script } from '../script.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 import { DUMP_COMMAND } from './dump.ts';
 import { IMPORT_COMMAND } from './import.ts';
@@ -73,7 +73,7 @@ const ALIASES: Readonly<Record<string, string>> = {
 };
 
 /** Runs a dot command. Throws UsageError for an unknown name, and the errors of the command. */
-export async function runCommand(session: Session, line: string): Promise<void> {
+export async function runCommand(session: ShellSession, line: string): Promise<void> {
   const [name = '', ...words] = wordsOf(line);
   const command = find(name);
   if (command === undefined) throw unknown(name);

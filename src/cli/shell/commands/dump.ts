@@ -8,7 +8,7 @@ import {
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
 import { columnNames, searchContent } from '../load/virtual-tables.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 import { ended } from './schema.ts';
 
@@ -30,7 +30,7 @@ interface SchemaObject {
 
 /** Writes a database in the format of the sqlite3 program, so that both can read it. */
 class Dump {
-  readonly #session: Session;
+  readonly #session: ShellSession;
   readonly #connection: DatabaseConnection;
   readonly #options: ReadonlySet<string>;
   #lines: string[] = [];
@@ -39,7 +39,7 @@ class Dump {
   #isSchemaWritable = false;
   #hasStatistics = false;
 
-  constructor(session: Session, connection: DatabaseConnection, options: ReadonlySet<string>) {
+  constructor(session: ShellSession, connection: DatabaseConnection, options: ReadonlySet<string>) {
     this.#session = session;
     this.#connection = connection;
     this.#options = options;
@@ -156,7 +156,7 @@ class Dump {
   }
 }
 
-async function dump(session: Session, words: readonly string[]): Promise<void> {
+async function dump(session: ShellSession, words: readonly string[]): Promise<void> {
   const options = new Set(words.filter((word) => word.startsWith('--')));
   const patterns = words.filter((word) => !word.startsWith('--'));
   const unknown = [...options].find((word) => !OPTIONS.includes(word));

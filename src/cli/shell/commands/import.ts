@@ -10,7 +10,7 @@ import { hasBlanks, separatorOf, toldSeparator } from '../csv/separator.ts';
 import { unreadable } from '../errors.ts';
 import { decodedText, encodingOf } from '../input/encoding.ts';
 import { isMissingReference, withMissingReferences } from '../load/missing-references.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 
 const USAGE =
@@ -57,7 +57,7 @@ function parse(words: readonly string[]): ImportOptions {
 
 /** Returns the rows of a file in groups, as they arrive. */
 async function* rowGroups(
-  session: Session,
+  session: ShellSession,
   { path, encoding = session.encoding, hasPlainQuotes = false }: ImportOptions,
 ): AsyncGenerator<CsvRow[], void, undefined> {
   const options = { name: path, encoding };
@@ -123,7 +123,7 @@ async function begin(
   return writer;
 }
 
-async function importFile(session: Session, words: readonly string[]): Promise<void> {
+async function importFile(session: ShellSession, words: readonly string[]): Promise<void> {
   const options = parse(words);
   const { separator } = session.output.settings;
   if (separator !== undefined && separator.length !== 1) {
@@ -140,7 +140,7 @@ async function importFile(session: Session, words: readonly string[]): Promise<v
 }
 
 async function store(
-  session: Session,
+  session: ShellSession,
   connection: DatabaseConnection,
   options: ImportOptions,
 ): Promise<RowWriter> {

@@ -1,13 +1,13 @@
 import { plainIdentifier, TABLE_MODES } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
 import { shellMode } from '../output/output.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 
 /** A name in quotes or with its schema, which `.mode insert` writes as it is. */
 const WRITTEN_NAME = /^["'`[]|\./;
 
-function setMode({ output }: Session, [name, into]: readonly string[]): void {
+function setMode({ output }: ShellSession, [name, into]: readonly string[]): void {
   if (name === undefined) {
     output.line(output.settings.mode);
     return;
@@ -23,7 +23,7 @@ function isOn(command: string, word = ''): boolean {
   throw new UsageError(`${command} takes on or off`);
 }
 
-function openFile({ output }: Session, words: readonly string[], isOnce: boolean): void {
+function openFile({ output }: ShellSession, words: readonly string[], isOnce: boolean): void {
   const options = words.filter((word) => word.startsWith('--'));
   const [path, ...more] = words.filter((word) => !word.startsWith('--'));
   const unknown = options.find((word) => word !== '--bom' && word !== '--spreadsheet');

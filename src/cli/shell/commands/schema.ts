@@ -1,6 +1,6 @@
 import { formatTable, quoteText } from '../../../common/sql/index.ts';
 import { missingDatabase } from '../../databases.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 
 const LEADER_MS = 3_000;
@@ -15,7 +15,7 @@ export function ended(sql: string): string {
   return /--[^\n]*$/.test(sql) ? `${sql}\n;` : `${sql};`;
 }
 
-async function showSchema(session: Session, [name]: readonly string[]): Promise<void> {
+async function showSchema(session: ShellSession, [name]: readonly string[]): Promise<void> {
   const result = await session.execute(
     `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL${matching('tbl_name', name)} ORDER BY tbl_name, rowid`,
   );

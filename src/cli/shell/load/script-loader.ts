@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
 import { causeOf } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 import { furthestApplied, isOfMigrations } from './migration-tables.ts';
 import { isMissingReference, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
@@ -23,7 +23,7 @@ const INDIFFERENT =
  * of SQLite's shell, Python, DB Browser. Other scripts work as they would without this.
  */
 export class ScriptLoader {
-  readonly #session: Session;
+  readonly #session: ShellSession;
   readonly #runner: StatementRunner;
   readonly #queue: StatementQueue;
   readonly #virtualTables: VirtualTables;
@@ -34,7 +34,7 @@ export class ScriptLoader {
   /** Furthest migration in the history of a dump, which is left out. */
   #applied: string | undefined;
 
-  constructor(session: Session, runner: StatementRunner) {
+  constructor(session: ShellSession, runner: StatementRunner) {
     this.#session = session;
     this.#runner = runner;
     this.#queue = new StatementQueue(session, (statement) => this.#run(statement));

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues } from '../../../common/sql/index.ts';
-import type { Session } from '../session.ts';
+import type { ShellSession } from '../session.ts';
 
 /** Rows of about this many characters are sent together. Longer statements are no faster. */
 const GROUP_LENGTH = 128 * 1024;
@@ -16,7 +16,7 @@ export type StatementRunner = (statement: FoundStatement) => Promise<void>;
  * times as long. The result is the same as if they ran one after another.
  */
 export class StatementQueue {
-  readonly #session: Session;
+  readonly #session: ShellSession;
   readonly #run: StatementRunner;
   #head = '';
   readonly #inserts: FoundStatement[] = [];
@@ -24,7 +24,7 @@ export class StatementQueue {
   #length = 0;
   #runsGroups = true;
 
-  constructor(session: Session, run: StatementRunner) {
+  constructor(session: ShellSession, run: StatementRunner) {
     this.#session = session;
     this.#run = run;
   }

@@ -5,7 +5,7 @@ import { runCommand } from '../commands/commands.ts';
 import { describeError } from '../errors.ts';
 import { Output } from '../output/output.ts';
 import { Script } from '../script.ts';
-import { Session } from '../session.ts';
+import { ShellSession } from '../session.ts';
 
 /** What a text printed, and how it failed; '' when it did not. */
 export interface Printed {
@@ -27,7 +27,7 @@ export async function startShellWorld(): Promise<ShellWorld> {
       const printed: string[] = [];
       const database = connect({ servers: [node.listening], database: name });
       const output = new Output({ mode }, (piece) => void printed.push(piece));
-      const session = new Session(database, output, undefined);
+      const session = new ShellSession(database, output, undefined);
       let error = '';
       try {
         const bytes = [typeof text === 'string' ? new TextEncoder().encode(text) : text];

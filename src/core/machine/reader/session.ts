@@ -3,11 +3,11 @@ import type { RequestFailure, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from '../statement/expiry.ts';
 import { RAW_CODE, TOO_LONG } from '../statement/failure.ts';
 import type { Job } from '../statement/job.ts';
-import { Session } from '../statement/session.ts';
+import { SqlSession } from '../statement/session.ts';
 import type { PooledConnection } from './pool.ts';
 
 /** A session on a reader. It can only read. */
-export class ReaderSession extends Session {
+export class ReaderSession extends SqlSession {
   pooled: PooledConnection | undefined;
   current: ReaderJob | undefined;
   aborted: RequestFailure | undefined;

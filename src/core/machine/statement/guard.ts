@@ -14,7 +14,7 @@ import {
 import { type Job, resultOf, type StopReason } from './job.ts';
 import { guess } from './placement.ts';
 import { rowsNotExpected } from './run.ts';
-import type { Session } from './session.ts';
+import type { SqlSession } from './session.ts';
 
 /**
  * How long a statement runs before others get their first turn, in ms. A suspended statement continues only after the
@@ -64,7 +64,7 @@ export interface GuardOptions {
  * statement is interrupted if a message or a time limit demands it. Nothing here calls SQLite, with one exception: a
  * long statement is suspended from time to time, and others run inside its hook.
  */
-export class SqlGuard<S extends Session = Session> {
+export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #clock: Clock;
   readonly #statementMs: number;
   readonly #options: GuardOptions;

@@ -27,7 +27,7 @@ import { INTERRUPTED, TIMED_OUT } from './failure.ts';
 import { type GuardOptions, SqlGuard } from './guard.ts';
 import { Job, resultOf } from './job.ts';
 import type { StatementRun } from './run.ts';
-import type { Session } from './session.ts';
+import type { SqlSession } from './session.ts';
 
 export interface LoopOptions extends EngineOptions {
   /** SQLite, compiled by `compileSqlite`. */
@@ -45,7 +45,7 @@ export interface LoopOptions extends EngineOptions {
  * What the machine and a reader have in common: they work in turns, each started by a message or a timer, and follow
  * requests from their arrival to their last answer. The node sends the next request of a session after that answer.
  */
-export abstract class RequestLoop<S extends Session & { current: Job<S> | undefined }> {
+export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | undefined }> {
   abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
   readonly #options: LoopOptions;
   readonly clock: Clock;

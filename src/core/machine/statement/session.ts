@@ -4,7 +4,7 @@ import type { Observed, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from './expiry.ts';
 
 /** A client's connection, on the SQL thread or a reader. Session 0 exists only for the duration of one request. */
-export abstract class Session {
+export abstract class SqlSession {
   readonly id: number;
   readonly counters = freshCounters();
   /** True if an explicit transaction is open. */

@@ -5,7 +5,7 @@ import type { PageStore, Pin } from '../../pages/index.ts';
 import type { Begun, RequestFailure, SessionState } from '../messages.ts';
 import type { SchemaTransaction } from '../migration/transaction.ts';
 import type { Job } from '../statement/job.ts';
-import { Session } from '../statement/session.ts';
+import { SqlSession } from '../statement/session.ts';
 import type { MachineDatabase } from './database.ts';
 
 /** A transaction that the server ended (M12). */
@@ -35,7 +35,7 @@ export interface LentTurn {
 }
 
 /** A session on the SQL thread. */
-export class WriterSession extends Session {
+export class WriterSession extends SqlSession {
   /** Its own connection, while it has a transaction or the connection has state (M11). */
   ownConnection: Connection | undefined;
   /** Database of `ownConnection`. */
