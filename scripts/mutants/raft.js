@@ -1,4 +1,4 @@
-// Deliberate bugs in the consensus core. Each patch is text that occurs exactly once in a file below src/.
+// Deliberate bugs in the consensus raft. Each patch is text that occurs exactly once in a file below src/.
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const raft = [
@@ -8,8 +8,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        "if (!request.preVote && (votedForOther || core.role === 'leader')) return false;",
-        "if (!request.preVote && (votedForOther && core.role === 'leader')) return false;",
+        "if (!request.preVote && (votedForOther || raft.role === 'leader')) return false;",
+        "if (!request.preVote && (votedForOther && raft.role === 'leader')) return false;",
       ],
     ],
   },
@@ -18,7 +18,7 @@ export const raft = [
     rule: 'DBA',
     patches: [
       [
-        'core/raft/core.ts',
+        'core/raft/state.ts',
         "operations.push({ kind: 'metadata', term: this.term, vote: this.vote });",
         "operations.push({ kind: 'metadata', term: this.term, vote: 0n });",
       ],
@@ -29,7 +29,7 @@ export const raft = [
     rule: 'R4',
     patches: [
       [
-        'core/raft/core.ts',
+        'core/raft/state.ts',
         'const queue = this.durability.metadataDurable ? this.#send : this.#sendAfter;',
         'const queue = this.#send;',
       ],
@@ -58,8 +58,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'const granted = new Set(preVote ? [core.id] : []);',
-        'const granted = new Set([core.id]);',
+        'const granted = new Set(preVote ? [raft.id] : []);',
+        'const granted = new Set([raft.id]);',
       ],
     ],
   },
@@ -79,7 +79,7 @@ export const raft = [
     rule: 'M7',
     patches: [
       [
-        'core/raft/core.ts',
+        'core/raft/state.ts',
         'this.noVoteUntil = mayHaveAnswered ? start.now + this.hurriedMs : start.now;',
         'this.noVoteUntil = mayHaveAnswered ? start.now : start.now;',
       ],
@@ -91,8 +91,8 @@ export const raft = [
     patches: [
       [
         'core/raft/read-rounds.ts',
-        'until: begunAt + core.leaseMs',
-        'until: core.now + core.leaseMs',
+        'until: begunAt + raft.leaseMs',
+        'until: raft.now + raft.leaseMs',
       ],
     ],
     directed: [
@@ -130,8 +130,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'return core.now - core.leaderHeardAt < core.leaderCountsMs;',
-        'return core.leader !== 0n && core.now - core.leaderHeardAt < core.leaderCountsMs;',
+        'return raft.now - raft.leaderHeardAt < raft.leaderCountsMs;',
+        'return raft.leader !== 0n && raft.now - raft.leaderHeardAt < raft.leaderCountsMs;',
       ],
     ],
     directed: [
@@ -145,8 +145,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'core.leaderCountsMs = core.hurriedMs;',
-        'core.leaderCountsMs = 0;',
+        'raft.leaderCountsMs = raft.hurriedMs;',
+        'raft.leaderCountsMs = 0;',
       ],
     ],
     directed: ['core/raft/lease.test.ts', 'or consider it gone'],
@@ -175,7 +175,7 @@ export const raft = [
     profiles: ['disk', 'mixed'],
     patches: [
       [
-        'core/raft/core.ts',
+        'core/raft/state.ts',
         'const index = Math.min(this.commit, this.durability.stored);',
         'const index = this.commit;',
       ],
@@ -200,7 +200,7 @@ export const raft = [
     patches: [
       [
         'core/raft/replication.ts',
-        'core.now - progress.comparedAt < core.electionTimeoutMs',
+        'raft.now - progress.comparedAt < raft.electionTimeoutMs',
         'progress.comparedAt > 0',
       ],
     ],
@@ -212,8 +212,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'if (current && sameEnd && mayCampaign(core)) campaign(core, true);',
-        'if (current && (sameEnd || mayCampaign(core))) campaign(core, true);',
+        'if (current && sameEnd && mayCampaign(raft)) campaign(raft, true);',
+        'if (current && (sameEnd || mayCampaign(raft))) campaign(raft, true);',
       ],
     ],
     directed: ['core/raft/transcript.test.ts', 'transfer.txt'],
@@ -224,8 +224,8 @@ export const raft = [
     patches: [
       [
         'core/raft/leadership.ts',
-        'id === core.id ? core.durability.stored :',
-        'id === core.id ? core.log.lastIndex :',
+        'id === raft.id ? raft.durability.stored :',
+        'id === raft.id ? raft.log.lastIndex :',
       ],
     ],
   },
@@ -236,8 +236,8 @@ export const raft = [
     patches: [
       [
         'core/raft/leadership.ts',
-        'if (index <= core.commit || index < leadership.firstIndex) return;\n  assert(core.log.termOf(index) === core.term,',
-        'if (index <= core.commit) return;\n  assert(core.log.termOf(index) !== undefined,',
+        'if (index <= raft.commit || index < leadership.firstIndex) return;\n  assert(raft.log.termOf(index) === raft.term,',
+        'if (index <= raft.commit) return;\n  assert(raft.log.termOf(index) !== undefined,',
       ],
     ],
     fallback: ['core/raft/transcript.test.ts', 'figure-8.txt'],
@@ -248,8 +248,8 @@ export const raft = [
     patches: [
       [
         'core/raft/leadership.ts',
-        "core.append({ term: core.term, type: 'barrier', data: barrierOf(core) });",
-        'if (core.log.lastIndex === 0) core.log.known(leadership.firstIndex, leadership.firstIndex);',
+        "raft.append({ term: raft.term, type: 'barrier', data: barrierOf(raft) });",
+        'if (raft.log.lastIndex === 0) raft.log.known(leadership.firstIndex, leadership.firstIndex);',
       ],
     ],
   },
@@ -272,7 +272,7 @@ export const raft = [
       [
         'core/raft/follower.ts',
         'if (known !== undefined && known !== previousTerm) {',
-        'if (known !== undefined && known > core.term) {',
+        'if (known !== undefined && known > raft.term) {',
       ],
     ],
   },
@@ -282,8 +282,8 @@ export const raft = [
     patches: [
       [
         'core/raft/follower.ts',
-        'if (core.log.termOf(index) === entries[position].term) continue;',
-        'if (core.log.termOf(index) !== undefined) continue;',
+        'if (raft.log.termOf(index) === entries[position].term) continue;',
+        'if (raft.log.termOf(index) !== undefined) continue;',
       ],
     ],
   },
@@ -293,7 +293,7 @@ export const raft = [
     patches: [
       [
         'core/raft/follower.ts',
-        'if (core.log.termOf(index) === entries[position].term) continue;',
+        'if (raft.log.termOf(index) === entries[position].term) continue;',
         '',
       ],
     ],
@@ -305,8 +305,8 @@ export const raft = [
     patches: [
       [
         'core/raft/follower.ts',
-        'const index = Math.min(core.leaderCommit, core.verified, core.durability.stored) as LogIndex;',
-        'const index = Math.min(core.leaderCommit, core.log.lastIndex) as LogIndex;',
+        'const index = Math.min(raft.leaderCommit, raft.verified, raft.durability.stored) as LogIndex;',
+        'const index = Math.min(raft.leaderCommit, raft.log.lastIndex) as LogIndex;',
       ],
     ],
   },
@@ -317,8 +317,8 @@ export const raft = [
     patches: [
       [
         'core/raft/follower.ts',
-        'Math.min(core.durability.stored, core.verified));',
-        'core.durability.stored);',
+        'Math.min(raft.durability.stored, raft.verified));',
+        'raft.durability.stored);',
       ],
     ],
     fallback: ['core/raft/follower.test.ts', 'acknowledges no further than it was compared'],
@@ -341,10 +341,10 @@ export const raft = [
     rule: 'CFG',
     profiles: ['membership', 'mixed'],
     patches: [
-      ['core/raft/membership.ts', '    !core.configurations.committed ||\n', ''],
+      ['core/raft/membership.ts', '    !raft.configurations.committed ||\n', ''],
       [
         'core/raft/membership.ts',
-        "assert(core.configurations.committed, 'two configuration changes at once');",
+        "assert(raft.configurations.committed, 'two configuration changes at once');",
         '',
       ],
     ],
@@ -373,8 +373,8 @@ export const raft = [
     patches: [
       [
         'core/raft/installation.ts',
-        'core.configurations.reset(configurationIndex, configuration);',
-        'core.configurations.reset(configurationIndex, { members: configuration.members.slice(1) });',
+        'raft.configurations.reset(configurationIndex, configuration);',
+        'raft.configurations.reset(configurationIndex, { members: configuration.members.slice(1) });',
       ],
     ],
   },
@@ -382,7 +382,7 @@ export const raft = [
     name: 'read-before-own-term-is-committed',
     rule: 'R8',
     patches: [
-      ['core/raft/read-rounds.ts', 'if (core.commit < leadership.firstIndex) return;', ''],
+      ['core/raft/read-rounds.ts', 'if (raft.commit < leadership.firstIndex) return;', ''],
       [
         'core/raft/read-rounds.ts',
         "assert(round.index >= leadership.firstIndex, 'a read before the own term committed');",
@@ -420,8 +420,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'if (!core.quarantined && (ordered || !leaderIsAlive(core))) {',
-        'if (ordered || !leaderIsAlive(core)) {',
+        'if (!raft.quarantined && (ordered || !leaderIsAlive(raft))) {',
+        'if (ordered || !leaderIsAlive(raft)) {',
       ],
     ],
     directed: [

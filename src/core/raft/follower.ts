@@ -7,8 +7,8 @@ import {
   mayFollow,
 } from '../../common/base/index.ts';
 import type { Peer, PlainMessage, RaftEvent } from './contract.ts';
-import type { Core } from './core.ts';
 import { NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
+import type { RaftState } from './state.ts';
 
 /** Why this node stops when a leader has another entry where this node has a committed one. */
 export const WRITES_LOST =
@@ -39,62 +39,62 @@ export function checkMessage(message: PlainMessage): void {
  * what is accepted, or where the leader should try next (M15).
  */
 export function respond(
-  core: Core,
+  raft: RaftState,
   to: Peer,
   rejected: number,
-  lastIndex: number = core.log.lastIndex,
+  lastIndex: number = raft.log.lastIndex,
 ): void {
-  core.answer(to, {
+  raft.answer(to, {
     type: 'append-entries-result',
-    term: core.term,
+    term: raft.term,
     rejected: rejected as LogIndex,
     lastIndex: lastIndex as LogIndex,
   });
 }
 
 /** Tells the leader how much of its log is durable here, as far as it was compared with the leader's (R4). */
-export function accept(core: Core, to: Peer): void {
+export function accept(raft: RaftState, to: Peer): void {
   // Entries may have been on their way to the disk when the quarantine began.
-  if (!core.quarantined) respond(core, to, 0, Math.min(core.durability.stored, core.verified));
+  if (!raft.quarantined) respond(raft, to, 0, Math.min(raft.durability.stored, raft.verified));
 }
 
 /** Handles AppendEntries of the current term. This node already follows the leader (R2). */
-export function onAppendEntries(core: Core, from: Peer, message: AppendEntries): void {
+export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntries): void {
   const { previousIndex, previousTerm, entries } = message;
-  if (core.quarantined) {
-    respond(core, from, QUARANTINE_INDEX, 0);
+  if (raft.quarantined) {
+    respond(raft, from, QUARANTINE_INDEX, 0);
     return;
   }
   if (previousIndex >= NONCE_BASE) {
-    respond(core, from, previousIndex);
+    respond(raft, from, previousIndex);
     return;
   }
-  if (core.installation !== undefined && entries.length > 0) return;
-  const known = core.log.termOf(previousIndex);
-  if (previousIndex > core.log.lastIndex) {
-    respond(core, from, previousIndex);
+  if (raft.installation !== undefined && entries.length > 0) return;
+  const known = raft.log.termOf(previousIndex);
+  if (previousIndex > raft.log.lastIndex) {
+    respond(raft, from, previousIndex);
     return;
   }
   if (known !== undefined && known !== previousTerm) {
-    if (previousIndex <= core.commit) {
-      core.fail(
+    if (previousIndex <= raft.commit) {
+      raft.fail(
         `committed entry ${previousIndex} has term ${known}, the leader's ${previousTerm}: ${WRITES_LOST}`,
       );
     } else {
-      const hint = core.log.lastIndexWithTerm((previousIndex - 1) as LogIndex, previousTerm);
-      respond(core, from, previousIndex, Math.max(hint, core.commit));
+      const hint = raft.log.lastIndexWithTerm((previousIndex - 1) as LogIndex, previousTerm);
+      respond(raft, from, previousIndex, Math.max(hint, raft.commit));
     }
     return;
   }
   // If the log no longer has the term at that index, the entry was committed, and every leader has it.
-  const appended = appendNew(core, message);
-  if (core.failure !== undefined) return;
+  const appended = appendNew(raft, message);
+  if (raft.failure !== undefined) return;
   const verified = (previousIndex + entries.length) as LogIndex;
-  if (verified > core.verified) core.verified = verified;
-  if (message.commit > core.leaderCommit) core.leaderCommit = message.commit;
-  followCommit(core);
+  if (verified > raft.verified) raft.verified = verified;
+  if (message.commit > raft.leaderCommit) raft.leaderCommit = message.commit;
+  followCommit(raft);
   // New entries are acknowledged once they are durable.
-  if (!appended) accept(core, from);
+  if (!appended) accept(raft, from);
 }
 
 /**
@@ -102,52 +102,55 @@ export function onAppendEntries(core: Core, from: Peer, message: AppendEntries):
  * one and is answered like one. The answer refuses the first entry, which every leader knows to be here, so it answers
  * nothing else, except a message that could itself be refused for that entry.
  */
-export function onArriving(core: Core, input: Extract<RaftEvent, { kind: 'arriving' }>): void {
+export function onArriving(raft: RaftState, input: Extract<RaftEvent, { kind: 'arriving' }>): void {
   const { from, term, previousIndex } = input;
-  if (core.quarantined || core.role !== 'follower') return;
-  if (term !== core.term || from.id !== core.leader) return;
-  core.calmElection();
-  core.leaderHeardAt = core.now;
-  if (previousIndex !== 1) respond(core, from, 1);
+  if (raft.quarantined || raft.role !== 'follower') return;
+  if (term !== raft.term || from.id !== raft.leader) return;
+  raft.calmElection();
+  raft.leaderHeardAt = raft.now;
+  if (previousIndex !== 1) respond(raft, from, 1);
 }
 
 /** Cuts what contradicts these entries, and appends those that are new. Returns whether there were any. */
-function appendNew(core: Core, { entries, previousIndex }: AppendEntries): boolean {
+function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): boolean {
   let position = 0;
   for (; position < entries.length; position++) {
     const index = (previousIndex + 1 + position) as LogIndex;
-    if (index > core.log.lastIndex) break;
-    if (index < core.log.firstIndex) continue;
-    if (core.log.termOf(index) === entries[position].term) continue;
-    if (index <= core.commit) {
-      core.fail(`committed entry ${index} differs from the leader's: ${WRITES_LOST}`);
+    if (index > raft.log.lastIndex) break;
+    if (index < raft.log.firstIndex) continue;
+    if (raft.log.termOf(index) === entries[position].term) continue;
+    if (index <= raft.commit) {
+      raft.fail(`committed entry ${index} differs from the leader's: ${WRITES_LOST}`);
       return false;
     }
-    assert(index > core.verified, 'an entry of this very leader is overwritten');
-    core.truncate(index);
+    assert(index > raft.verified, 'an entry of this very leader is overwritten');
+    raft.truncate(index);
     break;
   }
-  for (let i = position; i < entries.length; i++) core.append(entries[i]);
+  for (let i = position; i < entries.length; i++) raft.append(entries[i]);
   return position < entries.length;
 }
 
 /** A client of this node has learned the leader's commit index earlier than this node. */
-export function onTold(core: Core, { term, commit }: Extract<RaftEvent, { kind: 'told' }>): void {
-  if (core.role !== 'follower' || term !== core.term) return;
-  if (commit > core.leaderCommit) core.leaderCommit = commit;
-  followCommit(core);
+export function onTold(
+  raft: RaftState,
+  { term, commit }: Extract<RaftEvent, { kind: 'told' }>,
+): void {
+  if (raft.role !== 'follower' || term !== raft.term) return;
+  if (commit > raft.leaderCommit) raft.leaderCommit = commit;
+  followCommit(raft);
 }
 
 /** Commits what the leader has committed, as far as it is durable here and equal to the leader's log (R6). */
-export function followCommit(core: Core): void {
-  if (core.role === 'leader' || core.installation !== undefined) return;
-  const index = Math.min(core.leaderCommit, core.verified, core.durability.stored) as LogIndex;
-  if (index > core.commit) core.commitTo(index);
+export function followCommit(raft: RaftState): void {
+  if (raft.role === 'leader' || raft.installation !== undefined) return;
+  const index = Math.min(raft.leaderCommit, raft.verified, raft.durability.stored) as LogIndex;
+  if (index > raft.commit) raft.commitTo(index);
 }
 
 /** Entries became durable. Tells the leader of this term about those that are its own. */
-export function onStored(core: Core): void {
-  if (core.role !== 'follower' || core.leader === 0n || core.verified === 0) return;
-  followCommit(core);
-  accept(core, { id: core.leader, address: core.leaderAddress });
+export function onStored(raft: RaftState): void {
+  if (raft.role !== 'follower' || raft.leader === 0n || raft.verified === 0) return;
+  followCommit(raft);
+  accept(raft, { id: raft.leader, address: raft.leaderAddress });
 }

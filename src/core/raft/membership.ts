@@ -7,48 +7,48 @@ import {
 import { changeConfiguration } from './configuration-change.ts';
 import { hasQuorum } from './configuration-history.ts';
 import type { ChangeError, MembershipChange } from './contract.ts';
-import type { Core } from './core.ts';
 import type { Leadership, Promotion } from './leader-state.ts';
 import { refreshFollowers, replicate, replicateToAll } from './replication.ts';
+import type { RaftState } from './state.ts';
 
 const ROUNDS_MAX = 100;
 const ROUND_MS_MAX = 50_000;
 /** A member that was silent for so many election timeouts may be down. Other changes do not wait for it. */
 const SILENT_TIMEOUTS = 4;
 
-function finish(core: Core, tag: number, error: ChangeError | undefined): void {
-  core.effect({ kind: 'change-finished', tag, error });
+function finish(raft: RaftState, tag: number, error: ChangeError | undefined): void {
+  raft.effect({ kind: 'change-finished', tag, error });
 }
 
 /**
  * There is one membership change at a time, and none before an entry of this term is committed. Otherwise two
  * configurations without a common majority could be in force.
  */
-export function startChange(core: Core, change: MembershipChange, tag: number): void {
-  const { leadership } = core;
-  if (leadership === undefined || core.transfer !== undefined) {
-    finish(core, tag, 'not-leader');
+export function startChange(raft: RaftState, change: MembershipChange, tag: number): void {
+  const { leadership } = raft;
+  if (leadership === undefined || raft.transfer !== undefined) {
+    finish(raft, tag, 'not-leader');
     return;
   }
-  if (isPromotionSilent(core, leadership)) abandonPromotion(core, leadership);
+  if (isPromotionSilent(raft, leadership)) abandonPromotion(raft, leadership);
   const busy =
     leadership.promotion !== undefined ||
-    !core.configurations.committed ||
-    core.commit < leadership.firstIndex;
+    !raft.configurations.committed ||
+    raft.commit < leadership.firstIndex;
   if (busy) {
-    finish(core, tag, 'cannot-change');
+    finish(raft, tag, 'cannot-change');
     return;
   }
-  const next = changeConfiguration(core.configurations.current, change);
-  if (typeof next === 'string') finish(core, tag, next);
-  else if (change.kind === 'assign' && change.role === 'voter' && mustCatchUp(core, change.id)) {
-    startPromotion(core, leadership, change, tag);
-  } else if (hasLivingMajority(core, leadership, next)) {
-    appendConfiguration(core, leadership, next, tag);
+  const next = changeConfiguration(raft.configurations.current, change);
+  if (typeof next === 'string') finish(raft, tag, next);
+  else if (change.kind === 'assign' && change.role === 'voter' && mustCatchUp(raft, change.id)) {
+    startPromotion(raft, leadership, change, tag);
+  } else if (hasLivingMajority(raft, leadership, next)) {
+    appendConfiguration(raft, leadership, next, tag);
   } else {
     // This leader may not have heard all live members yet. Callers repeat the change by themselves.
-    const isEarly = core.now - leadership.listensSince <= core.patienceMs;
-    finish(core, tag, isEarly ? 'cannot-change' : 'no-majority');
+    const isEarly = raft.now - leadership.listensSince <= raft.patienceMs;
+    finish(raft, tag, isEarly ? 'cannot-change' : 'no-majority');
   }
 }
 
@@ -57,26 +57,26 @@ export function startChange(core: Core, change: MembershipChange, tag: number): 
  * nobody could lead to take it back, as when the wrong one of three voters is removed while another is down.
  */
 export function hasLivingMajority(
-  core: Core,
+  raft: RaftState,
   { progress }: Leadership,
   { members }: Configuration,
-  since: number = core.now - core.patienceMs,
+  since: number = raft.now - raft.patienceMs,
 ): boolean {
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);
   return hasQuorum(voters, (id) => {
     const heardAt = progress.get(id)?.heardAt ?? Number.NEGATIVE_INFINITY;
-    return id === core.id || heardAt >= since;
+    return id === raft.id || heardAt >= since;
   });
 }
 
-function mustCatchUp(core: Core, id: NodeId): boolean {
-  if (id === core.id) return false;
-  const match = core.leadership?.progress.get(id)?.match;
-  return match !== core.log.lastIndex;
+function mustCatchUp(raft: RaftState, id: NodeId): boolean {
+  if (id === raft.id) return false;
+  const match = raft.leadership?.progress.get(id)?.match;
+  return match !== raft.log.lastIndex;
 }
 
 function startPromotion(
-  core: Core,
+  raft: RaftState,
   leadership: Leadership,
   change: MembershipChange,
   tag: number,
@@ -86,50 +86,50 @@ function startPromotion(
     tag,
     change,
     round: 1,
-    roundTarget: core.log.lastIndex,
-    roundStartedAt: core.now,
-    since: core.now,
+    roundTarget: raft.log.lastIndex,
+    roundStartedAt: raft.now,
+    since: raft.now,
   };
-  refreshFollowers(core, leadership);
+  refreshFollowers(raft, leadership);
   const progress = leadership.progress.get(change.id);
-  if (progress !== undefined) replicate(core, progress);
+  if (progress !== undefined) replicate(raft, progress);
 }
 
 /** Appends a configuration to the log. The last one must be committed (R7). */
 function appendConfiguration(
-  core: Core,
+  raft: RaftState,
   leadership: Leadership,
   configuration: Configuration,
   tag: number,
 ): void {
-  assert(core.configurations.committed, 'two configuration changes at once');
+  assert(raft.configurations.committed, 'two configuration changes at once');
   const data = encodeConfiguration(configuration);
-  core.append({ term: core.term, type: 'configuration', data });
+  raft.append({ term: raft.term, type: 'configuration', data });
   leadership.changeTag = tag;
-  refreshFollowers(core, leadership);
-  replicateToAll(core, leadership);
+  refreshFollowers(raft, leadership);
+  replicateToAll(raft, leadership);
 }
 
 /** The match index of a follower grew, which may end a round of its promotion. */
 export function promotionProgressed(
-  core: Core,
+  raft: RaftState,
   leadership: Leadership,
   promotion: Promotion,
 ): void {
   const match = leadership.progress.get(promotion.id)?.match ?? 0;
   if (match < promotion.roundTarget) return;
-  const tookMs = core.now - promotion.roundStartedAt;
-  if (match === core.log.lastIndex || tookMs < core.electionTimeoutMs) {
+  const tookMs = raft.now - promotion.roundStartedAt;
+  if (match === raft.log.lastIndex || tookMs < raft.electionTimeoutMs) {
     leadership.promotion = undefined;
-    const next = changeConfiguration(core.configurations.current, promotion.change);
+    const next = changeConfiguration(raft.configurations.current, promotion.change);
     assert(typeof next !== 'string', 'the member changed during its promotion');
-    appendConfiguration(core, leadership, next, promotion.tag);
+    appendConfiguration(raft, leadership, next, promotion.tag);
     return;
   }
   promotion.round++;
-  promotion.roundTarget = core.log.lastIndex;
-  promotion.roundStartedAt = core.now;
-  if (promotion.round > ROUNDS_MAX) abandonPromotion(core, leadership);
+  promotion.roundTarget = raft.log.lastIndex;
+  promotion.roundStartedAt = raft.now;
+  if (promotion.round > ROUNDS_MAX) abandonPromotion(raft, leadership);
 }
 
 /** When a promotion is given up unless something happens before. The member may be about to start. */
@@ -139,32 +139,32 @@ export function promotionDeadline({ promotion }: Leadership): number {
     : promotion.roundStartedAt + ROUND_MS_MAX;
 }
 
-function isPromotionSilent(core: Core, { promotion, progress }: Leadership): boolean {
+function isPromotionSilent(raft: RaftState, { promotion, progress }: Leadership): boolean {
   if (promotion === undefined) return false;
   const promoted = progress.get(promotion.id);
   // A C node may say nothing while it installs a snapshot.
   if (promoted?.state === 'snapshot') return false;
   const heardAt = Math.max(promotion.since, promoted?.heardAt ?? 0);
-  return core.now - heardAt > SILENT_TIMEOUTS * core.patienceMs;
+  return raft.now - heardAt > SILENT_TIMEOUTS * raft.patienceMs;
 }
 
-export function abandonPromotion(core: Core, leadership: Leadership): void {
+export function abandonPromotion(raft: RaftState, leadership: Leadership): void {
   const { promotion } = leadership;
   if (promotion === undefined) return;
   leadership.promotion = undefined;
-  refreshFollowers(core, leadership);
-  finish(core, promotion.tag, 'no-connection');
+  refreshFollowers(raft, leadership);
+  finish(raft, promotion.tag, 'no-connection');
 }
 
 /** The configuration in force is committed now. An earlier leader may have appended it. */
-export function changeCommitted(core: Core, leadership: Leadership): void {
+export function changeCommitted(raft: RaftState, leadership: Leadership): void {
   const { changeTag } = leadership;
   leadership.changeTag = undefined;
-  if (changeTag !== undefined) finish(core, changeTag, undefined);
+  if (changeTag !== undefined) finish(raft, changeTag, undefined);
 }
 
 /** Leadership ended. A change that is not committed may still be committed or undone. */
-export function failMembership(core: Core, { changeTag, promotion }: Leadership): void {
-  if (changeTag !== undefined) finish(core, changeTag, 'leadership-lost');
-  if (promotion !== undefined) finish(core, promotion.tag, 'leadership-lost');
+export function failMembership(raft: RaftState, { changeTag, promotion }: Leadership): void {
+  if (changeTag !== undefined) finish(raft, changeTag, 'leadership-lost');
+  if (promotion !== undefined) finish(raft, promotion.tag, 'leadership-lost');
 }

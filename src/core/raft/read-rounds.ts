@@ -1,10 +1,10 @@
 import { assert } from '../../common/base/index.ts';
 import { hasQuorum } from './configuration-history.ts';
-import type { Core } from './core.ts';
 import type { Leadership, ReadRounds, Round } from './leader-state.ts';
 import { NONCE_BASE } from './nonce.ts';
 import type { Progress } from './progress.ts';
 import { pushCommit, sendQuestion } from './replication.ts';
+import type { RaftState } from './state.ts';
 
 /** If only a quorum was asked and does not answer, the others are asked after a heartbeat divided by this. */
 const SOONER = 10;
@@ -13,12 +13,12 @@ const SOONER = 10;
 const ROUNDS_IN_FLIGHT_MAX = 2;
 
 /** Numbers continue from one leadership to the next, so an answer to an old question never confirms a new round. */
-export function newReadRounds(core: Core): ReadRounds {
+export function newReadRounds(raft: RaftState): ReadRounds {
   return {
     waiting: [],
     askedAt: Number.NEGATIVE_INFINITY,
     inFlight: [],
-    sent: core.roundsSent,
+    sent: raft.roundsSent,
     // This makes the first round begin at once, so the age of the new leader's data is known.
     sentAt: Number.NEGATIVE_INFINITY,
     sentToAll: 0,
@@ -28,12 +28,12 @@ export function newReadRounds(core: Core): ReadRounds {
 }
 
 /** A read has arrived. A round that is sent after this moment answers it. */
-export function addRead(core: Core, tag: number): void {
-  const { leadership } = core;
-  if (leadership === undefined) core.effect({ kind: 'read-failed', tag });
+export function addRead(raft: RaftState, tag: number): void {
+  const { leadership } = raft;
+  if (leadership === undefined) raft.effect({ kind: 'read-failed', tag });
   else {
     leadership.reads.waiting.push(tag);
-    leadership.reads.askedAt = core.now;
+    leadership.reads.askedAt = raft.now;
   }
 }
 
@@ -42,20 +42,20 @@ export function addRead(core: Core, tag: number): void {
  * asked that answered first when everybody was last asked, at most a heartbeat ago. If they do not answer soon, all
  * others are asked too.
  */
-function ask(core: Core, leadership: Leadership, again: boolean): void {
+function ask(raft: RaftState, leadership: Leadership, again: boolean): void {
   const { reads } = leadership;
-  reads.sentAt = core.now;
-  const all = again || core.now - reads.sentToAllAt >= core.heartbeatMs;
+  reads.sentAt = raft.now;
+  const all = again || raft.now - reads.sentToAllAt >= raft.heartbeatMs;
   if (all) {
     reads.sentToAll = reads.sent;
-    reads.sentToAllAt = core.now;
+    reads.sentToAllAt = raft.now;
     reads.quick = new Set();
   }
   for (const progress of leadership.followers) {
-    if (progress.round >= reads.sent || !core.configurations.isVoter(progress.id)) continue;
+    if (progress.round >= reads.sent || !raft.configurations.isVoter(progress.id)) continue;
     if (!all && reads.quick.size > 0 && !reads.quick.has(progress.id)) continue;
     progress.asks(reads.sent);
-    sendQuestion(core, progress, NONCE_BASE + reads.sent);
+    sendQuestion(raft, progress, NONCE_BASE + reads.sent);
   }
 }
 
@@ -63,40 +63,40 @@ function ask(core: Core, leadership: Leadership, again: boolean): void {
  * Starts rounds once an entry of this term is committed: for waiting reads, and after a heartbeat without one. So it is
  * always known when this node last led for certain (M6).
  */
-export function startRounds(core: Core, leadership: Leadership): void {
+export function startRounds(raft: RaftState, leadership: Leadership): void {
   const { reads } = leadership;
-  if (core.commit < leadership.firstIndex) return;
-  const isDue = reads.inFlight.length === 0 && core.now >= reads.sentAt + core.heartbeatMs;
+  if (raft.commit < leadership.firstIndex) return;
+  const isDue = reads.inFlight.length === 0 && raft.now >= reads.sentAt + raft.heartbeatMs;
   if (reads.waiting.length === 0 && !isDue) return;
   if (reads.inFlight.length >= ROUNDS_IN_FLIGHT_MAX) return;
   const tags = reads.waiting;
   reads.waiting = [];
   reads.sent++;
-  reads.sentAt = core.now;
-  core.roundsSent = reads.sent;
-  const { lastIndex } = core.log;
+  reads.sentAt = raft.now;
+  raft.roundsSent = reads.sent;
+  const { lastIndex } = raft.log;
   reads.inFlight.push({
     number: reads.sent,
-    index: core.commit,
+    index: raft.commit,
     lastIndex,
-    begunAt: core.now,
-    configurationIndex: core.configurations.index,
+    begunAt: raft.now,
+    configurationIndex: raft.configurations.index,
     tags,
   });
-  if (core.isOnlyVoter) finishRounds(core, leadership);
-  else ask(core, leadership, false);
+  if (raft.isOnlyVoter) finishRounds(raft, leadership);
+  else ask(raft, leadership, false);
   // The read of another node waits until that node knows this commit index.
-  pushCommit(core, leadership, false);
+  pushCommit(raft, leadership, false);
 }
 
 /** Confirms the rounds that a quorum has answered (R8). */
-export function finishRounds(core: Core, leadership: Leadership): void {
+export function finishRounds(raft: RaftState, leadership: Leadership): void {
   const { reads, progress } = leadership;
-  const { voters } = core.configurations;
+  const { voters } = raft.configurations;
   while (reads.inFlight.length > 0) {
     const round = reads.inFlight[0];
     const answered = hasQuorum(voters, (id) => {
-      if (id === core.id) return true;
+      if (id === raft.id) return true;
       const follower = progress.get(id);
       if (follower === undefined) return false;
       return hasAnswered(follower, round);
@@ -108,11 +108,11 @@ export function finishRounds(core: Core, leadership: Leadership): void {
       reads.quick = new Set(quick.map(({ id }) => id));
     }
     const { begunAt, configurationIndex } = round;
-    leadership.lease = { until: begunAt + core.leaseMs, configurationIndex };
+    leadership.lease = { until: begunAt + raft.leaseMs, configurationIndex };
     assert(round.index >= leadership.firstIndex, 'a read before the own term committed');
-    core.effect({ kind: 'leadership-proven', at: begunAt, index: round.index });
+    raft.effect({ kind: 'leadership-proven', at: begunAt, index: round.index });
     for (const tag of round.tags) {
-      core.effect({ kind: 'read-confirmed', tag, index: round.index });
+      raft.effect({ kind: 'read-confirmed', tag, index: round.index });
     }
   }
 }
@@ -122,24 +122,24 @@ function hasAnswered(follower: Progress, round: Round): boolean {
 }
 
 /** Returns when the newest round must be asked again, or another one begins. */
-export function nextRoundAt(core: Core, leadership: Leadership): number {
+export function nextRoundAt(raft: RaftState, leadership: Leadership): number {
   const { reads } = leadership;
   if (reads.inFlight.length === 0) {
-    return core.commit < leadership.firstIndex
+    return raft.commit < leadership.firstIndex
       ? Number.POSITIVE_INFINITY
-      : reads.sentAt + core.heartbeatMs;
+      : reads.sentAt + raft.heartbeatMs;
   }
   const toAll = reads.sentToAll === reads.sent;
-  return reads.sentAt + (toAll ? core.heartbeatMs : core.heartbeatMs / SOONER);
+  return reads.sentAt + (toAll ? raft.heartbeatMs : raft.heartbeatMs / SOONER);
 }
 
-export function continueRounds(core: Core, leadership: Leadership): void {
-  if (core.now < nextRoundAt(core, leadership)) return;
-  if (leadership.reads.inFlight.length > 0) ask(core, leadership, true);
-  else startRounds(core, leadership);
+export function continueRounds(raft: RaftState, leadership: Leadership): void {
+  if (raft.now < nextRoundAt(raft, leadership)) return;
+  if (leadership.reads.inFlight.length > 0) ask(raft, leadership, true);
+  else startRounds(raft, leadership);
 }
 
-export function failReads(core: Core, reads: ReadRounds): void {
+export function failReads(raft: RaftState, reads: ReadRounds): void {
   const tags = [...reads.inFlight.flatMap((round) => round.tags), ...reads.waiting];
-  for (const tag of tags) core.effect({ kind: 'read-failed', tag });
+  for (const tag of tags) raft.effect({ kind: 'read-failed', tag });
 }

@@ -1,6 +1,5 @@
 import { type AppendEntriesResult, type NodeId, unreachable } from '../../common/base/index.ts';
 import type { RaftEvent } from './contract.ts';
-import type { Core } from './core.ts';
 import { onRequestVote, onRequestVoteResult, onTimeoutNow } from './election.ts';
 import { onAppendEntries, TERM_END } from './follower.ts';
 import { considerInstall } from './installation.ts';
@@ -18,30 +17,31 @@ import {
   replicate,
   restartFollower,
 } from './replication.ts';
+import type { RaftState } from './state.ts';
 import { forgetTimeoutNow, transferProgressed } from './transfer.ts';
 
 type Received<K> = Extract<RaftEvent, { readonly kind: K }>;
 
-export function onReceive(core: Core, event: Received<'receive'>): void {
+export function onReceive(raft: RaftState, event: Received<'receive'>): void {
   const { from, message } = event;
-  if (from.id === core.id) return;
+  if (from.id === raft.id) return;
   switch (message.type) {
     case 'request-vote':
-      onRequestVote(core, from, message);
+      onRequestVote(raft, from, message);
       break;
     case 'request-vote-result':
-      onRequestVoteResult(core, from.id, message);
+      onRequestVoteResult(raft, from.id, message);
       break;
     case 'append-entries':
-      if (hearLeader(core, from, message.term, message.previousIndex)) {
-        onAppendEntries(core, from, message);
+      if (hearLeader(raft, from, message.term, message.previousIndex)) {
+        onAppendEntries(raft, from, message);
       }
       break;
     case 'append-entries-result':
-      appendEntriesResult(core, from.id, message);
+      appendEntriesResult(raft, from.id, message);
       break;
     case 'timeout-now':
-      onTimeoutNow(core, from.id, message);
+      onTimeoutNow(raft, from.id, message);
       break;
     default:
       unreachable(message);
@@ -49,61 +49,61 @@ export function onReceive(core: Core, event: Received<'receive'>): void {
   }
 }
 
-export function onInstallOffered(core: Core, event: Received<'install-offered'>): void {
+export function onInstallOffered(raft: RaftState, event: Received<'install-offered'>): void {
   const { from, message } = event;
   const { term, lastIndex } = message;
-  const isCredible = from.id !== core.id && term < TERM_END;
-  if (isCredible && hearLeader(core, from, term, lastIndex)) {
-    considerInstall(core, from, message);
-  } else core.effect({ kind: 'skip-install' });
+  const isCredible = from.id !== raft.id && term < TERM_END;
+  if (isCredible && hearLeader(raft, from, term, lastIndex)) {
+    considerInstall(raft, from, message);
+  } else raft.effect({ kind: 'skip-install' });
 }
 
-function appendEntriesResult(core: Core, from: NodeId, result: AppendEntriesResult): void {
-  if (result.term > core.term) {
+function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntriesResult): void {
+  if (result.term > raft.term) {
     // The message that this result answers was sent only to members.
-    if (core.configurations.isMember(from)) becomeFollower(core, result.term);
+    if (raft.configurations.isMember(from)) becomeFollower(raft, result.term);
     return;
   }
-  const { leadership } = core;
+  const { leadership } = raft;
   const progress = leadership?.progress.get(from);
-  if (leadership === undefined || progress === undefined || result.term < core.term) return;
+  if (leadership === undefined || progress === undefined || result.term < raft.term) return;
   if (result.rejected === QUARANTINE_INDEX) return;
-  progress.heardAt = core.now;
+  progress.heardAt = raft.now;
   if (result.rejected > NONCE_BASE) {
     const round = result.rejected - NONCE_BASE;
     if (progress.isCutAt(result.lastIndex, round)) {
       const { match } = progress;
-      core.effect({ kind: 'forgotten', member: from, lastIndex: result.lastIndex, match });
-      restartFollower(core, leadership, from);
+      raft.effect({ kind: 'forgotten', member: from, lastIndex: result.lastIndex, match });
+      restartFollower(raft, leadership, from);
       return;
     }
     if (round <= leadership.reads.sent && round > progress.round) {
       progress.round = round;
-      finishRounds(core, leadership);
+      finishRounds(raft, leadership);
     }
-    onAlive(core, progress, result.lastIndex);
-  } else if (result.rejected > 0) onRejected(core, progress, result);
+    onAlive(raft, progress, result.lastIndex);
+  } else if (result.rejected > 0) onRejected(raft, progress, result);
   else {
-    if (onMatched(core, leadership, progress, result.lastIndex)) progressed(core, leadership);
-    if (core.leadership !== leadership) return;
-    replicate(core, progress);
-    if (progress.commitSent < core.commit) noticeCommit(core, leadership);
+    if (onMatched(raft, leadership, progress, result.lastIndex)) progressed(raft, leadership);
+    if (raft.leadership !== leadership) return;
+    replicate(raft, progress);
+    if (progress.commitSent < raft.commit) noticeCommit(raft, leadership);
   }
 }
 
 /** Does everything that may follow when a match index has grown or a change was appended. */
-export function progressed(core: Core, leadership: Leadership): void {
+export function progressed(raft: RaftState, leadership: Leadership): void {
   const { promotion, reads, timeoutNow } = leadership;
-  if (promotion !== undefined) promotionProgressed(core, leadership, promotion);
-  const isChanging = !core.configurations.committed;
-  commitByCounting(core, leadership);
+  if (promotion !== undefined) promotionProgressed(raft, leadership, promotion);
+  const isChanging = !raft.configurations.committed;
+  commitByCounting(raft, leadership);
   if (timeoutNow.size > 0) forgetTimeoutNow(leadership);
-  if (core.transfer !== undefined) transferProgressed(core, leadership, core.transfer);
-  if (reads.inFlight.length > 0) finishRounds(core, leadership);
-  if (!isChanging || !core.configurations.committed) return;
-  changeCommitted(core, leadership);
-  if (core.isVoter) return;
+  if (raft.transfer !== undefined) transferProgressed(raft, leadership, raft.transfer);
+  if (reads.inFlight.length > 0) finishRounds(raft, leadership);
+  if (!isChanging || !raft.configurations.committed) return;
+  changeCommitted(raft, leadership);
+  if (raft.isVoter) return;
   // A configuration is committed in which this leader is no voter, so it steps down.
-  pushCommit(core, leadership, true);
-  becomeFollower(core, core.term);
+  pushCommit(raft, leadership, true);
+  becomeFollower(raft, raft.term);
 }

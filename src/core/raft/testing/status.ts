@@ -1,9 +1,9 @@
-import type { Core } from '../core.ts';
 import type { Raft } from '../raft.ts';
+import type { RaftState } from '../state.ts';
 
 /** Returns a copy of the state that transcripts and tests look at. */
 export function statusOf(raft: Raft) {
-  const core = raft as unknown as Core;
+  const core = raft as unknown as RaftState;
   const { configurations, leadership, transfer, durability, log } = core;
   const followers = [...(leadership?.progress.values() ?? [])].map(
     ({ id, match, next, state, heardAt }) => ({ id, match, next, state, heardAt }),

@@ -56,7 +56,7 @@ const PATIENCE_MAX = 8;
 const NO_DEBT: Debt = { term: 0 as Term, lastTerm: 0 as Term, lastIndex: 0 as LogIndex };
 
 /** State of one node's consensus, and the primitive steps on it. The modules beside this one have the rules. */
-export class Core {
+export class RaftState {
   readonly id: NodeId;
   readonly address: string;
   readonly electionTimeoutMs: number;
