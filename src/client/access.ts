@@ -21,7 +21,7 @@ export interface SchemaAccess {
   /**
    * Tries migrations on a copy at one node (`DryRunRequest` of room `migration-rules`, as JSON). Throws QuorateError.
    */
-  rehearse(json: string, options?: CallOptions): Promise<string>;
+  dryRun(json: string, options?: CallOptions): Promise<string>;
   /** From now on, all sessions of the database declare that their code knows this; '' = nothing. */
   declare(declaration: string): void;
   readonly declared?: DeclaredCode | undefined;

@@ -17,7 +17,7 @@ type Texts = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
 /** False only when a request surely changes nothing. */
 export function mayWrite({ kind, mode, statements }: Texts): boolean {
   if (kind === 'statement') return !surelyReadOnly(statements[0].sql);
-  return kind !== 'rehearse' && mode !== 'read';
+  return kind !== 'dry-run' && mode !== 'read';
 }
 
 /** Throws SQLITE_READONLY unless a run surely changes nothing, if the server itself would allow writes. */

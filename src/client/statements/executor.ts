@@ -167,11 +167,11 @@ export abstract class ExecutorBase implements Executor {
    * Tries migrations on a copy (room `migration-rules`, as JSON) at the node in `readFrom`, and returns the answer,
    * also JSON.
    */
-  rehearse(json: string, options?: CallOptions): Promise<string> {
-    return this.#ask('rehearse', json, { consistency: 'local', ...options, rows: 'indexed' });
+  dryRun(json: string, options?: CallOptions): Promise<string> {
+    return this.#ask('dry-run', json, { consistency: 'local', ...options, rows: 'indexed' });
   }
 
-  async #ask(kind: 'schema' | 'rehearse', json: string, options: CallOptions): Promise<string> {
+  async #ask(kind: 'schema' | 'dry-run', json: string, options: CallOptions): Promise<string> {
     const [{ rows }] = await this.collect(kind, [withoutParameters(json)], options);
     return String(rows[0]?.[0]);
   }

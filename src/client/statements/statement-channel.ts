@@ -13,7 +13,7 @@ export async function announced(
   perform: (run: Run) => Promise<RunEnd>,
 ): Promise<RunEnd> {
   // Requests about the schema contain no SQL of the program.
-  if (run.kind === 'schema' || run.kind === 'rehearse') return perform(run);
+  if (run.kind === 'schema' || run.kind === 'dry-run') return perform(run);
   const { clock } = call;
   const startedAt = clock.wallMs();
   const beganAt = clock.now();

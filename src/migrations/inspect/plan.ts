@@ -121,7 +121,7 @@ async function plansOf(
       continue;
     }
     const rehearsal =
-      dryRun && (await rehearsed(database, each, { ...dryRun, timeoutMs }, statements));
+      dryRun && (await dryRunOf(database, each, { ...dryRun, timeoutMs }, statements));
     const names = missingEntries(each, answer).map(({ name }) => name);
     const anywhere: CallOptions = { readFrom: 'any', ...call, timeoutMs };
     const checks = await runPrechecks(database, each, names, anywhere);
@@ -221,7 +221,7 @@ function historyFindings(migrations: Migrations, code: string, text: string): Li
 }
 
 /** Returns the report of a node that applies these migrations to a copy of its data. Throws QuorateError. */
-export async function rehearsed(
+export async function dryRunOf(
   database: AnyDatabase,
   migrations: Migrations,
   call: CallOptions,
@@ -234,7 +234,7 @@ export async function rehearsed(
   });
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
   const request = JSON.stringify({ manifest, steps, statements });
-  const answer = await schemaAccess(database).rehearse(request, { readFrom: 'any', ...call });
+  const answer = await schemaAccess(database).dryRun(request, { readFrom: 'any', ...call });
   // Its fields are not checked: later releases only add some.
   const report: DryRunReport | null = JSON.parse(answer);
   if (Array.isArray(report?.migrations)) return report;

@@ -17,7 +17,7 @@ function withoutLeader() {
         signal?.addEventListener('abort', () => reject(signal.reason));
         clock.after(timeoutMs, () => reject(new QuorateError('TIMEOUT', 'no answer')));
       }),
-    rehearse: () => Promise.reject(new Error('not asked')),
+    dryRun: () => Promise.reject(new Error('not asked')),
     declare: () => undefined,
     openMigration: () => Promise.reject(new Error('nothing begins')),
     observer: () => {

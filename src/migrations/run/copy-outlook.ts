@@ -11,7 +11,7 @@ import {
   type Trial,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { rehearsed } from '../inspect/plan.ts';
+import { dryRunOf } from '../inspect/plan.ts';
 import { readTables } from '../inspect/status.ts';
 import { claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
@@ -64,7 +64,7 @@ export class CopyOutlook {
     const { signal } = this.#abort;
     const startedAt = clock.now();
     try {
-      const found = await rehearsed(observer, migrations, { timeoutMs: TRIAL_MS, signal }).then(
+      const found = await dryRunOf(observer, migrations, { timeoutMs: TRIAL_MS, signal }).then(
         (report) => ({ ...foundIn(report), outageMs: outageIn(report, migrations) }),
         notTried,
       );

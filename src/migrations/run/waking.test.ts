@@ -21,7 +21,7 @@ test('a program that waits for others looks again as soon as one of them has mad
         JSON.stringify({ declaration: 'd', namespaces: [{ ...WAITING, ...BLOCKED }] }),
       );
     },
-    rehearse: () => Promise.reject(new Error('not asked')),
+    dryRun: () => Promise.reject(new Error('not asked')),
     declare: () => undefined,
     openMigration: () => Promise.reject(new Error('nothing begins')),
     observer: () => {

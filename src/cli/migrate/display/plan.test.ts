@@ -64,7 +64,7 @@ test('the report of a dry run is readable, and contains no control characters', 
     '    rows whose foreign key points nowhere: 0 → 1',
     '    fingerprint abababababababab',
     expect.stringMatching(/^ {2}0003_y \(breaking\): FAILS with MIGRATION_FAILED: no /),
-    '  0004_z (breaking): not rehearsed: it is code',
+    '  0004_z (breaking): left out of the dry run: it is code',
   ]);
   expect(lines.join('')).not.toContain('\u001b');
   expect(dryRunLines({ ...REPORT, migrations: [] })).toEqual(['dry run: nothing is pending']);

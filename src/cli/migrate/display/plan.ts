@@ -22,7 +22,7 @@ export function dryRunLines({ migrations, index, bytesPerMs }: DryRun): readonly
 
 function triedLines(tried: Tried): readonly string[] {
   const { name, kind, outcome, code, message } = tried;
-  if (outcome === 'skipped') return [`${name} (${kind}): not rehearsed: ${message}`];
+  if (outcome === 'skipped') return [`${name} (${kind}): left out of the dry run: ${message}`];
   if (outcome === 'failed') return [`${name} (${kind}): FAILS with ${code}: ${message}`];
   const { entryPages, entryBytes, ms, stallMs, batches, changedRows } = tried;
   const backfill = batches === 0 ? '' : `, ${changedRows} rows in ${batches} batches`;

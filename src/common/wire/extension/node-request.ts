@@ -37,9 +37,9 @@ export type Work =
     }
   /**
    * A request about schema migrations (`migration-rules`), as JSON. The answer is one row with one JSON text.
-   * 'rehearse' tries migrations on a copy of the published version, on a reader (`DryRunRequest`).
+   * 'dry-run' tries migrations on a copy of the published version, on a reader (`DryRunRequest`).
    */
-  | { readonly action: 'schema' | 'rehearse'; readonly json: string };
+  | { readonly action: 'schema' | 'dry-run'; readonly json: string };
 
 /** A transaction that ran with a lent turn to write, outside of this node's SQL thread. */
 export interface ChangesWork {

@@ -60,7 +60,7 @@ class Stage {
       return { ...common, batch: { ...batch, step: run } };
     });
     const json = JSON.stringify({ manifest: this.manifest, steps });
-    return this.reader.submit({ action: 'rehearse', json });
+    return this.reader.submit({ action: 'dry-run', json });
   }
 
   finish(request: number): { readonly code: string; readonly report: DryRunReport } {
@@ -74,14 +74,14 @@ class Stage {
     return { code, report: JSON.parse(String(text)) };
   }
 
-  rehearse(): DryRunReport {
+  dryRun(): DryRunReport {
     const { code, report } = this.finish(this.submit());
     expect(code).toBe('done');
     return report;
   }
 
   one(name = '0002'): MigrationDryRun {
-    return must(this.rehearse().migrations.find((each) => each.name === name));
+    return must(this.dryRun().migrations.find((each) => each.name === name));
   }
 
   /** Hash of all pages that are committed or about to be. */
@@ -115,7 +115,7 @@ describe('a dry run', () => {
     const stage = new Stage(ADD, DROP);
     stage.more = { '0003': { mayLoseRows: ['post'] } };
     const before = stage.hash();
-    const report = stage.rehearse();
+    const report = stage.dryRun();
     expect(report.version).toBe(1);
     expect(report.migrations.map(({ name, outcome }) => [name, outcome])).toEqual([
       ['0002', 'applied'],
@@ -163,7 +163,7 @@ describe('a dry run', () => {
     const lost: Step = { name: '0002', kind: 'expand', sql: 'delete from user where id = 3' };
     const stage = new Stage(lost, ADD_LATER);
     const before = stage.hash();
-    const [first, second] = stage.rehearse().migrations;
+    const [first, second] = stage.dryRun().migrations;
     expect([first.outcome, first.code]).toEqual(['failed', 'ROWCOUNT_TRIPWIRE']);
     expect(first.rows).toEqual([]);
     expect([second.name, second.outcome]).toEqual(['0003', 'skipped']);
@@ -208,7 +208,7 @@ describe('a dry run', () => {
       manifest: stage.manifest,
       steps: steps.map(({ name, sql }) => ({ name, sql })),
     });
-    const { report } = stage.finish(stage.reader.submit({ action: 'rehearse', json }));
+    const { report } = stage.finish(stage.reader.submit({ action: 'dry-run', json }));
     expect(report.migrations.map(({ outcome }) => outcome)).toEqual(['skipped', 'skipped']);
   });
 
@@ -226,7 +226,7 @@ describe('a dry run', () => {
     stage.cluster.world.settle();
     stage.cluster.world.settle();
     expect(store.statistics().liveVersions).toBe(versions);
-    expect(stage.rehearse().migrations).toHaveLength(2);
+    expect(stage.dryRun().migrations).toHaveLength(2);
   });
 
   it('ends when it has written as much as it may, and others read and write on', () => {
@@ -271,15 +271,15 @@ describe('a contract that floats', () => {
     };
     const stage = new Stage(contract, later);
     stage.more = { '0002': { mayLoseRows: ['post'] } };
-    expect(stage.rehearse().late).toEqual([
+    expect(stage.dryRun().late).toEqual([
       'only if it comes early: old: 1 rows',
       'only if it comes late: old: 2 rows',
     ]);
-    expect(stage.float('0002', ['0003']).rehearse().late).toBeUndefined();
+    expect(stage.float('0002', ['0003']).dryRun().late).toBeUndefined();
   });
 
   it('does not keep others waiting when it fails, and fails the same early and late', () => {
-    const told = new Stage(contract, ADD_LATER).rehearse();
+    const told = new Stage(contract, ADD_LATER).dryRun();
     expect(told.migrations.map(({ name, outcome, code }) => [name, outcome, code])).toEqual([
       ['0002', 'failed', 'ROWCOUNT_TRIPWIRE'],
       ['0003', 'applied', ''],
@@ -302,6 +302,6 @@ describe('a contract that floats', () => {
   it('and nothing when the order does not matter', () => {
     const stage = new Stage(contract, ADD_LATER);
     stage.more = { '0002': { mayLoseRows: ['post'] } };
-    expect(stage.rehearse().late).toEqual([]);
+    expect(stage.dryRun().late).toEqual([]);
   });
 });

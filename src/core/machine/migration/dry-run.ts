@@ -57,7 +57,7 @@ interface Outcome extends Pick<DryRunReport, 'index' | 'version' | 'migrations'>
  * results. Yields between migrations and between batches, so that others may use the thread. Throws QuorateError: why
  * the program may not register, REHEARSAL_TOO_LARGE, SNAPSHOT_TOO_OLD, and whatever ends the request.
  */
-export function* rehearse(
+export function* dryRunSteps(
   platform: DryRunPlatform,
   source: PageSource,
   request: DryRunRequest,

@@ -81,7 +81,7 @@ function firstPlace(work: NodeRequest['work'], leader: boolean): Place {
     case 'schema':
       return 'machine';
     case 'describe':
-    case 'rehearse':
+    case 'dry-run':
       return 'reader';
     case 'batch':
       return work.mode === 'read' || (work.mode === 'deferred' && !leader) ? 'reader' : 'machine';
