@@ -5,11 +5,11 @@ groups:
       - alert: QuorateNodeDown
         expr: up{job="quorate"} == 0 or quorate_state{state=~"busy|stopped"} == 1
         for: 1m
-        annotations: { summary: '{{ $labels.instance }} does not answer', see: 'repair.md#a-machine-is-down' }
+        annotations: { summary: '{{ $labels.instance }} does not answer', see: 'repair.md#a-computer-is-down' }
       - alert: QuorateMemberSilent
         expr: quorate_member_reachable == 0
         for: 1m
-        annotations: { summary: 'the leader does not hear {{ $labels.address }}', see: 'repair.md#a-machine-is-down' }
+        annotations: { summary: 'the leader does not hear {{ $labels.address }}', see: 'repair.md#a-computer-is-down' }
       - alert: QuorateNoLeader
         expr: sum by (job) (quorate_is_leader) == 0 or absent(quorate_is_leader)
         for: 30s

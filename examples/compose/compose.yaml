@@ -1,4 +1,4 @@
-# Three nodes on one machine, to try a cluster. Their network is their own; only the HTTP ports are reachable, from this machine.
+# Three nodes on one computer, to try a cluster. Their network is their own; only the HTTP ports are reachable, from this computer.
 x-node: &node
   image: quorate
   build:

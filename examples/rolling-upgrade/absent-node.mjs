@@ -1,4 +1,4 @@
-// The machine of the last copy is lost in the middle of an upgrade: what an operator sees, and what ends it.
+// The computer of the last copy is lost in the middle of an upgrade: what an operator sees, and what ends it.
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -25,7 +25,7 @@ await Stage.play(async (stage) => {
   await stage.upgrade(first, 'v2');
   await stage.upgrade(second, 'v2');
   stage.say(
-    'the machine of c3 is lost; c1 and c2 serve on with the new code, and one migration waits',
+    'the computer of c3 is lost; c1 and c2 serve on with the new code, and one migration waits',
   );
   await third.lose();
   await stage.until('the wait', ({ pending }) =>
@@ -35,7 +35,7 @@ await Stage.play(async (stage) => {
   await quorate('status');
 
   stage.say('the operator decides that nobody needs to wait for it');
-  await quorate('exclude', third.id, '--reason', 'its machine is gone');
+  await quorate('exclude', third.id, '--reason', 'its computer is gone');
   await stage.until('the last migration', ({ pending }) => pending.length === 0);
   await quorate('status');
   await stage.pause(3);

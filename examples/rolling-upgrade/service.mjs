@@ -106,7 +106,7 @@ async function drain() {
   await once(server, 'close');
 }
 
-/** Before a machine is switched off in the example: its requests and the election of a leader are another story. */
+/** Before a computer is switched off in the example: its requests and the election of a leader are another story. */
 async function handOver() {
   await drain();
   const leader = await node.cluster.leader();

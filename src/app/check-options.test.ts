@@ -20,11 +20,11 @@ describe('addresses to which nobody can connect', () => {
     },
   );
 
-  test('a node may listen on all addresses of its machine', () => {
+  test('a node may listen on all addresses of its computer', () => {
     check({ ...PLACE, bind: '0.0.0.0:9001', insecure: true });
   });
 
-  test('capital letters do not make another host of the own machine', () => {
+  test('capital letters do not make another host of the own computer', () => {
     check({ ...PLACE, address: 'LocalHost:9001' });
   });
 

@@ -29,7 +29,7 @@ export function connectionOf(input: CommandInput): Connection {
 }
 
 /**
- * Does the same as `connectionOf`. Without --servers it returns the node that `quorate start` runs on this machine, so
+ * Does the same as `connectionOf`. Without --servers it returns the node that `quorate start` runs on this computer, so
  * it is only for commands that change nothing unasked.
  */
 export function connectionOrLocal(input: CommandInput): Connection {
@@ -100,7 +100,7 @@ export function warnOfOpenKey(input: CommandInput, option: 'key' | KeyOption = '
   const file = printable(key);
   const power = option === 'key' ? 'read and change the whole cluster' : 'all encrypted data';
   console.error(
-    `quorate: everybody on this machine can read ${file}, and with it ${power}: chmod o-r ${file}`,
+    `quorate: everybody on this computer can read ${file}, and with it ${power}: chmod o-r ${file}`,
   );
 }
 

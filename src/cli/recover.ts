@@ -12,8 +12,8 @@ export const recoverCommand: Command = {
   usage: 'quorate recover SURVIVOR … [--dry-run] [--offline]',
   description:
     'Makes the newest surviving directory that of a new cluster with its node alone; others join it afterwards. Name all that is left, with its\n' +
-    'nodes stopped: data directories on this machine, and of each on another machine a file with what "quorate inspect DIR --json" prints there,\n' +
-    'or the end of its log from there, as NAME=TERM:ENTRY. When another machine has the newest log, it says so and changes nothing.\n' +
+    'nodes stopped: data directories on this computer, and of each on another computer a file with what "quorate inspect DIR --json" prints there,\n' +
+    'or the end of its log from there, as NAME=TERM:ENTRY. When another computer has the newest log, it says so and changes nothing.\n' +
     'Interrupted, it can be run again: the directory is the old one or the new one. Never start a member on its old directory afterwards.',
   options: {
     ...KEY_FILE_OPTION,
@@ -91,7 +91,7 @@ function nextSteps({ chosen, member, outside }: RecoveryPlan): string {
   ];
   if (outside.length > 0) {
     lines.push(
-      `2. On the other machines rename the old data directories (mv data data.old), and start the nodes with --join ${member.address}.`,
+      `2. On the other computers rename the old data directories (mv data data.old), and start the nodes with --join ${member.address}.`,
       '   They get everything from it. Never start a node on an old directory again.',
     );
   }

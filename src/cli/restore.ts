@@ -143,7 +143,7 @@ function isoOf(time: number | undefined): string | undefined {
   return time === undefined ? undefined : new Date(time).toISOString();
 }
 
-/** Without a zone the time would mean another moment on each machine. */
+/** Without a zone the time would mean another moment on each computer. */
 const MOMENT = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
 
 function timeOf(text: string): number {

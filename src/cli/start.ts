@@ -48,7 +48,7 @@ export const startCommand: Command = {
   description:
     'Runs a node until SIGTERM or SIGINT. Prints one line on standard output when it serves, with --join once the\n' +
     'cluster has taken it; logs, and what it waits for, go to standard error. A directory with data is resumed; an\n' +
-    'empty one bootstraps a new cluster, or joins with --join. Without options it is a single node for this machine.\n\n' +
+    'empty one bootstraps a new cluster, or joins with --join. Without options it is a single node for this computer.\n\n' +
     'In a compose file give all nodes the same command, with all addresses in --join, and exactly one of them also\n' +
     '--start bootstrap. That may stay: it founds a cluster only if none of the others belongs to one, else it joins.',
   options: {
@@ -72,7 +72,7 @@ export const startCommand: Command = {
     '--threads on|off': 'default on; off runs everything on one thread',
     '--readers N': 'reader threads; default 2, or 1 with less --memory than 128MiB',
     '--memory SIZE':
-      'memory for pages of databases, such as 512MiB; default: a quarter of that of the machine',
+      'memory for pages of databases, such as 512MiB; default: a quarter of that of the computer',
     '--dqlite-reads LEVEL':
       'consistency for clients of the dqlite protocol: linearizable (default) or lease',
     ...KEY_FILE_OPTION,
@@ -174,7 +174,7 @@ async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<num
 
 /**
  * SIGHUP means that the terminal of this node was closed. A service has no terminal: `logrotate` sends it the signal,
- * on all machines at once, so it must not end.
+ * on all computers at once, so it must not end.
  */
 function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
   const hasTerminal = process.stdin.isTTY;

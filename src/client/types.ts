@@ -634,7 +634,7 @@ export interface NodeStatusReport {
   readonly readiness?: Readiness | undefined;
   /** Long operations in progress. Nodes of earlier releases do not report them. */
   readonly work: readonly WorkProgress[];
-  /** The node's program and machine. Nodes of earlier releases do not report them. */
+  /** The node's program and computer. Nodes of earlier releases do not report them. */
   readonly profile?: ProfileReport | undefined;
 }
 

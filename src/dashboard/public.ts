@@ -24,7 +24,7 @@ export interface MemberReport {
   readonly applied?: number | undefined;
   /** What is wrong, and what to do. */
   readonly problem?: string | undefined;
-  /** Its program and its machine; missing for older releases. */
+  /** Its program and its computer; missing for older releases. */
   readonly profile?: ProfileReport | undefined;
   /**
    * How far its clock is ahead of that of the node that serves the page, in ms. The error is at most the time of an

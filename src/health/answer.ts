@@ -65,7 +65,7 @@ export function leaderOf({ members, answers }: Asked): Leader | undefined {
 }
 
 /**
- * Returns the answer of a member itself. Another node may have its address: usually the same machine, which has lost
+ * Returns the answer of a member itself. Another node may have its address: usually the same computer, which has lost
  * its disk and waits to join. Two members may also have exchanged their addresses.
  */
 export function answerOf(

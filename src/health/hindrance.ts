@@ -27,7 +27,7 @@ export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): s
   switch (answer.kind) {
     case 'none': {
       const join = others.length === 0 ? '' : ` --join ${others.join(',')}`;
-      const ifLost = `if its disk or machine is lost, this takes its place there, or on a new machine that has its address: quorate start --dir NEW-DIRECTORY --address ${member.address}${join}${options}`;
+      const ifLost = `if its disk or computer is lost, this takes its place there, or on a new computer that has its address: quorate start --dir NEW-DIRECTORY --address ${member.address}${join}${options}`;
       return `does not answer (${answer.reason}): start it again; ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
     }
     case 'other': {

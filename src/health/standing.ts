@@ -83,5 +83,5 @@ function whyNotReached(
     members.some((member) => member.id === one && member.address === address),
   );
   if (!isSame) return `another cluster answers at ${others.join(', ')}`;
-  return `it was removed from its cluster. To bring the machine back, stop it, ${anew}`;
+  return `it was removed from its cluster. To bring the computer back, stop it, ${anew}`;
 }

@@ -55,7 +55,7 @@ export function verdictOf(members: readonly MemberHealth[], look: Look, refused:
   }
   if (answering < majority) {
     return nothingWorks(
-      `NO MAJORITY: ${count}, ${majority} are needed. Nothing can be written. Start the others with their directories; if they are lost for good: quorate recover DIRECTORY, on a machine that is left`,
+      `NO MAJORITY: ${count}, ${majority} are needed. Nothing can be written. Start the others with their directories; if they are lost for good: quorate recover DIRECTORY, on a computer that is left`,
     );
   }
   if (look.leader === undefined) {

@@ -11,7 +11,7 @@ const PLACES = [
 ];
 export const CHROMIUM = PLACES.find((path) => path !== '' && existsSync(path));
 
-/** It looks up no name and calls nobody but this machine. */
+/** It looks up no name and calls nobody but this computer. */
 const ALONE = [
   '--no-sandbox',
   '--disable-background-networking',

@@ -19,7 +19,7 @@ const NPM = ['npm', 'install', '--silent', '--no-audit', '--no-fund', '--prefer-
 const PACKAGES = ['typeorm@1.1.1', 'reflect-metadata@0.2.2', 's3rver@3.7.1', 'kysely@0.29.10'];
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
 const { INSTALL_CA_CERTS, NODE_EXTRA_CA_CERTS = INSTALL_CA_CERTS } = process.env;
-/** `limitMs` is for a busy machine. */
+/** `limitMs` is for a busy computer. */
 const INSTALLING = { limitMs: 180_000, env: { NODE_EXTRA_CA_CERTS } };
 const installed = await Promise.all([
   runCommand([...NPM, '--ignore-scripts', '--prefix', root, ...PACKAGES], INSTALLING),

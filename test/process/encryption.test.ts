@@ -215,7 +215,7 @@ test('mistakes with keys are told with their cure', async () => {
   cpSync(OLD, join(directory, 'key'));
   expect((await start('--key-file', join(directory, 'key'))).stderr).toMatch(/protects nothing/);
   expect((await quorate(['inspect', directory])).stderr).toMatch(/is encrypted with key/);
-  // Another machine needs the key only.
+  // Another computer needs the key only.
   const copy = join(root, 'copy');
   cpSync(directory, copy, { recursive: true });
   expect(await quorate(['inspect', copy, '--key-file', NEW])).toMatchObject({ code: 0 });

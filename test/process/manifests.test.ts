@@ -11,7 +11,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { freePort } from '../interop/processes.ts';
 import { PROGRAM, Program } from './program.ts';
 
-/* The commands of the manifests in examples/, as plain processes on this machine: names and ports are replaced, nothing else. */
+/* The commands of the manifests in examples/, as plain processes on this computer: names and ports are replaced, nothing else. */
 
 const EXAMPLES = fileURLToPath(new URL('../../examples', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'quorate-manifests-'));
@@ -40,7 +40,7 @@ async function places(names: readonly string[]): Promise<readonly Place[]> {
   return found;
 }
 
-/** What the command of one node says, for this machine. */
+/** What the command of one node says, for this computer. */
 function local(command: string, own: Place, all: readonly Place[]): string {
   const text = command.replace('0.0.0.0:8080', own.http).replace('/data', own.data);
   return all.reduce((rest, { name, address }) => rest.replaceAll(`${name}:9001`, address), text);

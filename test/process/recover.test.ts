@@ -96,7 +96,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
 
   const { stdout } = await quorate(['inspect', dir(0)]);
   const end = /ends at (\d+:\d+) /.exec(stdout)?.[1] ?? '';
-  await refused([dir(2), `n1=${end}`], 'n1 has the newest log: run this on that machine');
+  await refused([dir(2), `n1=${end}`], 'n1 has the newest log: run this on that computer');
   const report = await quorate(['inspect', dir(1), '--json']);
   writeFileSync(join(root, 'n2.json'), report.stdout);
   await refused([dir(2), join(root, 'n2.json')], 'n2.json has the newest log');

@@ -90,11 +90,11 @@ test('a client with a certificate is told of a node without', async () => {
   await node.close({ handover: false });
 });
 
-test('a key that everybody on the machine can read is warned of by nodes, not in the output of other commands', async () => {
+test('a key that everybody on the computer can read is warned of by nodes, not in the output of other commands', async () => {
   const key = join(root, 'own.key');
   writeFileSync(key, tls.key, { mode: 0o600 });
   const files = ['-c', path('shared.crt'), '-k', key];
-  const warning = 'quorate: everybody on this machine can read';
+  const warning = 'quorate: everybody on this computer can read';
   const first = await startProgram(join(root, 'key'), files);
   expect(first.program.stderr).not.toContain(warning);
   await first.program.stop();

@@ -74,7 +74,7 @@ export class Copy {
     this.state = 'stopped';
   }
 
-  /** Its machine goes away, without a word to anybody. */
+  /** Its computer goes away, without a word to anybody. */
   async lose() {
     this.up = false;
     this.#child?.send('hand-over');

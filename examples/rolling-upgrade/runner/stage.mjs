@@ -10,7 +10,7 @@ import { Screen } from './screen.mjs';
 const NOTEWORTHY = new Set(['committed', 'blocked', 'failed', 'stuck', 'fenced', 'turned away']);
 
 /**
- * Three copies on this machine, the load and the screen; whatever ends the story, nothing of it is left. `pauses` are in seconds and
+ * Three copies on this computer, the load and the screen; whatever ends the story, nothing of it is left. `pauses` are in seconds and
  * shorter with --short.
  */
 export class Stage {
@@ -89,7 +89,7 @@ export class Stage {
       await copy.start('v1');
     }
     this.say('three copies of v1 serve; the load begins');
-    // In a test on a busy machine, wrong and refused requests count, not slow ones.
+    // In a test on a busy computer, wrong and refused requests count, not slow ones.
     const rate = this.short
       ? { perSecond: 15, deadlineMs: 10_000 }
       : { perSecond: 25, deadlineMs: 1000 };

@@ -209,7 +209,7 @@ export class BackupTask {
       const seconds = Math.round(Math.abs(aheadMs) / 1_000);
       this.#options.log(
         'warn',
-        `the clock of this machine is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of the leader: set both, or a restore --at may miss its moment by as much`,
+        `the clock of this computer is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of the leader: set both, or a restore --at may miss its moment by as much`,
       );
     }
     this.#isClockOff = isOff;

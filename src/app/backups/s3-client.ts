@@ -165,7 +165,7 @@ export class S3Client {
           return;
         } catch (error) {
           signal?.throwIfAborted();
-          // If the disk of this machine is full, another request would not help.
+          // If the disk of this computer is full, another request would not help.
           const failure = temporaryFailure(error, dirname(path));
           if (failure !== error) throw failure;
           if (at > furthest) attempt = 1;

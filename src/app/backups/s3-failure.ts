@@ -14,7 +14,7 @@ const CURES: Readonly<Record<string, string>> = {
   ExpiredToken: CREDENTIALS,
   InvalidToken: CREDENTIALS,
   NoSuchBucket: 'make the bucket, or name another one',
-  RequestTimeTooSkewed: 'set the clock of this machine',
+  RequestTimeTooSkewed: 'set the clock of this computer',
   AuthorizationHeaderMalformed: REGION,
   PermanentRedirect: REGION,
   TemporaryRedirect: REGION,

@@ -6,7 +6,7 @@ import { isDiskFull, messageOf } from '../error-code.ts';
 
 /**
  * Returns the directory for large temporary files: the user's choice, or one beside the data. The system's own
- * temporary directory is in memory on many machines.
+ * temporary directory is in memory on many computers.
  */
 export function temporaryPlace(dataDirectory: string): string {
   return process.env.TMPDIR || dataDirectory;

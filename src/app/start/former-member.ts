@@ -20,7 +20,7 @@ interface Finding {
 }
 
 /**
- * A member that has a newcomer's address, but another id. Usually it is the same machine, which has lost its disk. But
+ * A member that has a newcomer's address, but another id. Usually it is the same computer, which has lost its disk. But
  * the newcomer's options may also contain a mistake, and then removing the member would take a healthy voter from the
  * cluster. So the member counts as gone only if its address leads to the newcomer and the leader does not hear it.
  */

@@ -114,7 +114,7 @@ async function explain(
 }
 
 /**
- * Tries to join once. A member with this node's address and another id is a machine that lost its disk, unless it
+ * Tries to join once. A member with this node's address and another id is a computer that lost its disk, unless it
  * lives. Its old id may have acknowledged data that is lost, so that id is removed and never returns (M15). For the
  * same reason, a member with this node's id counts as this node only if this directory has asked to be added.
  */

@@ -116,7 +116,7 @@ function joins({ start = 'auto', join = [] }: StartOptions): boolean {
 function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}. It is the only voter of its cluster: keep the directory, nobody else ` +
-      'may have what it holds. If this machine has a new address, add --moved (moved: true) to this start, and the node goes on with all its data',
+      'may have what it holds. If this computer has a new address, add --moved (moved: true) to this start, and the node goes on with all its data',
   );
 }
 

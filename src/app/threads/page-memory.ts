@@ -9,7 +9,7 @@ export const PAGE_MEMORY_MIN = 32 * 1024 * 1024;
  * SQLite, and for the system's cache, which contains the same pages.
  */
 export function pageMemory(wanted: number | undefined): number {
-  // 0, or more than the machine has, means that this process has no limit.
+  // 0, or more than the computer has, means that this process has no limit.
   const bound = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   const quarter = Math.floor(Math.min(bound, totalmem()) / 4);
   return wanted ?? Math.max(PAGE_MEMORY_MIN, quarter);

@@ -95,20 +95,20 @@ class Demo {
   }
 
   async #replaceMember(leader: ClusterDatabase): Promise<void> {
-    heading('Remove a member, wipe its disk, let the machine join again');
+    heading('Remove a member, wipe its disk, let the computer join again');
     const address = (await leader.cluster.leader())?.address;
-    const machine = this.#node((node) => node.address !== address);
+    const computer = this.#node((node) => node.address !== address);
     const idOf = async () =>
-      (await leader.cluster.members()).find((member) => member.address === machine.address)?.id;
+      (await leader.cluster.members()).find((member) => member.address === computer.address)?.id;
     const id = (await idOf()) ?? 0n;
     await leader.cluster.remove(id);
-    say(`removed ${machine.name}, id ${id}`);
-    await machine.end('SIGTERM');
-    machine.wipe();
-    const ms = await this.#return(machine, leader);
+    say(`removed ${computer.name}, id ${id}`);
+    await computer.end('SIGTERM');
+    computer.wipe();
+    const ms = await this.#return(computer, leader);
     const newId = await idOf();
-    say(`${machine.name} is a voter again as id ${newId} after ${ms} ms`);
-    const { counters } = await leader.cluster.status(machine.address);
+    say(`${computer.name} is a voter again as id ${newId} after ${ms} ms`);
+    const { counters } = await leader.cluster.status(computer.address);
     say(`snapshots installed there: ${counters.snapshotsInstalled}`);
     if (counters.snapshotsInstalled === 0 || newId === id) {
       throw new QuorateError('DEMO_NODE', 'it did not begin anew with a snapshot');

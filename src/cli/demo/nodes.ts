@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../common/base/index.ts';
 
 const START_LIMIT_MS = 30_000;
-/** Small, so that the machine that joins again gets a snapshot and not the whole log. */
+/** Small, so that the computer that joins again gets a snapshot and not the whole log. */
 const SNAPSHOT_OPTIONS = ['--snapshot-threshold', '256', '--snapshot-trailing', '64'];
 
 /** A node of the demo: its process and its directory. */

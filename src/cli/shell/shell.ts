@@ -31,7 +31,7 @@ export const shellCommand: Command = {
   description:
     'Connects to the leader, whichever of the servers it is, and follows it. With SQL: runs it, prints the rows and ends;\n' +
     'without: reads statements from the terminal or standard input. .help inside lists the commands.\n' +
-    'Without -s: the node of `quorate start` on this machine, and there the database app unless one is named.',
+    'Without -s: the node of `quorate start` on this computer, and there the database app unless one is named.',
   options: {
     ...CONNECTION_OPTIONS,
     '-m, --mode MODE': `table (default), ${TABLE_MODES.slice(1).join(', ')}`,

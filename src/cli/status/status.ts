@@ -49,7 +49,7 @@ export const statusCommand: Command = {
   usage: 'quorate status [-s HOST:PORT,…] [--watch] [--json]',
   description:
     'Prints one line for each member. Exit code 0: all is well; 1: something is wrong. Works without a leader too:\n' +
-    'name as many members as you know, since those that answer tell of the others. Without -s: the node of `quorate start` on this machine.',
+    'name as many members as you know, since those that answer tell of the others. Without -s: the node of `quorate start` on this computer.',
   options: {
     ...CONNECTION_OPTIONS,
     '-w, --watch': 'repeat it every 2 s, until Ctrl-C',

@@ -36,7 +36,7 @@ export interface NodeMeasurements {
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
 }
 
-/** What a node tells the others about its program and its machine. */
+/** What a node tells the others about its program and its computer. */
 export interface NodeProfile {
   readonly version: string;
   readonly startedAt: number;

@@ -32,7 +32,7 @@ function soon(run: () => void): Timer {
   return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };
 }
 
-/** The clock of this machine. */
+/** The clock of this computer. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   wallMs: () => Date.now(),

@@ -4,7 +4,7 @@ import { QuorateError } from '../base/index.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions } from './tls-options.ts';
 
-/** Many machines have certificates for this name, so it does not identify a server. */
+/** Many computers have certificates for this name, so it does not identify a server. */
 const LOCALHOST = 'localhost';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;

@@ -29,7 +29,7 @@ function take(lost: (error: DiskError) => void = () => undefined, isLocked = fal
 
 const ELSEWHERE = 'quorate-lock-ffffffff-flock-ffffffffffff';
 
-/** A claim on a machine that this one cannot ask. Its process has left it, or still renews it. */
+/** A claim on a computer that this one cannot ask. Its process has left it, or still renews it. */
 async function claimElsewhere(): Promise<string> {
   const path = join(root, ELSEWHERE);
   await writeFile(path, 'process 7 on far-away\n');
@@ -59,7 +59,7 @@ describe('a claim on a directory', () => {
     }
   });
 
-  it('of a killed process delays nobody on the same machine', async () => {
+  it('of a killed process delays nobody on the same computer', async () => {
     const claim = await take();
     const [name = ''] = (await readdir(root)).filter((each) => !each.endsWith('.live'));
     const socket = createServer().listen(join(root, 'socket'));

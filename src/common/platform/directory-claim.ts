@@ -8,13 +8,13 @@ import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
 
 /**
- * The name of a claim says everything, so a claim is complete or missing, even on a full disk: the boot of the machine,
- * whether the owner also has the system's lock, and a random number. The content is for people.
+ * The name of a claim says everything, so a claim is complete or missing, even on a full disk: the boot of the
+ * computer, whether the owner also has the system's lock, and a random number. The content is for people.
  */
 const CLAIM = /^quorate-lock-([0-9a-f]{8})-(flock|alone)-[0-9a-f]{12}$/;
 /** Suffix of a socket beside a claim, which accepts connections as long as the claim's process is alive. */
 const SOCKET_SUFFIX = '.live';
-/** Identifies a boot of a machine, and is the same in all its containers. */
+/** Identifies a boot of a computer, and is the same in all its containers. */
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const UNKNOWN_BOOT = '00000000';
 
@@ -40,12 +40,12 @@ export interface ClaimOptions {
 
 /**
  * Marks a data directory as used by this process. The operating system's lock is not enough: the program that takes it
- * may be missing in a container, and some network file systems keep locks to one machine. Claims work on any file
+ * may be missing in a container, and some network file systems keep locks to one computer. Claims work on any file
  * system, without a common clock.
  *
  * Every process first writes a claim and then looks for others, so that of two processes at least one sees the other. A
- * socket tells at once whether an owner on the same machine is alive, also in another container. An owner on another
- * machine must have renewed its claim. If it was frozen for longer, it finds its claim gone before it writes again.
+ * socket tells at once whether an owner on the same computer is alive, also in another container. An owner on another
+ * computer must have renewed its claim. If it was frozen for longer, it finds its claim gone before it writes again.
  */
 export class DirectoryClaim {
   readonly #directory: string;
@@ -88,7 +88,7 @@ export class DirectoryClaim {
   check(): Promise<void> | undefined {
     if (this.#loss !== undefined) return Promise.reject(this.#loss);
     const { running, wall } = this.#renewedAt;
-    // The clock that has moved more counts: one may have stopped while the machine slept, and the other may have been
+    // The clock that has moved more counts: one may have stopped while the computer slept, and the other may have been
     // set.
     const ageMs = Math.max(performance.now() - running, Math.abs(Date.now() - wall));
     return ageMs < TRUST_MS ? undefined : this.#renew();
@@ -142,7 +142,7 @@ export class DirectoryClaim {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
     const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
     if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
-      // The system's lock is reliable on one machine, and this process has it now.
+      // The system's lock is reliable on one computer, and this process has it now.
       if (lock === 'flock' && this.#options.isLocked) return false;
       const answer = await withSocket(this.#directory, rival, isHeld);
       if (answer !== undefined) return answer;
@@ -254,7 +254,7 @@ async function withSocket<T>(
   );
 }
 
-/** A network file system reports ESTALE for a file that another machine has removed. */
+/** A network file system reports ESTALE for a file that another computer has removed. */
 function isGone(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'ENOENT' || code === 'ESTALE';

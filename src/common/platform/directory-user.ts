@@ -7,7 +7,7 @@ import { LOCK_NAME } from './directory-lock.ts';
 const LOCKS = '/proc/locks';
 const LOCK_LINE = /^\d+: FLOCK +\S+ +WRITE +(\d+) +[0-9a-f]+:[0-9a-f]+:(\d+) /gm;
 
-/** Describes who uses a data directory, as far as this machine can tell without taking the lock; undefined = nobody. */
+/** Describes who uses a data directory, as far as that can be told without taking the lock; undefined = nobody. */
 export async function directoryUser(path: string): Promise<string | undefined> {
   const owner = await ownerOf(path).catch(() => undefined);
   if (owner !== undefined) return owner;

@@ -4,7 +4,7 @@ import process from 'node:process';
 
 /**
  * Nice levels by which the priority is lowered. With 5, a thread gets a quarter of a processor that another one wants.
- * With more, queries on a busy machine would miss their deadlines.
+ * With more, queries on a busy computer would miss their deadlines.
  */
 const LOWER = 5;
 const LOWEST = 19;

@@ -21,7 +21,7 @@ import type { TlsOptions } from './tls-options.ts';
 /** Limits for connections that have not shown a certificate yet. */
 export type HandshakeLimits = Pick<Limits, 'connections' | 'handshakeMs'>;
 
-/** Returns the network of this machine, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
+/** Returns the network of this computer, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
 export function openNetwork(
   tls: TlsOptions | undefined,
   refused: Refused = () => undefined,

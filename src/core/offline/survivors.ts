@@ -7,11 +7,11 @@ type LogReport = Pick<
   'cluster' | 'lastTerm' | 'lastIndex' | 'members' | 'ok' | 'isDamaged'
 >;
 
-/** The remains of a member: a directory here, or information about one on another machine. */
+/** The remains of a member: a directory here, or information about one on another computer. */
 export interface Survivor extends LogReport {
   /** Name that the operator has given. */
   readonly name: string;
-  /** undefined = it is on another machine. */
+  /** undefined = it is on another computer. */
   readonly dir: string | undefined;
   readonly id: NodeId | undefined;
 }

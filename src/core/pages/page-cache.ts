@@ -30,7 +30,7 @@ export interface PageCacheStatistics {
 
 /**
  * Creates the memory for a cache of `bytes`, in parts that several threads share. Frames that are never filled use no
- * memory of the machine.
+ * memory of the computer.
  */
 export function createPageCache(bytes: number): SharedArrayBuffer[] {
   const parts = Math.ceil(bytes / (PART_FRAMES * PAGE_SIZE_BYTES));
@@ -143,7 +143,7 @@ export class PageCache {
 
 /**
  * Returns the page of a frame. The first frames of all sets come first, then the second ones, and so on. So a cache that
- * is not full has its pages side by side, although they do not begin where those of the machine's memory do.
+ * is not full has its pages side by side, although they do not begin where those of the computer's memory do.
  */
 function pageOf({ pages, places }: Part, frame: number): Uint8Array<SharedArrayBuffer> {
   const sets = places.length / WAYS;

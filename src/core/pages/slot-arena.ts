@@ -241,7 +241,7 @@ export class SlotArena extends SlotMemory {
     this.#born.table[slot] = generation;
   }
 
-  /** `slots`: number of slots in memory that were ever used. Others take no memory of the machine. */
+  /** `slots`: number of slots in memory that were ever used. Others take no memory of the computer. */
   statistics(): { readonly slots: number; readonly free: number } {
     const free = this.#mostInMemory - this.#usedInMemory;
     return { slots: this.#mostInMemory - 1, free };

@@ -127,7 +127,7 @@ describe('deadlines', () => {
   });
 
   test('many unfinished connections delay nobody else', async () => {
-    // On a busy machine it takes a while until all have connected.
+    // On a busy computer it takes a while until all have connected.
     const { connect, server } = await setup({
       connections: 60,
       handshakeMs: 1_000,

@@ -5,7 +5,7 @@ const VALID_MS = 60_000;
 const TICKETS_MAX = 100;
 
 /**
- * Brings a token into a browser. Other users of the machine can see the address that a program opens, and it stays in
+ * Brings a token into a browser. Other users of the computer can see the address that a program opens, and it stays in
  * the history. So the address contains a ticket instead of the token, valid for one use within a minute.
  */
 export class Tickets {

@@ -18,7 +18,7 @@ import type { SqlSession } from './session.ts';
 
 /**
  * How long a statement runs before others get their first turn, in ms. A suspended statement continues only after the
- * others have ended. That must not happen to the usual short statement, even on a busy machine. This is also the
+ * others have ended. That must not happen to the usual short statement, even on a busy computer. This is also the
  * duration of the first attempt of a statement for which another one is suspended; each further attempt may take twice
  * as long.
  */
