@@ -9,7 +9,7 @@ import {
   rows,
   testEngine,
 } from '../../../test/support/engine-pair.ts';
-import { PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { PAGE_SIZE_BYTES, SeededRandom } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 
 function expectSound(k: EnginePair): void {
@@ -190,6 +190,14 @@ describe('what SQLite can do, replicated byte for byte', () => {
         expect.closeTo(2460263.4259),
       ],
     ]);
+  });
+
+  test('engines that start in the same second draw different random ids (E8)', () => {
+    const drawn = [1, 2, 3].flatMap((seed) => {
+      const db = testEngine({ random: new SeededRandom(seed) }).open(new EnginePair().store);
+      return rows(db, 'select hex(randomblob(16)), random()').flat();
+    });
+    expect(new Set(drawn).size).toBe(6);
   });
 });
 

@@ -400,7 +400,8 @@ export class PageVfs {
       0,
       ...this.#vfsFunctions(),
     ]);
-    const code = library.exports.sqlite3_vfs_register(vfs, 0);
+    // SQLite seeds random() from the default VFS, and its own would use only the time in seconds.
+    const code = library.exports.sqlite3_vfs_register(vfs, 1);
     assert(code === SQLITE.OK, () => `sqlite3_vfs_register: ${code}`);
   }
 

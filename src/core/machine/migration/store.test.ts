@@ -56,8 +56,7 @@ describe('the token of the fence', () => {
     for (const token of tokens(1)) expect(token).toMatch(new RegExp(`^${mark}[0-9a-f]{32}$`, 'i'));
   });
 
-  it('differs after a change (M16)', () => {
-    const [first, next] = tokens(1);
-    expect(next).not.toBe(first);
+  it('differs with each change and in each instance of SQLite (M16)', () => {
+    expect(new Set([...tokens(1), ...tokens(2)]).size).toBe(4);
   });
 });
