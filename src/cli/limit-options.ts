@@ -24,7 +24,7 @@ const HELP = {
   sealBytes: 'changes that become a log entry without waiting for more',
   sealWindow: 'log entries on their way at a time',
   engineBytes: 'memory of an instance of SQLite, which is replaced above it',
-  logMemoryBytes: 'committed log kept in memory, less with a small --memory',
+  logMemoryBytes: 'committed log kept in memory, 4 MiB with less --memory than 128MiB',
   logTailBytes: 'log kept behind a snapshot for members that lag',
 } as const satisfies { readonly [K in keyof Limits]?: string };
 

@@ -1,5 +1,6 @@
 import { totalmem } from 'node:os';
 import process from 'node:process';
+import type { Limits } from '../../common/base/index.ts';
 
 /** With less memory, a database of some size would be read from the disk all the time. */
 export const PAGE_MEMORY_MIN = 32 * 1024 * 1024;
@@ -16,14 +17,13 @@ export function pageMemory(wanted: number | undefined): number {
 }
 
 /** Limits of other memory, as parts of the memory for pages. That of garbage applies to each thread. */
-export const SHARE = {
-  writerCaches: 1 / 4,
-  readerCaches: 1 / 8,
-  garbage: 1 / 8,
-  log: 1 / 16,
-} as const;
+export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 8 } as const;
 
-/** Returns the default number of reader threads. Each takes about 35 MB while it works. */
-export function readersFor(memoryBytes: number): number {
-  return memoryBytes < 4 * PAGE_MEMORY_MIN ? 1 : 2;
+/**
+ * Returns the defaults that depend on the memory for pages. A node with little of it has one reader thread, which takes
+ * 35 MB while it works, and less of the log in memory and in flight.
+ */
+export function defaultsFor(memoryBytes: number): { readers: number; limits: Partial<Limits> } {
+  if (memoryBytes >= 4 * PAGE_MEMORY_MIN) return { readers: 2, limits: {} };
+  return { readers: 1, limits: { logMemoryBytes: 4 * 1024 * 1024, entryPages: 256 } };
 }
