@@ -146,7 +146,10 @@ export class AdapterConnection {
     return result;
   }
 
-  /** The last call gives the connection back if foreign keys are on again and nothing else is kept on it. */
+  /**
+   * Runs a statement on the held connection. The last call to finish releases the connection if foreign keys are on
+   * again and the connection has no other state, such as a transaction or a changed setting.
+   */
   async #runOnHeld(
     held: DatabaseConnection,
     sql: string,

@@ -32,7 +32,7 @@ export class Call implements Limited {
   lastFailure: unknown;
   /** Returns why there is no leader, while the call waits for one. For the same message. */
   explain: (() => string) | undefined;
-  /** Returns what else the call waits for. Used when the time is over. */
+  /** Describes what the call is waiting for, other than a leader. Used in the message of a timeout. */
   obstacle: (() => string) | undefined;
 
   constructor(deadlines: Deadlines, timeoutMs: number, signal?: AbortSignal) {

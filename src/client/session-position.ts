@@ -10,7 +10,10 @@ const TOKEN = /^1\.([0-9a-z]{1,11})(-?)$/;
 export class Position {
   /** Only this class changes it. */
   index: LogIndex;
-  /** Number of results without an index, and number of those covered by a later read. */
+  /**
+   * `untold` counts the results that came without a log index. `#covered` counts how many of those results were
+   * followed by a linearizable read, whose index includes them.
+   */
   untold = 0;
   #covered = 0;
 

@@ -1,6 +1,6 @@
 import { tokens } from '../../common/sql/index.ts';
 
-/** Most texts of queries that are remembered, since programs have few. */
+/** Maximum number of query texts in the cache. Programs have few distinct queries. */
 const TEXTS_MAX = 512;
 const known = new Map<string, string>();
 

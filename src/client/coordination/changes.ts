@@ -141,7 +141,7 @@ export class TableChanges {
     { tables, ...options }: LiveOptions & { readonly signal: AbortSignal },
   ): AsyncGenerator<R[], void, undefined> {
     const { signal } = options;
-    // Later reads are reads of a session, which any copy with the change can answer.
+    // Later reads go through a session, so any replica that has the change can answer them.
     const { consistency: _, maxStaleness: __, ...later } = options;
     let shown: string | undefined;
     let result: ResultSet = await this.#site.execute(sql, args, options);

@@ -19,7 +19,7 @@ const CLOSE_MS = 5_000;
 /** Between two attempts to give a sign of life, in ms. */
 const AGAIN_MS = 50;
 
-/** The locks that one database object holds, each for a function. */
+/** The locks that one database object holds. Each lock is held while its callback runs. */
 export class Locks extends Leases {
   readonly #held = new Map<HeldLock, Promise<unknown>>();
 

@@ -7,7 +7,10 @@ const EVERY_MAX = 7;
 const DAY_MS = 86_400_000;
 const AT = /^([01]\d|2[0-3]):([0-5]\d)$/;
 
-/** Times of a job, in ms since 1970. They depend only on the present time, so all copies mean the same ones. */
+/**
+ * The times at which a job is due, in ms since 1970. These depend only on the current time, so all instances of the
+ * program compute the same times.
+ */
 export interface Schedule {
   readonly everyMs: number;
   /** Returns the last time that has come, and the next one. */

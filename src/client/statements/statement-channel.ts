@@ -12,7 +12,7 @@ export async function announced(
   call: Call,
   perform: (run: Run) => Promise<RunEnd>,
 ): Promise<RunEnd> {
-  // Requests about the schema contain no SQL of the program.
+  // Schema requests and dry runs are not reported, because they contain none of the program's SQL.
   if (run.kind === 'schema' || run.kind === 'dry-run') return perform(run);
   const { clock } = call;
   const startedAt = clock.wallMs();

@@ -28,7 +28,7 @@ export class CallQueue {
   readonly #waiting: Turn[] = [];
   /** Name of the call that ended the queue; later calls are refused. */
   #closedBy = '';
-  /** Name of the call that undoes the work; waiting calls are refused, too. */
+  /** Name of the call that rolls back the work. Once set, the queue refuses waiting calls as well as later ones. */
   #abandonedBy = '';
   /** True for a savepoint that is kept. Further calls from its function belong to the surrounding queue. */
   #released = false;

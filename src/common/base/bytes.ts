@@ -283,7 +283,7 @@ export class ByteWriter {
 
   /** Returns what was written, sharing memory with the writer, which must not be used afterwards. */
   finish(): Uint8Array<ArrayBuffer> {
-    // The next writer gets what this one did not need.
+    // Give the unused space back to the pool for the next writer.
     if (this.#bytes === pool && this.#limit === poolTaken) poolTaken = pad8(this.#end);
     return this.#bytes.subarray(this.#start, this.#end);
   }

@@ -76,8 +76,8 @@ function diverged(program: Program, state: SchemaState, history: History): Unfit
   const common = Math.min(state.version, program.max);
   if (common < program.base) return undefined;
   const chain = common === state.version ? state.chain : history.at(common)?.chain;
-  // If a history begins with a snapshot, nothing is known of earlier migrations. The number of the snapshot is then the
-  // floor.
+  // If the history begins with a snapshot, the migrations before the snapshot are unknown, so `chain` may be undefined.
+  // The snapshot's number is then the floor: it counts as the newest breaking migration.
   if (common > 0 && chain !== undefined && program.chain(common) !== chain)
     return firstDifference(program, common, history);
   for (const [name, checksum] of Object.entries(state.contracts)) {

@@ -34,7 +34,8 @@ const KEYS = `
 
 /**
  * Handles the triggers that log changed rows while a statement changes the schema. SQLite cannot drop a column that a
- * trigger uses, and triggers do not include new columns. So they are dropped before it, and created again after it.
+ * trigger uses, and existing triggers do not include new columns. So the triggers are dropped before the statement and
+ * created again afterwards.
  */
 export class RowTriggers {
   readonly #execution: Execution;
@@ -42,7 +43,10 @@ export class RowTriggers {
   /** Logged tables by their root page, which stays the same when a table is renamed. */
   readonly #tables = new Map<string, string>();
 
-  /** Call this before the statement; undefined = the database logs no rows. Methods throw QuorateError. */
+  /**
+   * Call this before the statement runs. Returns undefined if the database does not log changed rows. The methods of
+   * this class throw QuorateError.
+   */
   static before(execution: Execution): RowTriggers | undefined {
     return run(execution, EXISTS).length > 0 ? new RowTriggers(execution) : undefined;
   }

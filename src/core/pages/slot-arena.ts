@@ -116,7 +116,7 @@ export class SlotArena extends SlotMemory {
     return this.#slotsUsed + known > (this.#slotsWanted * 2) / 3 || this.#usedInFile > 0;
   }
 
-  /** Called when a checkpoint begins. Slots become free after it. */
+  /** Called when a checkpoint begins. Slots are freed once the checkpoint has ended. */
   beginCheckpoint(): void {
     this.#usedBefore = this.#slotsUsed;
   }

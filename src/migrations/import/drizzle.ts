@@ -35,8 +35,9 @@ export async function placesInJournal(contents: Contents): Promise<PlacedFile[]>
 }
 
 /**
- * Removes breakpoints. For SQLite they are comments, so most texts stay as they are. Only a statement before one that
- * lacks its semicolon gets it, and a statement after one on the same line gets its own line.
+ * Makes the SQL run correctly without splitting it at breakpoints. SQLite reads a breakpoint as a comment, so most
+ * texts stay unchanged. Adds a semicolon if the statement before a breakpoint lacks one. Moves a statement that follows
+ * a breakpoint on the same line to a new line.
  */
 export function withoutBreakpoints(sql: string): string {
   const pieces = sql.split(BREAKPOINT);

@@ -94,7 +94,10 @@ function deletion(part: readonly Word[], at: number, isRequired: boolean): strin
     : undefined;
 }
 
-/** Returns the reason if a reference uses a column other than an id. Ids are unique and do not change. */
+/**
+ * Returns why a foreign key can break older code if the key references a column other than an id. Ids are safe because
+ * they are unique and do not change.
+ */
 function naturalKey(parent: string, columns: readonly Word[]): string | undefined {
   const other = columns.find(({ text }) => !text.endsWith('id'))?.text;
   if (other === undefined) return undefined;

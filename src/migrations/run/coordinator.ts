@@ -212,7 +212,10 @@ export class Coordinator {
     return Array.from(names, (name) => this.#stuck.get(keyOf(namespace, name))).find(Boolean);
   }
 
-  /** Resolves after the next look. Throws an error that more looks cannot solve, CLOSED, or the signal's reason. */
+  /**
+   * Resolves after the coordinator's next look (one check of the database's migration state). Throws CLOSED, the
+   * signal's reason, or an error that retrying cannot fix.
+   */
   async looked(signal?: AbortSignal): Promise<void> {
     this.start();
     const refuse = (): void => {

@@ -124,7 +124,7 @@ export function* readWal(
   if (((header.getUint32(0) ^ WAL_MAGIC) & ~1) !== 0) throw new DecodeError('not a WAL');
   if (header.getUint32(8) !== PAGE_SIZE_BYTES) throw new DecodeError('a WAL of other pages');
   let pages = 0;
-  /** Pages above the main image. */
+  /** Numbers of the WAL's pages that lie beyond the end of the main database file. */
   const added = new Set<number>();
   for (let i = 0; i < frames; i++) {
     const frame = yield WAL_FRAME_BYTES;

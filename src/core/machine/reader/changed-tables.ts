@@ -70,7 +70,7 @@ export class ChangedTables {
   }
 }
 
-/** One database since the first question about it. */
+/** Tracks which tables of one database have changed since the first request for that database's changes. */
 class Watched {
   /** Version of the last look. */
   pin: Pin;

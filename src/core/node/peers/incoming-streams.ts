@@ -24,7 +24,7 @@ const AMNESIA =
 
 /** Streams of a peer: one, another while it sends a snapshot, and remains that a broken network has left. */
 const STREAMS_PER_PEER = 4;
-/** Streams of all non-members together: of a leader that this node does not know yet, or of any other sender. */
+/** Maximum total number of streams from non-members, such as a leader that this node does not know yet. */
 const NON_MEMBERS = 32;
 const ARRIVING_PER_TIMEOUT = 4;
 /** Size of the pieces passed on. A connection delivers smaller ones, and the disk is faster with larger ones. */
@@ -104,7 +104,10 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   readonly #connection: Connection;
   readonly #ended: () => void;
   readonly #decoder = new RaftDecoder(this);
-  /** Data that arrives while the peer is being asked; undefined = data is read at once. */
+  /**
+   * Data buffered while this node checks whether it belongs to an unknown peer's cluster; undefined = data is decoded
+   * at once.
+   */
   #held: Uint8Array[] | undefined;
   /** True if the peer was unknown, and has said that this node is a member of its cluster. */
   #isVouched = false;

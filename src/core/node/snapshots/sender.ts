@@ -4,8 +4,8 @@ import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';
 
 /**
- * Sends the newest snapshot on a separate connection, so that heartbeats do not wait behind it. Throws
- * SNAPSHOT_TOO_LARGE if the follower closes it and the snapshot is larger than some C nodes accept (M13).
+ * Sends the newest snapshot on a separate connection, so that heartbeats do not wait behind the snapshot. Throws
+ * SNAPSHOT_TOO_LARGE if the follower closes the connection and the snapshot is larger than some C nodes accept (M13).
  */
 export async function sendSnapshot(node: SendingNode, to: NodeId, address: string): Promise<void> {
   const { log, raft, transport, otherMembers, options } = node;

@@ -17,7 +17,10 @@ export class Snapshots {
   readonly #node: SnapshotNode;
   readonly #taker: SnapshotTaker;
   readonly #checkpointer: Checkpointer;
-  /** End of the log at the start. Before it is applied, a new snapshot would be outdated before it was written. */
+  /**
+   * Last log index at startup. No snapshot is taken until this entry is applied, because an earlier snapshot would be
+   * outdated before it was written.
+   */
   readonly #recovered: LogIndex;
   readonly #sending = new Set<NodeId>();
   #receiver: SnapshotReceiver | undefined;
