@@ -47,11 +47,10 @@ const SOURCE = `(${serve.toString()})(require('node:worker_threads').workerData,
 export class FileThread {
   /** Whether it accepts tasks. Only this class changes it. */
   isReady = false;
-  /** The thread runs one task after another, so its answers come in this order. */
-  readonly #waiting: Done[] = [];
+  /** The first task is running. The thread gets one at a time, so all writes can use the same memory. */
+  readonly #waiting: (readonly [task: FileTask, done: Done])[] = [];
+  readonly #memory = new Uint8Array(new SharedArrayBuffer(COPY_BYTES));
   readonly #port: MessagePort;
-  /** Memory for the next writes, `COPY_BYTES` each. There are as many as there ever were writes at once. */
-  readonly #free: SharedArrayBuffer[] = [];
 
   constructor() {
     const { port1, port2 } = new MessageChannel();
@@ -76,44 +75,39 @@ export class FileThread {
   }
 
   run(task: FileTask, done: Done): void {
-    if (task[0] === 'writev') this.#write(task, done);
-    else this.#post(task, done);
+    if (this.#waiting.push([task, done]) > 1) return;
+    this.#port.ref();
+    this.#post(task);
   }
 
-  /** Copies as many chunks as fit into one write. */
-  #write(
-    [name, descriptor, chunks, position]: FileTask & readonly ['writev', ...unknown[]],
-    done: Done,
-  ): void {
-    const memory = this.#free.pop() ?? new SharedArrayBuffer(COPY_BYTES);
-    const bytes = new Uint8Array(memory);
+  /** Of a write, posts as many chunks as fit into the shared memory. */
+  #post(task: FileTask): void {
+    if (task[0] !== 'writev') {
+      this.#port.postMessage(task);
+      return;
+    }
+    const [name, descriptor, chunks, position] = task;
     let length = 0;
     for (const { buffer, byteOffset, byteLength } of chunks) {
       const chunk = new Uint8Array(buffer, byteOffset, Math.min(byteLength, COPY_BYTES - length));
-      bytes.set(chunk, length);
+      this.#memory.set(chunk, length);
       length += chunk.length;
     }
-    this.#post([name, descriptor, [bytes.subarray(0, length)], position], (error, value) => {
-      this.#free.push(memory);
-      done(error, value);
-    });
+    this.#port.postMessage([name, descriptor, [this.#memory.subarray(0, length)], position]);
   }
 
-  #post(task: FileTask, done: Done): void {
-    this.#port.postMessage(task);
-    if (this.#waiting.push(done) === 1) this.#port.ref();
-  }
-
-  /** Ends the oldest task. */
+  /** Ends the running task, and starts the next one. */
   #finish(error: Error | null, value?: unknown): void {
-    const done = this.#waiting.shift();
-    // Lets the process end when nothing is left to do.
+    const [, done] = this.#waiting.shift() ?? [];
+    // Without a task the process may end.
     if (this.#waiting.length === 0) this.#port.unref();
+    else this.#post(this.#waiting[0][0]);
     done?.(error, value);
   }
 
   #end(error: Error): void {
     this.isReady = false;
-    while (this.#waiting.length > 0) this.#finish(error);
+    this.#port.unref();
+    for (const [, done] of this.#waiting.splice(0)) done(error);
   }
 }
