@@ -17,7 +17,7 @@ export function pageMemory(wanted: number | undefined): number {
 }
 
 /** Limits of other memory, as parts of the memory for pages. That of garbage applies to each thread. */
-export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 8 } as const;
+export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 16 } as const;
 
 /**
  * Returns the defaults that depend on the memory for pages. A node with little of it has one reader thread, which takes

@@ -62,7 +62,7 @@ test('a thread is cleaned once after it has worked, and below its limit never wh
   expect(collectionsAfter(70, 30)).toBe(2);
 });
 
-test('a working thread is cleaned when its buffers have grown by the limit, or by half of a large heap', () => {
+test('a working thread is cleaned when its buffers have grown by the limit, or by a quarter of a large heap', () => {
   const { state, used } = limited(8 * MB);
   const collectionsAfter = (megabytes: number) => {
     state.buffers = megabytes * MB;
@@ -73,6 +73,6 @@ test('a working thread is cleaned when its buffers have grown by the limit, or b
   expect([7, 60, 47, 48].map(collectionsAfter)).toEqual([0, 1, 1, 2]);
   // V8 has freed some by itself.
   expect([20, 27, 28].map(collectionsAfter)).toEqual([2, 2, 3]);
-  state.heap = 100 * MB;
+  state.heap = 200 * MB;
   expect([77, 78].map(collectionsAfter)).toEqual([3, 4]);
 });

@@ -64,7 +64,7 @@ function collector(limitBytes: number, { collect, memory }: typeof THIS_THREAD):
   return () => {
     const { external_memory: bytes, used_heap_size: heapBytes } = memory();
     keptBytes = Math.min(keptBytes, bytes);
-    if (bytes < keptBytes + Math.max(limitBytes, heapBytes / 2)) return;
+    if (bytes < keptBytes + Math.max(limitBytes, heapBytes / 4)) return;
     collect();
     keptBytes = memory().external_memory;
   };
