@@ -12,8 +12,8 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | unde
 }
 
 /**
- * Works like `AbortSignal.timeout`. In Node 20, such a signal and its time limit disappear if only `AbortSignal.any`
- * refers to it.
+ * Works like `AbortSignal.timeout`, but survives garbage collection. Node 20 collects a timeout signal, and so loses
+ * its time limit, if only `AbortSignal.any` refers to the signal.
  */
 export function timeLimit(ms: number): AbortSignal {
   const controller = new AbortController();

@@ -90,7 +90,7 @@ export function refuseClear({ protocol, hostname }: URL, insecure = false): void
   );
 }
 
-/** Checks an address that other nodes get or that this node connects to. It must name one computer and one port. */
+/** Checks an address that is advertised to other nodes or dialled by this one: no wildcard host and no port 0. */
 export function checkReachable(address: string, option: string): void {
   const { host, port } = parseAddress(address);
   const isWildcard = /^(::ffff:)?0\.0\.0\.0$/i.test(host) || /^[0:]+$/.test(host);

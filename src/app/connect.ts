@@ -68,7 +68,7 @@ export interface ClusterClient {
 const CLIENTS_MAX = 32;
 
 interface SharedClient {
-  /** The same text for all that may share clients. */
+  /** Servers and TLS options as JSON. Callers with the same value may share a client. */
   readonly target: string;
   readonly client: Client;
   users: number;
@@ -76,7 +76,7 @@ interface SharedClient {
 
 const sharedClients = new Set<SharedClient>();
 
-/** Returns a new client, or the one with the fewest users. */
+/** Returns a new client or, once the cluster has `CLIENTS_MAX` clients, the one with the fewest users. */
 function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): SharedClient {
   const target = JSON.stringify([servers, tls]);
   const known = [...sharedClients].filter((each) => each.target === target);
@@ -94,7 +94,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
   return created;
 }
 
-/** Throws as `connect`. */
+/** Throws the same errors as `connect`. */
 export function openClient(options: Pick<ConnectOptions, 'servers' | 'tls'>): ClusterClient {
   if (options.tls !== undefined) checkTlsForms(options.tls);
   const used = useClient(options);

@@ -11,8 +11,8 @@ import type { NodeStatus } from '../core/node/index.ts';
 import type { RunningSchema } from '../migrations/index.ts';
 
 /**
- * Calls wait for the next leader, who is usually elected within two seconds. A copy without a leader for longer than
- * this is cut off.
+ * A node stays ready this long without a leader, because calls wait for the next leader and an election usually takes
+ * under two seconds. After this time the node counts as cut off from the cluster.
  */
 const ELECTION_MS = 3_000;
 
@@ -24,8 +24,8 @@ interface OpenSchema {
 }
 
 /**
- * Tells whether a copy of an application with its node is ready. That depends on the node, and on the databases whose
- * schema the program declares.
+ * Decides whether an instance of an application, with its embedded node, is ready. That depends on the node, and on the
+ * databases whose schema the program declares.
  */
 export class CopyReadiness {
   #schemas: readonly OpenSchema[] = [];
@@ -71,9 +71,9 @@ export class CopyReadiness {
   }
 
   /**
-   * State that `node.ready()` waits for. It leaves out schemas that the program itself may have to treat first, as long
-   * as no older copy is in danger: a schema left to `up`, and one that no release has migrated yet, since the history
-   * of another tool may be adopted.
+   * State that `node.ready()` waits for. Unless older instances are at risk, it leaves out schemas that the program may
+   * have to act on first: a schema that waits for a call of `up`, and one that no release has migrated yet, since the
+   * program may adopt the history of another tool.
    */
   get awaited(): { readonly readiness: Readiness; readonly refusal: QuorateError | undefined } {
     const awaited = this.#open().filter(({ mode, schema: { reports } }) => {

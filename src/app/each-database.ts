@@ -2,7 +2,7 @@ import type { Cluster, Database } from '../client/public.ts';
 import { type ConnectOptions, openClient } from './connect.ts';
 import { inParallel } from './in-parallel.ts';
 
-/** Default number of databases in work at the same time. More would only wait for each other at the leader. */
+/** Default number of databases processed in parallel. More would only queue up at the leader. */
 const PARALLEL = 8;
 
 export interface EachDatabaseOptions extends Omit<ConnectOptions, 'database'> {
@@ -10,7 +10,7 @@ export interface EachDatabaseOptions extends Omit<ConnectOptions, 'database'> {
   readonly databases?: string | undefined;
   /** How many databases are worked on at the same time. Default 8. */
   readonly parallel?: number | undefined;
-  /** No further database is begun once it is aborted. */
+  /** Once this signal is aborted, no further database is started. */
   readonly signal?: AbortSignal | undefined;
   /** Called with each database that is done or has failed. */
   readonly progress?: ((progress: EachDatabaseProgress) => void) | undefined;
@@ -22,7 +22,7 @@ export interface EachDatabaseProgress {
   readonly total: number;
 }
 
-/** What became of the databases, by name. One that was deleted meanwhile is in neither. */
+/** Results and errors by database name. A database that was deleted meanwhile is in neither map. */
 export interface EachDatabaseResult<T> {
   readonly done: ReadonlyMap<string, T>;
   readonly failed: ReadonlyMap<string, Error>;

@@ -18,7 +18,7 @@ export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
   readonly client: Client;
 }
 
-/** Load balancers often wait for a second, so a node that needs longer than this counts as too busy to serve. */
+/** Time limit of the readiness check, after which the node counts as too busy. Load balancers often wait 1 s. */
 const ANSWER_MS = 500;
 const STARTING = 'the node is starting';
 

@@ -22,8 +22,8 @@ export function standardErrorSink(record: LogRecord): void {
 const SHOWN_CHARACTERS = 1_000;
 
 /**
- * Writes message and fields on one line. Names, addresses and reasons may come from strangers: whatever they contain,
- * they can neither begin a new line nor look like another field.
+ * Formats message and fields as one line. Names, addresses and reasons may come from untrusted peers, so they are
+ * escaped: they can neither begin a new line nor look like another field.
  */
 export function recordText(record: LogRecord): string {
   const fields = Object.entries(record.fields).map(([name, value]) => ` ${name}=${shown(value)}`);

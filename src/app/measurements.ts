@@ -29,7 +29,7 @@ const UNKNOWN: Omit<NodeReport, 'at'> = {
 
 /** Collects the measurements of a node, on the thread that started it, from before its start until its end. */
 export class Measurements {
-  /** The part that other members may see. */
+  /** The facts about this node that it shares with other members. */
   readonly profile: NodeProfile;
   readonly #events = new RecentEvents();
   #address: string;
@@ -108,7 +108,7 @@ export class Measurements {
   }
 }
 
-/** Returns the dashboard's address. If the port listens on all addresses, the node's own address is used. */
+/** Returns the dashboard's URL. If the port listens on all interfaces, the host of the node's address is used. */
 function dashboardOf({ address, tls, http }: StartOptions): string | undefined {
   if (http === undefined || http.dashboard === 'off') return undefined;
   const { host, port } = parseAddress(http.address);

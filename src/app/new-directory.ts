@@ -63,7 +63,7 @@ export async function fillNewDirectory<T>(
 /** Files of a directory that was created and never used. */
 const UNUSED: readonly string[] = [LOCK_NAME, ENCRYPTION_NAME];
 
-/** Removes a directory that was created in vain. */
+/** Removes a newly created directory if no data was put into it. */
 async function removeUnused(dir: string): Promise<void> {
   const names = await readdir(dir);
   if (!names.every((name) => UNUSED.includes(name))) return;

@@ -4,8 +4,8 @@ import type { NodeEvents } from './options.ts';
 type Listeners = { [E in keyof NodeEvents]: Set<(event: NodeEvents[E]) => void> };
 
 /**
- * Turns reports of the node into typed events. `stopped` is sent once, although both a dying thread and the rest of the
- * node report it. An error in a listener does not affect the node.
+ * Turns the node's events into typed events for the program. `stopped` is emitted once, although both a dying thread
+ * and the rest of the node report it. An error in a listener does not affect the node.
  */
 export class NodeEmitter {
   readonly #listeners: Listeners = {

@@ -125,8 +125,8 @@ const SNAPSHOT = { threshold: POSITIVE, trailing: COUNT };
 const LIMIT_RULES = Object.fromEntries(Object.keys(LIMITS).map((name) => [name, POSITIVE]));
 
 /**
- * Checks forms that TypeScript would check, since JavaScript programs and files of settings may pass any value. Throws
- * QuorateError INVALID_ARGUMENT with the option and its expected form. Unknown names are refused too, because a
+ * Checks the types of the options at run time, since JavaScript programs and configuration files may pass any value.
+ * Throws QuorateError INVALID_ARGUMENT with the option and its expected form. Unknown names are refused too, because a
  * misspelt option would silently have no effect.
  */
 export function checkForms(options: NodeOptions | TemporaryNodeOptions): void {
@@ -140,7 +140,7 @@ export function checkForms(options: NodeOptions | TemporaryNodeOptions): void {
   if (http !== undefined) checkObject('http.', http, HTTP, ['address']);
   if (backup !== undefined) checkObject('backup.', backup, BACKUP, ['everyMs', 'to']);
   if (backup?.s3 !== undefined) checkObject('backup.s3.', backup.s3, S3);
-  // An undefined limit would replace the default.
+  // Every limit that is named must have a value, because `undefined` would override the default.
   checkObject('limits.', limits ?? {}, LIMIT_RULES, Object.keys(limits ?? {}));
 }
 

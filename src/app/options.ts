@@ -43,16 +43,16 @@ export interface BackupSchedule {
    * 3 600 000 they begin on the hour. At least 1000.
    */
   readonly everyMs: number;
-  /** A directory, or 's3://BUCKET/PREFIX', the same for all members. One that has this option makes each backup. */
+  /** A directory, or 's3://BUCKET/PREFIX', the same for all members. One of them makes each backup. */
   readonly to: string;
   /** Number of this cluster's backups to keep there. After a new backup, older ones are removed. Default 24. */
   readonly keep?: number | undefined;
   /**
-   * Whether the log is also written there, every 5 seconds. Then a restore can choose any moment since the oldest
-   * backup, and if all members are lost, only these seconds are. Default true.
+   * Whether the Raft log is also written to `to`, every 5 seconds. A restore can then choose any moment since the
+   * oldest backup, and losing all members loses only the last few seconds. Default true.
    */
   readonly log?: boolean | undefined;
-  /** Encrypts the backups. The text is that of a key file, as for the node, but should hold another key. */
+  /** Text of a key file with which backups are encrypted. The key should differ from the node's own. */
   readonly encryptionKey?: string | undefined;
   readonly s3?: S3Options | undefined;
 }
@@ -64,8 +64,8 @@ export interface NodeOptions {
   /** HOST:PORT at which other nodes and clients reach this node. It never changes for a directory; see `moved`. */
   readonly address: string;
   /**
-   * Permits a start with another `address` than before, for the only voter of a cluster. It may stay set where a single
-   * node gets a new address with each start.
+   * Lets the only voter of a cluster start with a different `address` than before. The option may stay set if a single
+   * node gets a new address at each start.
    */
   readonly moved?: boolean | undefined;
   /** HOST:PORT to listen on. Default: `address`. */
@@ -89,11 +89,11 @@ export interface NodeOptions {
     | 'manual'
     | { readonly voters?: number | undefined; readonly standbys?: number | undefined }
     | undefined;
-  /** Nodes with the same number may fail together, such as those of a rack. Voters are spread over the numbers. */
+  /** Nodes with the same number may fail together, such as those in one rack. Voters are spread across domains. */
   readonly failureDomain?: number | undefined;
   /** Nodes with a lower weight become voters first. */
   readonly weight?: number | undefined;
-  /** Time without a word from the leader after which a node asks for votes. Default 800. */
+  /** Time without a message from the leader after which a node starts an election. Default 800. */
   readonly electionTimeoutMs?: number | undefined;
   /**
    * Pause between two messages of the leader when there is nothing to replicate. `local` reads see data that is at most
@@ -135,7 +135,7 @@ export interface NodeOptions {
   readonly rows?: RowForm | undefined;
   /** Opens a port for clients of libSQL (docs/http.md), on the caller's thread. Default: none. */
   readonly http?: HttpOptions | undefined;
-  /** Makes backups of all databases, in turn with the other members. Default: none. */
+  /** Makes scheduled backups of all databases. Members with this option share that work. Default: none. */
   readonly backup?: BackupSchedule | undefined;
   /**
    * Encrypts all connections, and accepts only nodes and clients with a certificate. Either all members and clients
@@ -213,16 +213,16 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    */
   joined(): Promise<void>;
   /**
-   * Resolves when this copy may replace an older one. Then the node is a member, knows the leader and has caught up
-   * once, and each database opened with `schema` either serves or waits only for the end of older copies. Throws the
-   * errors of `joined`; the error that keeps the code from a schema for good, or that made its migration fail; and
-   * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
+   * Resolves when this instance of the program may replace an older one: the node is a member, knows the leader and has
+   * caught up once, and each database opened with `schema` either serves or only waits for older instances to stop.
+   * Throws the errors of `joined`; the error that permanently bars this code from a schema, or that made its migration
+   * fail; and TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    */
   ready(options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number }): Promise<void>;
-  /** Whether this copy answers requests ('serving'), and if not, whether older ones may end ('waiting'), and why. */
+  /** Whether this instance answers requests ('serving'); if not, whether older ones may stop ('waiting'), and why. */
   readiness(): Promise<Readiness>;
   status(): Promise<NodeStatus>;
-  /** Returns the node's measurements (docs/monitoring.md). Answers within a second, even if the node cannot. */
+  /** Returns the node's measurements (docs/monitoring.md) within a second, even if the node is busy or stuck. */
   measurements(): Promise<NodeMeasurements>;
   on<E extends keyof NodeEvents>(event: E, listener: (event: NodeEvents[E]) => void): () => void;
   /**
@@ -236,9 +236,9 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
 export interface RestoreOptions {
   /** Empty or missing directory, which becomes the data directory of the first node. */
   readonly dir: string;
-  /** HOST:PORT of that node; start it with the same address. */
+  /** HOST:PORT of the first node. Start that node with the same address. */
   readonly address: string;
-  /** Id of that node. Default: random. */
+  /** Id of the first node. Default: random. */
   readonly id?: bigint | undefined;
   /** Maps the name of each database to a SQLite file with its content, for example from `Database.backup`. */
   readonly databases: Readonly<Record<string, string>>;

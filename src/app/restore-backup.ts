@@ -18,8 +18,8 @@ type Files = RestoreOptions['databases'];
 
 export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> {
   /**
-   * A directory or `s3://BUCKET/PREFIX` with backups, or one backup. One backup is restored without its log, or with
-   * `at` to the state of its cluster at that moment.
+   * A directory or `s3://BUCKET/PREFIX` with backups, or a single backup. A single backup is restored without its log,
+   * unless `at` is given: then the state of its cluster at that moment is restored.
    */
   readonly from: string;
   /**
@@ -30,7 +30,7 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
   /** Only databases that match one of these patterns, in which `*` stands for any characters. Default: all. */
   readonly only?: string | readonly string[] | undefined;
   readonly s3?: S3Options | undefined;
-  /** Text of the key file with which it was encrypted. */
+  /** Text of the key file with which the backup was encrypted. */
   readonly backupKey?: string | undefined;
 }
 
@@ -97,7 +97,7 @@ async function restoreFrom(
 /** Decrypts the fetched files of a backup and applies its log. Throws BACKUP_DAMAGED if a result is not sound. */
 async function databasesAt({ backup, stop }: RestorePoint, fetched: string[]): Promise<Files> {
   const { place, folder, manifest, temporary, signal } = backup;
-  // One after the other, so that a fetched file makes room before the next one is decrypted.
+  // Decrypt one file at a time, so that each downloaded file frees its disk space before the next is decrypted.
   const files = await inParallel(fetched, 1, (file) =>
     unsealed(file, temporary, place.encryptionKey),
   );
@@ -130,7 +130,7 @@ function isGone({ place, folder }: LoggedBackup): Promise<boolean> {
   return lacksManifest.catch(() => false);
 }
 
-/** Finds the file that differs from what was written. */
+/** Describes the first file whose hash differs from the manifest; undefined = all match. */
 async function wrongFile(backup: LoggedBackup, files: string[]): Promise<string | undefined> {
   const checked = await checkFiles({ integrity: false, files }, backup.signal);
   const wrong = backup.manifest.databases.find(({ sha256 }, i) => sha256 !== checked[i].sha256);

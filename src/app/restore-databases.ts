@@ -31,7 +31,7 @@ export async function restoreDatabases(
     if (options.allowUnusable !== true) await refuseUnusableObjects(files, sqliteModule());
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
     checkAborted(signal, 'the restore');
-    // Sessions that know the earlier cluster wait for its indexes, so those of the new cluster begin higher.
+    // Client sessions of the earlier cluster wait for its log indexes, so the new log starts at a higher index.
     const index = logIndex(Date.now());
     await foundWithDatabases(disk, { ...identity, index, databases: files });
     return { databases: files.map(({ name, pages }) => ({ name, pages })) };

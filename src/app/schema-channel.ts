@@ -10,12 +10,12 @@ export function publishSchemaEvent(database: string, event: SchemaEvent): void {
   if (SCHEMA.hasSubscribers) SCHEMA.publish({ database, event });
 }
 
-/** Reports a mistake in the program that no call can throw. The process prints it to standard error and continues. */
+/** Prints a process warning for a programming mistake that no call can throw. The process continues. */
 export function warnOfMistake({ message, code, cause }: QuorateError): void {
   process.emitWarning(message, { code, detail: cause instanceof Error ? (cause.stack ?? '') : '' });
 }
 
-/** What schemas need from the process that declares them. */
+/** The clock, randomness and event sinks that this process provides to the schema code. */
 export const SCHEMA_PLATFORM = {
   clock: systemClock,
   random: new SystemRandom(),

@@ -44,7 +44,7 @@ function besideThis(name: ShippedFile): string {
  * QuorateError BUNDLED.
  */
 export function shippedFile(name: ShippedFile): URL {
-  // In CommonJS bundles this is undefined.
+  // `import.meta.url` is undefined in CommonJS bundles.
   const own: string | undefined = import.meta.url;
   const beside = own === undefined ? undefined : pathToFileURL(besideThis(name));
   if (beside !== undefined && existsSync(beside)) return beside;
@@ -87,8 +87,8 @@ function installedPackage(place: string | undefined): InstalledPackage | undefin
 }
 
 /**
- * Maximum memory of a thread for new objects, in MB: an eighth of V8's default in Node 20. Throughput is the same, and
- * unused buffers are found sooner. An option of V8 for its minimum would make each thread compile Node's own code anew.
+ * Size limit of a thread's young generation, in MB: an eighth of V8's default in Node 20. Throughput is the same, and
+ * unused buffers are freed sooner. V8's flag for the minimum size would make each thread recompile Node's own code.
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 

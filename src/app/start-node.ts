@@ -118,7 +118,7 @@ class RunningNode implements QuorateNode {
   readonly #parts: NodeParts;
   readonly #rows: RowForm | undefined;
   readonly #client: Client;
-  /** By the schema object that the caller gave, and then by the other arguments. */
+  /** Open databases, keyed by the caller's schema object and then by the other arguments as JSON. */
   readonly #databases = new Map<SchemaOptions | undefined, Map<string, Database>>();
   readonly #readiness = new CopyReadiness(systemClock);
   /** Resolves with the reason if the node has stopped by itself, so that nobody waits for it any longer. */
@@ -192,7 +192,7 @@ class RunningNode implements QuorateNode {
     const startedAt = systemClock.now();
     for (;;) {
       options.signal?.throwIfAborted();
-      // Undefined also if the node does not know it yet.
+      // Does not wait: the result is also undefined while the join is undecided.
       const refused = await Promise.race([this.#parts.handle.joined, undefined]);
       if (refused !== undefined) throw refused;
       const status = await this.status();

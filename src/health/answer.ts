@@ -2,7 +2,7 @@ import type { NodeStatusReport } from '../client/index.ts';
 import type { Member, NodeId } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
 
-/** Answer of a node that was asked for its state, or why there is none. `c`: a C node, which says nothing else. */
+/** A node's answer to a status request, or why there is none. `c`: a C dqlite node, which reports no status. */
 export type Answer =
   | { readonly kind: 'state'; readonly state: NodeStatusReport }
   | { readonly kind: 'c' }
@@ -16,8 +16,8 @@ export type Answer =
 export type MemberAnswer = Answer | { readonly kind: 'other'; readonly id: NodeId };
 
 /**
- * The members of a cluster, and the answer of each node by address. Addresses that are no members were named by the
- * caller.
+ * The members of a cluster, and the answer of each node by address. `answers` may also contain non-members whose
+ * addresses the caller named.
  */
 export interface Asked {
   readonly members: readonly Member[];
@@ -29,7 +29,7 @@ export function statesOf(answers: Iterable<Answer>): readonly NodeStatusReport[]
   return [...answers].flatMap((answer) => (answer.kind === 'state' ? answer.state : []));
 }
 
-/** Returns the members that the node with the newest log knows; empty if no node that answers has a cluster. */
+/** Returns the member list of the node with the highest commit index; empty if no answering node has a cluster. */
 export function newestMembers(answers: Iterable<Answer>): readonly Member[] {
   const known = statesOf(answers).filter(({ members }) => members.length > 0);
   return known.toSorted((one, other) => other.commit - one.commit)[0]?.members ?? [];
@@ -39,7 +39,7 @@ export function newestMembers(answers: Iterable<Answer>): readonly Member[] {
 export interface Leader {
   /** Undefined if only C nodes answer. */
   readonly id: NodeId | undefined;
-  /** Its own answer; undefined for a C node, and if it does not answer. */
+  /** The leader's own status; undefined if it is a C dqlite node or does not answer. */
   readonly state: NodeStatusReport | undefined;
 }
 
@@ -53,8 +53,8 @@ export function leaderOf({ members, answers }: Asked): Leader | undefined {
     const member = members.find((each) => each.id === id);
     return member !== undefined && answerOf(member, answers).kind === 'c';
   };
-  // A member without a vote goes on naming a leader that is gone. A C node that answers counts, since it does not say
-  // whether it leads.
+  // Only voters are believed, because a non-voter keeps naming a leader that is gone. A non-voter is also believed if
+  // it names a C dqlite node that answers, since such a node does not report whether it leads.
   const follower = states.find(
     ({ memberRole, leader }) => leader && (memberRole === 'voter' || isC(leader.id)),
   );
@@ -65,8 +65,8 @@ export function leaderOf({ members, answers }: Asked): Leader | undefined {
 }
 
 /**
- * Returns the answer of a member itself. Another node may have its address: usually the same computer, which has lost
- * its disk and waits to join. Two members may also have exchanged their addresses.
+ * Returns the answer that came from this member, found by its id. Another node may have its address: usually the same
+ * computer, which has lost its disk and waits to join. Two members may also have swapped their addresses.
  */
 export function answerOf(
   { id, address }: Member,

@@ -3,7 +3,7 @@ import { QuorateError } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
 import { type Answer, type Asked, newestMembers } from './answer.ts';
 
-/** A node that is alive answers in milliseconds, whatever its statements do. */
+/** Time limit for a status request. A live node answers in milliseconds, however slow its statements are. */
 const ANSWER_MS = 2_000;
 
 /** Returns the current work of a node that does not serve yet; undefined if there is no such node. */
@@ -17,7 +17,7 @@ export async function askMembers(
 ): Promise<Asked> {
   const answers = await askAll(cluster, servers);
   let members = newestMembers(answers.values());
-  // C nodes return only their members, and only if they have a leader.
+  // C dqlite nodes report no status, only their member list, and only while they have a leader.
   if (members.length === 0 && [...answers.values()].some(({ kind }) => kind === 'c')) {
     members = await cluster.members({ timeoutMs: ANSWER_MS }).catch(() => []);
   }

@@ -18,10 +18,10 @@ export interface ClusterHealth extends Verdict {
   readonly backup: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;
 }
 
-/** A greater lag takes longer than moments to catch up, even under load. */
+/** A member that lags by more entries is reported. A smaller lag is caught up in moments, even under load. */
 const LAG_MAX = 10_000;
 
-/** A clock that is further off writes wrong times once its member leads. Answers may be a few seconds apart. */
+/** Tolerated clock skew; answers can be seconds apart. A member with more would write wrong times as leader. */
 const CLOCK_MS = 10_000;
 
 export function judge({ members, answers }: Asked): ClusterHealth {
@@ -50,8 +50,8 @@ export function judge({ members, answers }: Asked): ClusterHealth {
 }
 
 /**
- * Returns the other options that members were started with, as far as their state shows them, since a new member needs
- * the same. Words in capitals stand for values that may be secret or differ.
+ * Returns the command-line options that a new member needs to match the others, as far as their status shows them.
+ * Words in capitals are placeholders for values that may be secret or differ between members.
  */
 function shownOptions(states: readonly NodeStatusReport[]): string {
   return [
@@ -62,8 +62,8 @@ function shownOptions(states: readonly NodeStatusReport[]): string {
 }
 
 /**
- * A newly elected leader has not heard a majority yet, so its silence about a member means nothing. It would not lead
- * for long without one.
+ * Whether the leader has heard from a majority. Until a newly elected leader has, it is no sign of trouble that it
+ * lists a member as silent. That phase is short, since a leader without a majority steps down.
  */
 function hasHeardMajority({ members, followers }: NodeStatusReport): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
@@ -73,7 +73,7 @@ function hasHeardMajority({ members, followers }: NodeStatusReport): boolean {
   return 2 * silent.length < voters.length;
 }
 
-/** The names of backups begin with their times. Only the member that writes the log knows its end. */
+/** Backup names sort by time. Only the member that writes the backup log knows where that log ends. */
 function newestBackup(states: readonly NodeStatusReport[]): ClusterHealth['backup'] {
   const reports = states.flatMap(({ backup }) => backup ?? []);
   if (reports.length === 0) return undefined;
@@ -111,7 +111,7 @@ function memberHealth(member: Member, answer: MemberAnswer, look: Look): MemberH
   };
 }
 
-/** What an answer says of any node, member or not. */
+/** Extracts the health fields that apply to any node, member or not. */
 function toldBy(answer: MemberAnswer) {
   const state = answer.kind === 'state' ? answer.state : undefined;
   return {
@@ -125,11 +125,11 @@ function toldBy(answer: MemberAnswer) {
   };
 }
 
-/** Returns what is wrong with a member that still does its part. */
+/** Returns the problems of a member that still stores what the leader sends; undefined = none. */
 function complaintOf(state: NodeStatusReport, lag: number, look: Look): string | undefined {
   const behind = `is ${lag} entries behind: wait; if that grows, its disk or network is too slow`;
   const { last = '', problem = '' } = state.backup ?? {};
-  // Another member has made a backup since then. This one learns of it with its next attempt.
+  // A backup problem is outdated if another member has made a newer backup. This member notices at its next attempt.
   const isOver = last < look.lastBackup;
   const complaints = [
     ...(lag > LAG_MAX ? [behind] : []),

@@ -7,7 +7,7 @@ export interface Look {
   readonly leader: Leader | undefined;
   /** Whether there is a majority, starting nodes included. */
   readonly isServed: boolean;
-  /** Whether the leader has heard a majority. */
+  /** Whether the leader has heard from a majority of the voters. */
   readonly hasHeard: boolean;
   /** Options of the command line that a new member needs. */
   readonly options: string;
@@ -15,7 +15,7 @@ export interface Look {
   readonly lastBackup: string;
 }
 
-/** Returns how a node becomes a new member. Its data stays in the old directory. */
+/** Returns the advice for rejoining as a new member. The node's data stays in the old directory. */
 export function joinAnew(others: readonly string[]): string {
   return `rename its directory, and start it with --join ${others.join(',')}`;
 }
@@ -47,7 +47,7 @@ export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): s
         return 'has a full disk and stores no writes: make room outside its data directory, or enlarge its volume; it goes on by itself';
       }
   }
-  // Spares get no data and are never heard.
+  // The leader sends no data to spares, so they are always silent.
   if (member.role === 'spare' || !hasHeard) return undefined;
   const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
   if (replication === 'snapshot') return 'gets a snapshot from the leader: wait';

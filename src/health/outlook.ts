@@ -6,13 +6,13 @@ const DAY_MS = 86_400_000;
 /** The warning comes this long before a certificate ends, or in the last third of a shorter validity. */
 const AHEAD_MS = 30 * DAY_MS;
 /**
- * A disk is short of room if less than this part of it is free, and also less than 1 GiB or than log and snapshots
- * take.
+ * A disk is short of space if less than `FREE_PART` of it is free, and the free space is also below 1 GiB or below the
+ * size of the log and snapshots.
  */
 const FREE_PART = 0.1;
 const FREE_BYTES = 2 ** 30;
 
-/** Something that will end the service of a node, or has done so. The text follows its name, or "this node". */
+/** A problem that will stop a node from serving, or has. `text` follows the node's name, or "this node". */
 export interface Prospect {
   readonly level: LogLevel;
   readonly text: string;

@@ -2,9 +2,9 @@ import type { NodeStatusReport } from '../client/index.ts';
 import type { Answer } from './answer.ts';
 
 /**
- * Returns what to say if the servers that a member should join belong to another cluster. One of the two was founded
- * while no node of the other answered, and clients that know both find the data of either one. Undefined if that is not
- * so.
+ * Returns a warning if the servers that a member was told to join belong to another cluster, else undefined. This
+ * happens if one cluster was founded while no node of the other answered. Clients that know both clusters may then get
+ * the data of either.
  */
 export function rivalryOf(
   { id, members }: Pick<NodeStatusReport, 'id' | 'members'>,

@@ -4,13 +4,13 @@ import { type Asked, leaderOf } from './answer.ts';
 import { judge } from './health.ts';
 import { joinAnew, refusal } from './hindrance.ts';
 
-/** What a node that hears no leader has learnt from the others. */
+/** What a node without leader contact has found out by asking the other nodes. */
 export interface Standing {
-  /** Whether this node is a spare, which need not hear the leader; undefined = there is no leader. */
+  /** Whether this node is a spare, which needs no contact with the leader; undefined = there is no leader. */
   readonly isSpare: boolean | undefined;
-  /** Whether the reason is a wrong certificate, which no waiting will mend. */
+  /** Whether the cause is a wrong certificate, which waiting will not fix. */
   readonly isCertain: boolean;
-  /** Why the node serves nobody, and what to do; undefined = there is nothing to say. */
+  /** Why the node cannot serve clients, and what to do; undefined = nothing to report. */
   readonly why: string | undefined;
 }
 
@@ -18,7 +18,7 @@ const WELL: Standing = { isSpare: undefined, isCertain: false, why: undefined };
 
 const NO_LEADER = 'there is no leader, so queries wait: ';
 
-/** `own`: state of this node. `asked`: the answers of the others that it knows. */
+/** Diagnoses a node without leader contact. `own` is its status; `asked` has the answers of the other nodes. */
 export function standingOf(own: NodeStatusReport, asked: Asked): Standing {
   const isNew = own.members.length === 0;
   const others = [...asked.answers].filter(([address]) => !sameAddress(address, own.address));
@@ -40,7 +40,7 @@ function listedMembers(
   own: NodeStatusReport,
   { members, answers }: Asked,
 ): readonly Member[] | undefined {
-  // A follower of this node may not know yet that this node no longer leads.
+  // Ignore this node and its followers, which may not know yet that it no longer leads.
   const others = [...answers].filter(
     ([, answer]) =>
       answer.kind !== 'state' || ![answer.state.id, answer.state.leader?.id].includes(own.id),
@@ -58,7 +58,7 @@ function lackingLeader(own: NodeStatusReport, { members, answers }: Asked): stri
   return [summary, ...missing.map(({ address, problem }) => `${address} ${problem}`)].join('; ');
 }
 
-/** Explains why there is a leader that this node does not hear. */
+/** Explains why the cluster has a leader that does not contact this node. */
 function whyNotReached(
   { id, address: own, members }: NodeStatusReport,
   listed: readonly Member[],

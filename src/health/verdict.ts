@@ -15,12 +15,12 @@ export interface MemberHealth {
   readonly lag: number | undefined;
   readonly databases: number | undefined;
   readonly logBytes: number | undefined;
-  /** Free bytes on its disk. */
+  /** Free bytes on the member's disk. */
   readonly freeBytes: number | undefined;
-  /** Size of its databases, and how much of them it has in memory. */
+  /** Total size of the member's databases, and how much of that is in memory. */
   readonly dataBytes: number | undefined;
   readonly dataBytesInMemory: number | undefined;
-  /** Long work that is under way. */
+  /** Progress of the member's long-running tasks. */
   readonly work: readonly WorkProgress[];
   /** What is wrong, and what to do; undefined = nothing. */
   readonly problem: string | undefined;
@@ -31,11 +31,11 @@ export interface Verdict {
   /** Whether the cluster answers reads that see every acknowledged write. */
   readonly reads: boolean;
   readonly writes: boolean;
-  /** One sentence about the cluster: what works, and what may still fail. */
+  /** One sentence about the cluster: what works, and how many more voters may fail. */
   readonly summary: string;
 }
 
-/** `refused` is the number of nodes that were not heard because certificates do not match. */
+/** `refused` is the number of nodes that could not be asked because the certificates do not match. */
 export function verdictOf(members: readonly MemberHealth[], look: Look, refused: number): Verdict {
   const voters = members.filter(({ role }) => role === 'voter');
   const majority = Math.floor(voters.length / 2) + 1;

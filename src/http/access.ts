@@ -7,11 +7,10 @@ import { HttpError } from './http-error.ts';
 
 const BEARER = /^bearer +(\S+)$/i;
 
-/** Rights of a request at the port. */
+/** What a request to the HTTP port is allowed to do. */
 export interface Rights {
-  /** Whether it may use everything: all databases, the node and its cluster. */
+  /** Whether the request may use everything: all databases, the node and its cluster. */
   readonly isWhole: boolean;
-  /** Whether it may only read. */
   readonly readOnly: boolean;
   opens(database: string): boolean;
 }
@@ -28,8 +27,8 @@ export class Access {
   readonly #names: readonly string[];
 
   /**
-   * `tokens`: undefined = nobody has to show one. `find`: looks among those of the cluster. `names`: of this port
-   * besides IP addresses; HOST, HOST:PORT or a URL.
+   * `tokens` are those that the node was started with; undefined = no token is required. `find` looks up a token that
+   * is stored in the cluster. `names` are this port's names besides IP addresses: HOST, HOST:PORT or a URL.
    */
   constructor(
     tokens: readonly string[] | undefined,
@@ -45,10 +44,10 @@ export class Access {
   async rightsOf(token: string | undefined): Promise<Rights> {
     const given = digest(token ?? '');
     let isOwn = false;
-    // In the same time for all that are wrong.
+    // Compare with every token in constant time, so that timing reveals nothing about them.
     for (const known of this.#digests ?? []) isOwn = timingSafeEqual(known, given) || isOwn;
     if (isOwn) return ALL_RIGHTS;
-    // Tokens count even if the port needs none, so that their rights can be tried out.
+    // Cluster tokens apply even if the port requires no token, so that users can test their rights.
     if (token !== undefined && isClusterToken(token)) {
       const found = await this.#find(token);
       if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {
@@ -62,7 +61,7 @@ export class Access {
     throw new HttpError(401, 'UNAUTHORIZED', message);
   }
 
-  /** Does the same, and throws HttpError unless the token opens a database, or for undefined the node itself. */
+  /** Like `rightsOf`, but throws HttpError unless the token grants `database` (undefined = the whole node). */
   async opening(token: string | undefined, database: string | undefined): Promise<Rights> {
     const rights = await this.rightsOf(token);
     requireRight(rights, database);
@@ -70,9 +69,9 @@ export class Access {
   }
 
   /**
-   * Throws HttpError for requests from a page of another site, sent by the browser of a user who can reach this port. A
-   * name that leads to this port does not prove that the page came from here, since the owner of the name can change
-   * where it leads.
+   * Throws HttpError for cross-site requests, sent by the browser of a user who can reach this port. A host name that
+   * resolves to this port does not prove that the page came from here, since the name's owner can change its address
+   * (DNS rebinding).
    */
   checkOrigin({ headers, socket }: IncomingMessage): void {
     const { origin, host = '' } = headers;
@@ -84,8 +83,8 @@ export class Access {
   }
 
   /**
-   * Throws HttpError if the request may come from a foreign page whose name now leads to this port. The browser then
-   * sends neither token nor `origin`. This check is for data that is read with GET.
+   * Throws HttpError if the request may come from a foreign page whose host name now resolves to this port (DNS
+   * rebinding). The browser then sends neither a token nor `origin`. This check protects data that is read with GET.
    */
   checkHost({ headers, socket }: IncomingMessage): void {
     const host = hostOf(headers.host ?? '');
@@ -94,15 +93,15 @@ export class Access {
     throw new HttpError(403, 'HOST_REFUSED', message);
   }
 
-  /** Whether no other site can have a page under this name that a browser takes for a page of this port. */
+  /** Whether this host name is safe from DNS rebinding: no other site can pass its page off as one of this port. */
   #isOwnName(host: string, socket: IncomingMessage['socket']): boolean {
-    // With TLS, the name must be in the certificate.
+    // Any name is safe if tokens are required, or with TLS, where the name must be in the certificate.
     if (this.#digests !== undefined || 'encrypted' in socket || isNumber(host)) return true;
     return this.#names.includes(host);
   }
 }
 
-/** Throws HttpError unless a database may be used, or for undefined the node itself. */
+/** Throws HttpError unless the rights cover `database` (undefined = the whole node). */
 export function requireRight(rights: Rights, database: string | undefined): void {
   if (database === undefined ? rights.isWhole : rights.opens(database)) return;
   const what = database === undefined ? 'what concerns the whole node' : `the database ${database}`;

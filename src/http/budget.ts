@@ -3,7 +3,7 @@ export interface Memory {
   left: number;
 }
 
-/** The part of that memory which one request and its answer use. */
+/** The part of the port's memory budget that one request and its answer use. */
 export class Share {
   readonly #memory: Memory;
   #bytes = 0;

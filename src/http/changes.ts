@@ -14,7 +14,7 @@ import { enterStream } from './places.ts';
 import type { Service } from './service.ts';
 
 const PATH = /^(?:\/([^/]+))?\/quorate\/changes$/;
-/** Pause in ms between two lines that keep the connection alive. They also show that a client has gone. */
+/** Interval of keep-alive lines, in ms. Writing them also reveals when a client has disconnected. */
 const ALIVE_MS = 15_000;
 
 const ROWS_WRITE =
@@ -22,7 +22,7 @@ const ROWS_WRITE =
 
 /** `GET /quorate/changes`: the changes of a database as server-sent events. */
 export function changesService(context: HttpContext): Service {
-  // All listeners of a database share one object, since they send common questions to the node.
+  // All listeners of a database share one `Database` object, so that they share its requests to the node.
   const open = new Map<string, { readonly database: Database; users: number }>();
   const listen = async (exchange: Exchange): Promise<void> => {
     const name = exchange.database;
@@ -60,7 +60,7 @@ async function tell(
   if (rows.length > 0 && exchange.rights.readOnly) {
     throw new HttpError(403, 'FORBIDDEN', ROWS_WRITE);
   }
-  // After a reconnection, the last event that the client received counts more than its original URL.
+  // After a reconnection, `Last-Event-ID` takes precedence over `after` in the original URL.
   const given = exchange.request.headers['last-event-id'] ?? searchParams.get('after');
   try {
     const newest = async () =>
@@ -76,7 +76,7 @@ async function tell(
     for (;;) {
       const next = await withSignsOfLife(exchange, context, changes.next());
       if (next.done === true) break;
-      // The token may have been taken back meanwhile.
+      // The token may have been revoked meanwhile.
       await context.access.rightsOf(exchange.token);
       await exchange.write(eventOf(next.value));
     }
@@ -85,7 +85,7 @@ async function tell(
     if (exchange.aborted) return;
     const isTold = error instanceof QuorateError || error instanceof HttpError;
     if (!isTold || !exchange.hasBegun) throw error;
-    // An end without a reason looks like a broken connection, after which clients ask for the same again.
+    // Send the reason. A stream that just ends looks like a broken connection, and clients would retry the request.
     const { code, message } = error;
     await exchange.write(`event: failure\ndata: ${JSON.stringify({ code, message })}\n\n`);
     exchange.end();
@@ -113,7 +113,7 @@ async function withSignsOfLife<T>(
   waiting: Promise<T>,
 ): Promise<T> {
   let timer = clock.after(ALIVE_MS, function tick() {
-    // The exchange gives up a client that does not read.
+    // Errors are ignored here, because the exchange itself disconnects a client that does not read.
     void exchange.write(':\n\n').catch(() => undefined);
     timer = clock.after(ALIVE_MS, tick);
   });

@@ -22,7 +22,7 @@ export interface HttpContext extends NodeAccess {
   readonly access: Access;
   readonly memory: Memory;
   readonly streams: Places;
-  /** The name for a URL without one. */
+  /** Name of the database for URLs that name none. */
   readonly defaultDatabase: string;
   /** Returns the database with a name from a URL; '' = the default. */
   database(name: string): Database;

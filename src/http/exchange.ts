@@ -37,7 +37,7 @@ export class Exchange {
     return tokenOf(this.request);
   }
 
-  /** True if the client has gone, or was given up. */
+  /** True if the client has disconnected, or the server has dropped it. */
   get aborted(): boolean {
     return this.#response.destroyed || this.#socket.destroyed;
   }
@@ -46,13 +46,13 @@ export class Exchange {
     return this.#response.headersSent;
   }
 
-  /** Calls `run` if the client goes before it has its answer, until the returned function is called. */
+  /** Calls `run` if the client disconnects before it has its answer. The returned function stops watching. */
   whenAborted(run: () => void): () => void {
     this.#response.once('close', run);
     return () => this.#response.off('close', run);
   }
 
-  /** Runs something whose signal is aborted at its end, and before that if the client goes. */
+  /** Calls `run` with a signal that is aborted when the client disconnects or `run` ends. */
   async whileWaiting<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const abort = new AbortController();
     const stopWatching = this.whenAborted(() => abort.abort());
@@ -87,7 +87,7 @@ export class Exchange {
     void this.#finish(content);
   }
 
-  /** Does not wait if one piece is enough. */
+  /** Sends the content in pieces and ends the response. Runs synchronously if there is only one piece. */
   async #finish(content: string | Uint8Array): Promise<void> {
     const pieces = piecesOf(content);
     for (const piece of pieces.slice(0, -1)) {
@@ -138,7 +138,7 @@ export class Exchange {
     this.#socket.destroy();
   }
 
-  /** Gives up a client that reads nothing for `messageMs`. */
+  /** Disconnects a client that reads nothing for `messageMs`. The returned function stops watching. */
   #watch(): () => void {
     const { clock, limits } = this.#context;
     const socket = this.#socket;

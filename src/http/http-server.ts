@@ -43,7 +43,7 @@ const STATUS_OF: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
 };
 
-/** Errors of the client itself. Tools repeat a request that was answered with 503. */
+/** Errors that are the client's fault. They get status 400, because tools retry a request after a 503. */
 const MISTAKES = new Set(['INVALID_ARGUMENT', 'NO_SUCH_TABLE']);
 
 type CreateTlsServer = typeof import('node:https').createServer;

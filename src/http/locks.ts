@@ -11,7 +11,7 @@ const READ_ONLY = 'the token only reads, and locks are rows of the database';
 
 type Answer = (database: Database, token: number, exchange: Exchange) => Promise<object>;
 
-/** By method; with a token for one that is held. */
+/** Handlers by HTTP method. The suffix "token" marks those whose URL has the token of a held lock. */
 const ANSWERS: Readonly<Record<string, Answer>> = {
   GET: async (database) => ({ locks: await heldLocks(database) }),
   POST: (database, _, exchange) => take(database, exchange),
@@ -48,7 +48,7 @@ async function take(database: Database, exchange: Exchange): Promise<object> {
   return await exchange.whileWaiting(async (signal) => {
     const leases = wholeDatabase(database).locks;
     const token = await leases.take(question.text('name'), { timeoutMs, signal, who });
-    // The client is gone, so nobody knows the token.
+    // Release the lock if the client has disconnected, since nobody else knows its token.
     if (exchange.aborted) await leases.release(token);
     return { token };
   });

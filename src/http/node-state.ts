@@ -3,8 +3,8 @@ import type { NodeAccess } from './context.ts';
 import type { Endpoint, Service } from './service.ts';
 
 /**
- * What the node says of itself. `/healthz`: the process answers. `/readyz`: this copy may replace an older one; for tools
- * that replace copies. `/serving`: it answers requests; for load balancers. Each returns the reason if the answer is no.
+ * Status endpoints. `/healthz`: the process answers. `/readyz`: this instance may replace an older one; for rolling
+ * deployments. `/serving`: it answers requests; for load balancers. Each returns the reason if the answer is no.
  * `/quorate/measurements`: measurements as JSON. `/metrics`: the same for Prometheus.
  */
 export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measurements'>): Service {

@@ -1,6 +1,6 @@
 /**
- * Size of a piece. Node reports a write only when all of it has been sent, so smaller pieces show that a slow client
- * makes progress.
+ * Large responses are written in pieces of this size. Node reports a write only when all of it has been sent, so small
+ * pieces show whether a slow client makes progress.
  */
 const PIECE_BYTES = 64 * 1024;
 

@@ -1,6 +1,6 @@
 import { QuorateError } from '../common/base/index.ts';
 
-/** Limits a number in all and for each address, so that one client cannot exclude all others. */
+/** Limits connections or streams, in total and per address, so that one client cannot lock out all others. */
 export class Places {
   readonly max: number;
   readonly #maxPerClient: number;
@@ -12,7 +12,7 @@ export class Places {
     this.#maxPerClient = maxPerClient;
   }
 
-  /** Returns false if there is no place. `leave` frees the place again. */
+  /** Counts one more for this client; `leave` undoes that. Returns false if a limit is reached. */
   enter(client: string): boolean {
     const here = this.#perClient.get(client) ?? 0;
     if (this.#taken >= this.max || here >= this.#maxPerClient) return false;
@@ -29,7 +29,7 @@ export class Places {
   }
 }
 
-/** Takes a place for a stream, and returns the function that frees it. Throws TOO_MANY_STREAMS. */
+/** Counts a stream against the limits, and returns the function that releases it. Throws TOO_MANY_STREAMS. */
 export function enterStream(streams: Places, client: string): () => void {
   if (streams.enter(client)) return () => streams.leave(client);
   const message = `too many streams are open: there are places for ${streams.max}, and one address may have half of them`;

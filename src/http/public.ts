@@ -1,2 +1,2 @@
-// What the package shows of this room.
+// The part of `src/http` that the package exports.
 export type { HttpOptions } from './options.ts';

@@ -2,10 +2,10 @@ import { type Rights, requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
-/** Maximum length of SQL, which is typed by people and never a dump. */
+/** Maximum length of a text field. The longest is SQL that a person types, never a dump. */
 const TEXT_MAX = 1024 * 1024;
 
-/** Data that was sent as a JSON object. Methods throw HttpError if a field has the wrong form. */
+/** The JSON object in a request's body. Methods throw HttpError if a field has the wrong form. */
 export class Question {
   readonly #fields: ReadonlyMap<string, unknown>;
   /** Rights of the person who views the page. */
@@ -16,7 +16,7 @@ export class Question {
     this.rights = rights;
   }
 
-  /** The database that is asked about, which the token must open. */
+  /** The database that the request names. Throws HttpError unless the token grants access to it. */
   get database(): string {
     const name = this.text('database');
     requireRight(this.rights, name);

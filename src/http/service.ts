@@ -1,13 +1,13 @@
 import type { Exchange } from './exchange.ts';
 
 export interface Endpoint {
-  /** What a token must open: all of the node, or the database as the URL names it. 'public': it needs no token. */
+  /** Access that the token must grant: the whole node, or the database in the URL. 'public' = no token needed. */
   readonly needs: 'public' | 'node' | { readonly database: string };
   answer(exchange: Exchange): Promise<void>;
 }
 
 /**
- * A part of the port's functions: returns the endpoint for a method and a path, or undefined if another service may
- * have it.
+ * A group of endpoints on the HTTP port. Returns the endpoint for a method and a path, or undefined if this service has
+ * none.
  */
 export type Service = (method: string, path: string) => Endpoint | undefined;

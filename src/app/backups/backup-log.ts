@@ -10,14 +10,14 @@ import type { BackupPlace } from './place.ts';
 
 const packAt = promisify(gzip);
 
-/** Pause between two reads of the log; a restore can select its moment this precisely. */
+/** Pause between two reads of the Raft log. This is also the precision of a point-in-time restore. */
 const READ_MS = 1_000;
-/** Maximum time between two writes: this much can be lost if all members fail at once. */
+/** Maximum time between two writes of the log. If all members fail at once, this much history can be lost. */
 const SHIP_MS = 5_000;
-/** A file is written again with new entries until it reaches this size, or the second one before compression. */
+/** A log file is rewritten with new entries until it has `FILE_BYTES`, or `FILE_PLAIN_BYTES` uncompressed. */
 const FILE_BYTES = 256 * 1024;
 const FILE_PLAIN_BYTES = 16 * 1024 * 1024;
-/** Compression takes longer than all other work here, so a sample must shrink by at least this fraction. */
+/** Data is compressed only if a sample shrinks by this fraction, because compression is the slowest step here. */
 const WORTH = 0.3;
 const SAMPLE_BYTES = 64 * 1024;
 /** Pause after a file could not be written. */
@@ -25,7 +25,7 @@ const RETRY_MS = 5_000;
 
 export type LogPlace = Pick<BackupPlace, 'write' | 'remove'>;
 
-/** See `CommittedLog.read` in the room `node`. */
+/** Reads committed log entries. See `readCommittedLog` in `src/core/node`. */
 export type ReadLog = (after: number | undefined) => Promise<LogPiece | undefined>;
 
 async function pack(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
@@ -37,7 +37,7 @@ async function pack(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
   return await packAt(bytes, { level: isWorth ? level : constants.Z_NO_COMPRESSION });
 }
 
-/** A file that grows: it is written again under a longer name until it is full. */
+/** A log file that is rewritten with more entries, each time under a new name, until it is full. */
 class GrowingFile {
   readonly first: number;
   readonly #parts: Uint8Array[] = [];
@@ -45,7 +45,7 @@ class GrowingFile {
   #plainBytes = 0;
   last = 0;
   time = 0;
-  /** Name under which its beginning is already stored. */
+  /** Name under which the previous, shorter version of this file is stored. */
   writtenAs: string | undefined;
 
   constructor(first: number) {
@@ -56,7 +56,7 @@ class GrowingFile {
     return this.#bytes >= FILE_BYTES || this.isLarge;
   }
 
-  /** True if going on with this file would take too much memory. */
+  /** True if adding more entries to this file would take too much memory. */
   get isLarge(): boolean {
     return this.#plainBytes >= FILE_PLAIN_BYTES;
   }
@@ -70,15 +70,15 @@ class GrowingFile {
     this.time = time;
   }
 
-  /** Compressed parts one after another are also a valid compressed file. */
+  /** Concatenated gzip parts form a valid gzip file. */
   content(): Uint8Array<ArrayBuffer> {
     return Buffer.concat(this.#parts);
   }
 }
 
 /**
- * Writes the log of the cluster beside a backup. It reads no further while earlier entries wait to be written. So its
- * memory is limited, and entries for a slow place wait in the log of this node.
+ * Copies the cluster's Raft log into the folder of a backup. Reading pauses while earlier entries wait to be written.
+ * This limits memory use: if the backup place is slow, the entries wait in this node's Raft log.
  */
 export class BackupLog {
   readonly #read: ReadLog;
@@ -94,15 +94,15 @@ export class BackupLog {
   /** Names of the newest files. The last file may exist a moment before `shipped` counts it. */
   #names: readonly string[] = [];
   #shippedAt = Number.NEGATIVE_INFINITY;
-  /** True if nothing can be removed from the place. Then no file is written again, so that no entry is stored twice. */
+  /** True if the backup place refuses deletes. Files are then never rewritten, so no entry is stored twice. */
   #isAllKept = false;
-  /** The last entry in a stored file. Only this class changes this field and the next ones. */
+  /** Index of the last entry in a stored file. Only this class changes this field and the fields below. */
   shipped: number;
-  /** Folder of the backup that the log is written beside. */
+  /** Folder of the backup that receives the log files. */
   folder = '';
   /** Everything committed before this moment is in a file, in ms since 1970; 0 = not known yet. */
   currentTo = 0;
-  /** Reason why the log does not go on; '' = it does. */
+  /** Reason why the log cannot be written; '' = no problem. */
   problem = '';
   /** Time of the last progress, by `systemClock`. */
   wellAt = systemClock.now();
@@ -116,15 +116,15 @@ export class BackupLog {
     this.shipped = after;
   }
 
-  /** Whether another member also writes this log and is at least as far, by the end of the log in the place. */
+  /** Whether the last stored log file shows that another member also writes this log and is at least as far. */
   isSurpassed({ last, name }: LogEnd): boolean {
     if (name === '' || this.#names.includes(name)) return false;
     return last > this.shipped || (last === this.shipped && this.#names.length > 0);
   }
 
   /**
-   * Starts writing files into a folder. With `isStaged`, nobody needs the files before the next call, so only full ones
-   * are written.
+   * Starts writing log files into a folder. `isStaged` means that the backup is not published yet: only full files are
+   * written, because nobody needs the files before the next `start`.
    */
   start(place: LogPlace, folder: string, isStaged = false): void {
     this.#place = place;
@@ -140,7 +140,7 @@ export class BackupLog {
     await this.#turning;
   }
 
-  /** Writes new entries if that takes no longer than `withinMs`, and ends. */
+  /** Writes the remaining entries and stops. Gives up on them after `withinMs`. */
   async finish(withinMs: number): Promise<void> {
     this.#ending.abort();
     const timer = setTimeout(() => this.#abort.abort(), withinMs);
@@ -187,7 +187,7 @@ export class BackupLog {
         this.#file ??= new GrowingFile(this.#last + 1);
         await this.#file.add(piece);
         this.#last = piece.last;
-        // A member that lags behind writes only full files, so that there are few.
+        // While this member is catching up it writes only large files, to keep the number of files low.
         if (this.#file.isLarge || (this.#file.isFull && piece.isAll)) await this.#ship(signal);
       }
       if (piece.isAll) return piece.time;

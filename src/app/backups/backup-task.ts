@@ -28,19 +28,19 @@ import { removeOld } from './retention.ts';
 import { isSealed } from './sealed-files.ts';
 
 const KEEP = 24;
-/** Pause between two looks. It limits how late a changed clock, or a new role of the node, is noticed. */
+/** Pause between two checks for a due backup. Limits how late a clock change or a new node role is noticed. */
 const LOOK_MS = 10_000;
-/** Pause between two reports, and the silence after which another member takes over the backup. */
+/** Interval of the heartbeats on a backup claim. After `STALE_MS` without one, another member takes over. */
 const REPORT_MS = 5_000;
 const STALE_MS = 45_000;
 /** Pause between a failure and the next attempt of the same node. It doubles with each failure. */
 const RETRY_MS = 60_000;
 const RETRY_MS_MAX = 600_000;
-/** Minimum time between an extra backup and the backup before it. */
+/** Minimum time between the previous backup and an extra one, which is made when the backup log is lost. */
 const BESIDES_MS = 600_000;
 /**
- * Waiting time before a member claims a backup. The leader gives way to the others, and all give way to the member that
- * made the last backup.
+ * Unit of the delay before a member claims a backup. The leader waits longer than the other members, and the member
+ * that made the last backup waits least.
  */
 const COURTESY_MS = 1_000;
 /** Time limit for releasing the claim when the node closes. */
@@ -49,11 +49,11 @@ const FAREWELL_MS = 1_000;
 const PAUSE_MS = 1_000;
 /** Time limit for asking another member for its status. */
 const ANSWER_MS = 5_000;
-/** A backup is late if it comes this long after two periods since the last one. */
+/** A backup is reported as late once two periods plus this time have passed since the last backup. */
 const LATE_MS = 600_000;
-/** A closing node waits this long for a place that does not answer. */
+/** A closing node waits at most this long for a backup place that does not answer. */
 const CLOSE_MS = 5_000;
-/** A larger difference between two clocks causes a warning. */
+/** A warning is logged if this node's clock differs from the leader's by more than this. */
 const CLOCK_MS = 5_000;
 const MEGABYTE = 1024 * 1024;
 const NOBODY =
@@ -66,7 +66,7 @@ export interface BackupTaskOptions extends BackupParts {
   readonly log: Logger;
 }
 
-/** Makes the scheduled backups of a cluster, in turn with the other members that have the same task. */
+/** Makes the scheduled backups of a cluster. Several members may run this task; one of them makes each backup. */
 export class BackupTask {
   readonly #options: BackupTaskOptions;
   readonly #claims: Claims;
@@ -83,18 +83,18 @@ export class BackupTask {
   /** Time since which this member knows databases and could save them. */
   #ableSince: number | undefined;
   #failures = 0;
-  /** Last failure, without its time. */
+  /** Message of the last failure, without the timestamps. */
   #failure = '';
   #isClockOff = false;
-  /** Mount point of the place's disk at this member's last look. */
+  /** Mount point of the disk with the backups when this member last checked. */
   #mountedAt: string | undefined;
   /** Problem with the mount point; '' = none. */
   #missingMount = '';
-  /** Time since which this member, which cannot make backups, has known of no other member that does. */
+  /** On a spare, which cannot make backups: the time since which no other member is known to make them. */
   #idleSince: number | undefined;
   /** Newest period with a finished backup. */
   #donePeriod = 0;
-  /** Another member that makes a backup, and the time of its last new report. */
+  /** The claim of another member that is making a backup, and when its heartbeat last advanced. */
   #seen: { readonly claim: Claim; readonly since: number } | undefined;
 
   constructor(options: BackupTaskOptions) {
@@ -109,7 +109,7 @@ export class BackupTask {
     this.#running = this.#run();
   }
 
-  /** Stops the backup that is being made. Nothing is left of it, and another member may start at once. */
+  /** Aborts a running backup and removes its files. Another member may then start that backup at once. */
   async close(): Promise<void> {
     this.#abort.abort(new QuorateError('CLOSED', 'the node is being closed'));
     clearInterval(this.#reporting);
@@ -125,19 +125,19 @@ export class BackupTask {
       try {
         pauseMs = await this.#look(signal);
       } catch (error) {
-        // Without a leader, the member that makes the backup could not report either, so its time starts again.
+        // Without a leader, the claim's holder could not send heartbeats either, so its timeout restarts.
         this.#seen = undefined;
         if (!signal.aborted) this.#failed(error, pauseMs);
       }
-      // If the place does not answer, the member that writes there reports it.
+      // Errors are ignored: if the backup place does not answer, the member that writes the log reports that.
       await this.#lookAtLog(signal).catch(() => undefined);
       await delay(pauseMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
   /**
-   * Makes the backup of this period if it is missing and no other member makes it. Resolves to the pause before the
-   * next look.
+   * Makes the backup of the current period if it is missing and no other member is making it. Resolves to the pause
+   * before the next check, in ms.
    */
   async #look(signal: AbortSignal): Promise<number> {
     const isLogLost = this.#log?.isLost === true;
@@ -186,7 +186,7 @@ export class BackupTask {
     return isMade ? this.#untilNext() : this.#restMs;
   }
 
-  /** Checks for a spare, which has no data, that another member makes the backups, and reports if none does. */
+  /** Runs on a spare, which has no data. Checks that another member makes the backups, and warns if none does. */
   async #lookAtOthers({ leader }: NodeStatus, signal: AbortSignal): Promise<void> {
     // C nodes do not report their databases.
     const leaders = await this.#statusOf(leader?.address);
@@ -200,9 +200,9 @@ export class BackupTask {
     this.#tell(name, problem);
   }
 
-  /** Compares this clock with the leader's. A restore to a moment uses the times of the member that writes the log. */
+  /** Warns if this clock differs from the leader's: point-in-time restores rely on the log writer's clock. */
   #compareClocks(askedAt: number, leaders: number): void {
-    // The leader answered at some time between the question and now.
+    // The leader read its clock at some time between `askedAt` and now.
     const aheadMs = Math.max(0, askedAt - leaders) + Math.min(0, Date.now() - leaders);
     const isOff = Math.abs(aheadMs) > CLOCK_MS;
     if (isOff && !this.#isClockOff) {
@@ -292,7 +292,7 @@ export class BackupTask {
     if (last !== undefined) {
       await this.#log?.complete(last.name, made.index, closing).catch(() => undefined);
     }
-    // No other member writes to the place while this node holds the claim.
+    // Removing old backups is safe: no other member writes to the backup place while this node holds the claim.
     const problem = await this.#removeOld(made, closing);
     await untilAnswered(() => this.#claims.done(period, name), closing).catch(() => undefined);
     this.#making = undefined;
@@ -310,8 +310,8 @@ export class BackupTask {
   }
 
   /**
-   * Checks that the disk of the place is mounted. Without the disk its directory looks like a new place, and backups
-   * would fill the disk below it. Returns '' if all is well.
+   * Checks that the disk for backups is mounted. An unmounted directory looks like a new, empty backup place, and
+   * backups would fill the disk that holds the mount point. Returns the problem, or '' if there is none.
    */
   async #lookForMount(last: LastBackup | undefined, signal: AbortSignal): Promise<string> {
     const { place } = this.#options;
@@ -319,7 +319,7 @@ export class BackupTask {
     const point = await place.mount();
     const before = this.#mountedAt ?? (await this.#claims.mountOf(place.url, signal)) ?? point;
     const isGone = before.length > point.length && before.startsWith(point);
-    // If the old backups are there too, somebody has moved them, and new ones belong there as well.
+    // If the last backup is on the new disk, the backups were moved on purpose, and new ones belong there too.
     const isMoved = isGone && last !== undefined && (await place.folder(last.name, signal));
     if (isGone && !isMoved) {
       return `no disk is mounted at ${before}, as there was for earlier backups: mount it. To keep backups on this disk from now on, copy the newest one there, or name another directory`;
@@ -329,7 +329,7 @@ export class BackupTask {
     return '';
   }
 
-  /** Returns the problem with the older backups, or ''. The new backup is valid in any case. */
+  /** Removes old backups. Returns a problem with them, or ''. The new backup is valid in either case. */
   async #removeOld(made: Manifest, closing: AbortSignal): Promise<string> {
     const { place, schedule, log } = this.#options;
     let problem = '';
@@ -343,7 +343,7 @@ export class BackupTask {
     return problem;
   }
 
-  /** Finds a finished backup of this period that no member could record. */
+  /** Finds a backup of this period that was finished but never recorded as done in the claims database. */
   async #find(period: number, cluster: string, signal: AbortSignal): Promise<Manifest | undefined> {
     const { place } = this.#options;
     for (const folder of await place.folders(signal).catch(() => [])) {
@@ -357,12 +357,12 @@ export class BackupTask {
     return undefined;
   }
 
-  /** Reports how far this node is: to its own status, and to the other members while it makes a backup. */
+  /** Updates this node's status and, while it makes a backup, sends a heartbeat on its claim. */
   async #reportAll(): Promise<void> {
     this.#tellAll();
     const making = this.#making;
     if (making === undefined) return;
-    // Without a leader, no other member can take over either.
+    // A failed heartbeat keeps the claim: without a leader, no other member can take over either.
     const isOurs = await this.#claims.beat(making.period).catch(() => true);
     if (!isOurs) making.lost.abort(overtaken());
   }
@@ -379,7 +379,7 @@ export class BackupTask {
       this.#options.log('warn', `${problem}. Next attempt in ${Math.round(pauseMs / 1_000)} s`);
     }
     this.#failure = problem;
-    // The message gives its time, since somebody may read it after the cause is solved.
+    // The message includes the time of the failure, because it may be read after the cause was fixed.
     const [failedAt, nextAt] = [0, pauseMs].map((ms) => new Date(Date.now() + ms).toISOString());
     this.#tell(last, `${problem}. That was at ${failedAt}; the next attempt follows at ${nextAt}`);
   }
@@ -390,8 +390,8 @@ export class BackupTask {
   }
 
   /**
-   * Reports a late backup. A place that does not answer causes no failure: the member with the claim waits, and so do
-   * the others. '' = the newest backup is young enough.
+   * Message for an overdue backup; '' = the newest backup is recent enough. A backup place that hangs causes no error
+   * that could be reported: the member with the claim just waits, and so do the others.
    */
   get #lateness(): string {
     const { place, schedule } = this.#options;
@@ -401,7 +401,7 @@ export class BackupTask {
     return `no backup was finished for more than two periods: check whether ${place.url} answers and is fast enough`;
   }
 
-  /** Reports the state of backups and log together. */
+  /** Publishes the state of the backups and of the backup log in this node's status. */
   #tellAll(): void {
     const { last, problem: failure } = this.#report;
     const problem = failure || this.#lateness;

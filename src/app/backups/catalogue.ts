@@ -19,23 +19,23 @@ import { S3_URL } from './s3-options.ts';
 /** Number of manifests that are read at the same time. */
 const AT_ONCE = 16;
 
-/** Maximum number of skipped folders that are named. A bucket may contain any number of them. */
+/** Maximum number of skipped folders that a message names. A bucket may contain any number of them. */
 const SKIPPED_MAX = 10;
 
-/** A folder of a backup, in the form that a person who restores it sees. */
+/** A backup folder, as it is listed for a user who wants to restore. */
 export interface ListedBackup {
   readonly name: string;
-  /** Last moment in its log, in ms since 1970; undefined = no log. */
+  /** Last moment that the backup's log covers, in ms since 1970; undefined = no log. */
   readonly loggedTo?: number | undefined;
   readonly manifest?: Manifest;
-  /** Reason why it cannot be restored; undefined = it can. */
+  /** Reason why the backup cannot be restored; undefined = it can. */
   readonly problem: string | undefined;
 }
 
-/** The backup selected for a restore. By the names of its files it is complete. */
+/** The backup selected for a restore. It is complete as far as its file names show. */
 export interface ChosenBackup {
   readonly name: string;
-  /** Backups of the same cluster before and after it. */
+  /** The previous and the next backup of the same cluster. */
   readonly previous: string | undefined;
   readonly next: BackupName | undefined;
   /** Newest backup of another cluster, which may be a predecessor of this cluster or be there by mistake. */
@@ -51,15 +51,15 @@ interface Named extends BackupName {
 /** Source of a restore: a place with all its backups, or one backup that the user has named. */
 export interface BackupSource {
   readonly place: BackupPlace;
-  /** The source in the user's words, for messages. */
+  /** The source as the user wrote it, for messages. */
   readonly from: string;
   /** True if the user has named one backup. */
   readonly isOne: boolean;
-  /** With a moment (`at`), returns all backups of the cluster that made the named backup. */
+  /** Lists the folders. If the user named one backup: only that one or, with `at`, all backups of its cluster. */
   folders(signal: AbortSignal | undefined, at?: number): Promise<readonly BackupFolder[]>;
 }
 
-/** Opens the value of `--backup-to`, or one of the backups in it. Throws OPTIONS. */
+/** Opens a backup place (the value of `--backup-to`), or a single backup in it. Throws OPTIONS. */
 export async function openSource(
   from: string,
   s3: S3Options | undefined,
@@ -159,7 +159,7 @@ export function chooseBackup(
   const series = all
     .map((backups) => backups.filter(({ time }) => time <= at))
     .filter((backups) => backups.length > 0);
-  // A restored cluster begins where its predecessor ended.
+  // Order the clusters by their first backup: a restored cluster's backups follow those of its predecessor.
   series.sort(([one], [other]) => one.time - other.time);
   const newest = series.at(-1);
   const chosen = newest?.at(-1);
@@ -185,8 +185,8 @@ export function chooseBackup(
 }
 
 /**
- * Returns the argument of the command line that restores a moment, or the end of this backup's log. The backup's path
- * alone would leave the log out.
+ * Returns the command-line arguments that restore this backup to `at`, or to the end of its log. With the backup's path
+ * alone, a restore would not apply the log.
  */
 export function withItsLog(
   from: string,
@@ -200,7 +200,7 @@ export function withItsLog(
   return `--at ${new Date(Math.min(at, end)).toISOString()} ${path}`;
 }
 
-/** Leaves out backups whose time contradicts later ones, since their real time is not known. */
+/** Leaves out backups whose timestamps contradict those of later backups, since their real time is unknown. */
 function withRightClocks(backups: readonly Named[]): Named[] {
   const isRight = steadyTimes(backups.map(({ time }) => time));
   const last = isRight.lastIndexOf(true);

@@ -11,7 +11,7 @@ import { messageOf } from '../error-code.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
 import type { CheckedFile, CheckThreadData } from './check-files.ts';
 
-// Reads the files of a backup from the first to the last byte, with low priority.
+// Worker thread that hashes and checks the files of a backup. It runs with low priority.
 
 /** One buffer for all files: there may be thousands of small ones. */
 const chunk = new Uint8Array(256 * PAGE_SIZE_BYTES);
@@ -43,7 +43,7 @@ function pagesOf(file: StoredFile): PageSource {
   };
 }
 
-/** One engine for all sound files, since each engine takes megabytes of memory. */
+/** One engine is reused until a check throws, since each engine takes megabytes of memory. */
 let shared: Engine | undefined;
 
 /** Returns the first problem that SQLite finds in a file, or undefined. */
@@ -66,7 +66,7 @@ function problemOf(path: string): string | undefined {
   }
 }
 
-/** Hashes a file as it is, encrypted or not. */
+/** Hashes the stored bytes of a file, without decrypting them. */
 function hashOf(path: string): Pick<CheckedFile, 'bytes' | 'sha256'> {
   const file = openSync(path, 'r');
   try {

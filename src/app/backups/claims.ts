@@ -7,7 +7,7 @@ import { NOW_MS } from '../../common/sql/index.ts';
  */
 export const CLAIMS_DATABASE = '_quorate-backups';
 const CALL_MS = 10_000;
-/** Number of newest entries that are kept. They are counted by order, not by time, because a clock may have jumped. */
+/** Number of rows kept in the table `backup`. Rows are pruned by order, not by age, because clocks can jump. */
 const KEPT = 1_000;
 
 /** Creates the tables, if missing, and the name of the cluster. */
@@ -27,16 +27,16 @@ const TABLES = [
   'create table if not exists mount (node text primary key, place text not null, point text not null)',
   'insert or ignore into cluster values (1, lower(hex(randomblob(5))))',
 ];
-/** Frees periods in the future, which a clock that ran ahead has marked as done. Their backups stay recorded. */
+/** Frees future periods that were marked as done while a clock ran ahead. Their backups stay recorded. */
 const FREE = `update backup set period_ms = -number where state = 'done' and period_ms > ${NOW_MS}`;
 /**
- * Claims that do not block this node: its own from before a restart, and a claim that has had no new report, as seen in
- * ?4 and ?5.
+ * Matches claims that do not block this node: its own claim from before a restart, and a stale claim, whose node (?4)
+ * is still at the heartbeat count ?5.
  */
 const IS_FREE = '(node = ?2 or (node = ?4 and beat = ?5))';
 /**
- * Takes a period that is free or whose backup failed, but not while a backup of another period is being made, since
- * that may take longer than a period. `why` remains in the column `problem` after success.
+ * Claims a period that is free or whose backup failed. Does nothing while a backup of another period is running, which
+ * happens if a backup takes longer than a period. `why` stays in the column `problem` after success.
  */
 const take = (why: string, condition: string): string => `
   insert into backup (period_ms, node, address, beat, state, problem)
@@ -56,11 +56,11 @@ const TAKE_BESIDES = take(
     select count(*) from (select problem from backup where state = 'done' order by number desc limit ?7) where problem <> ''
   ) < max(1, ?7 / 4)`,
 );
-/** Marks the claim of an overtaken member as failed, so that the member notices. */
+/** After a takeover, marks the previous holder's claim as failed, so that this holder notices. */
 const OVERTAKE = `
   update backup set state = 'failed', problem = 'taken over' where state = 'running' and period_ms <> ?1
   and exists (select 1 from backup where period_ms = ?1 and node = ?2 and state = 'running')`;
-/** Returns the claim that blocks this node, if the node has not got the period. */
+/** Selects the claim for the period or, if there is none, a running claim that blocks this node. */
 const CLAIM = `
   select node, address, beat, state from backup
   order by period_ms = ?1 desc, state = 'running' desc, number desc limit 1`;
@@ -69,7 +69,7 @@ const PRUNE = `delete from backup where number <= (select max(number) from backu
 
 /** Claim for the backup of a period, or for another backup that must end first. */
 export interface Claim {
-  /** Id of the member that makes or made it. */
+  /** Id of the member that makes or made the backup. */
   readonly node: string;
   readonly address: string;
   /** Counter that grows while the backup is being made. */
@@ -80,7 +80,7 @@ export interface Claim {
 /** The newest finished backup of any member. */
 export interface LastBackup {
   readonly name: string;
-  /** Id of the member that has made it, and its address then. */
+  /** Id of the member that made the backup, and its address at that time. */
   readonly node: string;
   readonly address: string;
   readonly period: number;
@@ -90,10 +90,10 @@ export interface Taken {
   /** Whether this node is to make the backup now. */
   readonly isOurs: boolean;
   readonly claim: Claim;
-  /** Name of the cluster in the names of its backups. */
+  /** The cluster's name, as used in backup names. */
   readonly cluster: string;
   readonly last: LastBackup | undefined;
-  /** Position of this claim in the log; 0 if the leader cannot tell. */
+  /** Log index of this claim; 0 if the leader does not report indexes. */
   readonly index: number;
 }
 
@@ -131,8 +131,8 @@ export class Claims {
   }
 
   /**
-   * Claims a period for this member if it is free. `stale` is the claim of another member that has not reported for a
-   * long time; it does not block this member. `besides` belongs to the period of an extra backup: the name of the newest
+   * Claims a period for this member if it is free. `stale` is another member's claim that has had no heartbeat for a
+   * long time; it does not block this member. `besides` is given only for an extra backup: the name of the newest
    * backup, and the number of backups that are kept.
    */
   async take(
@@ -175,7 +175,7 @@ export class Claims {
     return lastOf(results[TABLES.length]);
   }
 
-  /** Returns the last value of `noteMount`; undefined if it was for another place. */
+  /** Returns the mount point that `noteMount` last stored for this node; undefined if none is stored for `place`. */
   async mountOf(place: string, signal: AbortSignal): Promise<string | undefined> {
     const sql = 'select point from mount where node = ? and place = ?';
     const [{ rows }] = await this.#batch([[sql, [this.#node, place]]], signal);
@@ -201,8 +201,8 @@ export class Claims {
   }
 
   /**
-   * Even reads are sent as writes. This member might answer a read itself, with its own clock, and a C leader cannot
-   * tell it how new its data must be.
+   * Sends even reads as writes, so that the leader runs them. Otherwise this member might answer a read with its own
+   * clock, or from stale data, because a C dqlite leader cannot give it a read index.
    */
   #batch(statements: readonly BatchStatement[], signal: AbortSignal): Promise<ResultSet[]> {
     return this.#database.batch(statements, 'write', { timeoutMs: CALL_MS, signal });
@@ -223,7 +223,7 @@ export class Claims {
   }
 }
 
-/** Returns the period of the extra backup that follows a lost log. All members compute the same value. */
+/** Returns the period of the extra backup that is made when the log is lost. All members compute the same value. */
 export function besidesPeriod({ period }: LastBackup): number {
   return period + 1;
 }

@@ -12,7 +12,7 @@ import { sealed } from './sealed-files.ts';
 
 const STAGED = '.partial';
 const GIGABYTE = 1024 ** 3;
-/** Space that the log leaves free on a disk, which may be a node's own: this size, or this part of a smaller disk. */
+/** Log files leave this much space free, or `FREE_PART` of a smaller disk, since a node may use the same disk. */
 const FREE_BYTES = 10 * GIGABYTE;
 const FREE_PART = 0.1;
 
@@ -44,8 +44,8 @@ export class DirectoryPlace implements BackupPlace {
   async folders(): Promise<readonly BackupFolder[]> {
     return await this.#run('read', async () => {
       const folders: BackupFolder[] = [];
-      // Folders are read one at a time. Each call to a storage server that does not answer blocks one of four threads,
-      // which also write the log of this node.
+      // Folders are read one at a time. Each call to a hanging storage server blocks one of the four threads of libuv's
+      // pool, which also writes this node's Raft log.
       for (const entry of await fs.readdir(this.url, { withFileTypes: true })) {
         if (!entry.isDirectory()) continue;
         // Folders of other programs may have any number of files, so they are not read.
@@ -77,7 +77,7 @@ export class DirectoryPlace implements BackupPlace {
   async #folder(name: string, isLogOnly = false): Promise<BackupFolder> {
     const files = new Map<string, number>();
     let isForbidden = false;
-    // Another member may be removing this folder. A folder that this user may not read does not hide the others.
+    // Ignore folders that another member is removing or this user may not read, so the others are still listed.
     const pass = (error: unknown): undefined => {
       if (!['EACCES', 'EPERM'].includes(codeOf(error))) return ignore('ENOENT')(error);
       isForbidden = true;
@@ -93,7 +93,7 @@ export class DirectoryPlace implements BackupPlace {
       if (isLogOnly) continue;
       // A file that has disappeared meanwhile, such as a journal of SQLite, is ignored.
       const info = await fs.stat(join(path, file)).catch(pass);
-      // Storage servers put folders of their own into every folder.
+      // Only files count, because storage servers put subfolders of their own into every folder.
       if (info?.isFile() === true) files.set(file, info.size);
     }
     return { name, files, isForbidden };
@@ -139,7 +139,7 @@ export class DirectoryPlace implements BackupPlace {
     await this.#run('written', async () => {
       await confirm();
       await syncDirectory(staged);
-      // This fails if a folder with files has this name.
+      // The rename fails if a non-empty folder already has this name.
       await fs.rename(staged, join(this.url, name));
       await syncDirectory(this.url);
     });
@@ -187,7 +187,7 @@ const CURES: Readonly<Record<string, string>> = {
   EROFS: 'its disk can only be read; mount it so that it can be written, or name another directory',
 };
 
-/** Whether a file of the log may be written to a disk. */
+/** Whether a disk still has enough free space after a log file of `bytes` is written to it. */
 export function leavesRoom(
   { blocks, bavail, bsize }: Pick<StatsFs, 'blocks' | 'bavail' | 'bsize'>,
   bytes: number,
@@ -215,7 +215,7 @@ async function writeLogFile(directory: string, name: string, bytes: Uint8Array):
   await syncDirectory(directory);
 }
 
-/** Writes a new file. Its content is durable when this resolves, and its name when the directory was synced. */
+/** Writes a new file and syncs its content. Its name is durable only after the caller syncs the directory. */
 export async function writeDurable(path: string, content: string | Uint8Array): Promise<void> {
   const file = await fs.open(path, 'wx', 0o600);
   try {
@@ -233,7 +233,7 @@ async function syncDirectory(path: string): Promise<void> {
   try {
     await directory.sync();
   } catch (error) {
-    // Some network file systems do this by themselves and refuse the call.
+    // Some network file systems sync directories by themselves and refuse the call.
     ignore('EINVAL', 'ENOTSUP')(error);
   } finally {
     await directory.close();

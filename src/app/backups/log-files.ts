@@ -11,11 +11,11 @@ export interface LogFile {
   /** Numbers of its first and last entry. */
   readonly first: number;
   readonly last: number;
-  /** All its entries were committed before this moment, in ms since 1970. */
+  /** All entries in the file were committed before this moment, in ms since 1970. */
   readonly time: number;
 }
 
-/** Last entry and name of the last file beside a backup. Without a file: the entry before the log, and ''. */
+/** Last entry and name of a backup's last log file. If there is no file: the entry before the log, and ''. */
 export type LogEnd = Pick<LogFile, 'last' | 'name'>;
 
 const NAME = /^log-(\d{1,15})-(\d{1,15})-(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d\.\d{3}Z)\.gz$/;
@@ -25,12 +25,12 @@ export function logFileName({ first, last, time }: Omit<LogFile, 'folder' | 'nam
   return `log-${first}-${last}-${moment}.gz`;
 }
 
-/** Whether a file belongs to the log. Interrupted files count, too. */
+/** Whether a file belongs to the backup log. Partly written files count, too. */
 export function isLogFile(name: string): boolean {
   return parseLogFileName('', name.replace(/\.[0-9a-f]{8}\.partial$/, '')) !== undefined;
 }
 
-/** Returns undefined for other files. */
+/** Returns undefined if this is not the name of a log file. */
 export function parseLogFileName(folder: string, name: string): LogFile | undefined {
   const [, first, last, day, hour, minute, second] = NAME.exec(name) ?? [];
   const time = Date.parse(`${day}${hour}:${minute}:${second}`);
@@ -69,7 +69,7 @@ export function logFilesIn({ name, files }: BackupFolder): readonly LogFile[] {
 
 /** The log since a backup. */
 export interface StoredLog {
-  /** Files that follow each other from the beginning of the log. */
+  /** Files that cover the log from its beginning without a gap, in order. */
   readonly chain: readonly LogFile[];
   /** True if there are later files after a gap. */
   readonly hasGap: boolean;
@@ -84,12 +84,12 @@ export function logOf(folders: readonly BackupFolder[], { logAfter }: Manifest):
 }
 
 /**
- * Finds out which of these times, in the order of the log, come from a correct clock: the longest sequence that never
- * falls. So a clock that was wrong for a while is recognised by the times before and after. If two sequences have the
- * same length, the one with later times counts, so that a restore rather contains too little than too much.
+ * Marks which timestamps, given in log order, come from a correct clock: those of the longest non-decreasing
+ * subsequence. This exposes a clock that was wrong for a while. Of two equally long subsequences, the one with later
+ * times wins, so that a restore contains too little rather than too much.
  */
 export function steadyTimes(times: readonly number[]): readonly boolean[] {
-  /** For each length of a sequence, counted from the end: the start of the one that begins latest. */
+  /** `begins[n]` is the start index of the subsequence of length n + 1 that begins with the latest time. */
   const begins: number[] = [];
   const next = times.map(() => -1);
   for (let i = times.length - 1; i >= 0; i--) {

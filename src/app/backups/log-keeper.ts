@@ -9,25 +9,25 @@ import { MANIFEST, type Manifest } from './manifest.ts';
 import { type BackupPlace, readManifest } from './place.ts';
 
 /**
- * Minimum time between two looks of a member at the log. The member takes over if entries that it had applied at the
- * first look are still missing at the second.
+ * Minimum time between two checks of the backup log by a member. The member takes over writing if entries that it had
+ * applied at the first check are still missing at the second.
  */
 const WATCH_MS = 9_000;
 /** Time limit for writing new entries when a log ends. */
 const FINISH_MS = 2_000;
-/** A place that does not answer for less than this is not reported as a problem, since new entries wait. */
+/** A backup place is reported only after it has been silent this long. Until then, new entries just wait. */
 const PATIENCE_MS = 30_000;
-/** Time in which a member that was stopped may return and go on with its log. */
+/** Time that the member that made a backup gets to come back and continue its log, before the log counts as lost. */
 const MAKER_MS = 120_000;
 
 export interface LogKeeperOptions {
   readonly place: BackupPlace;
   readonly readLog: ReadLog;
-  /** Whether the member that made the newest backup writes its log, perhaps to a place of its own. */
+  /** Whether the member that made the newest backup is writing the log, perhaps to a separate backup place. */
   isWrittenElsewhere(): Promise<boolean>;
 }
 
-/** 'missing' = the backup is not in the place; 'unwanted' = it has no log. */
+/** 'missing' = the backup is not in the backup place; 'unwanted' = the backup was made without a log. */
 type FoundEnd = LogEnd | 'missing' | 'unwanted';
 
 interface SeenLog {
@@ -37,8 +37,8 @@ interface SeenLog {
 }
 
 /**
- * Keeps the log beside the newest backup going. The member that made the backup writes the log; another member takes
- * over if the files end before entries that it has applied itself. If two members write for a while, that does no harm.
+ * Makes sure that some member keeps writing the log of the newest backup. The member that made the backup writes it.
+ * Another member takes over if the files lack entries that it has applied. Two writers for a while do no harm.
  */
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
@@ -60,7 +60,7 @@ export class LogKeeper {
     return this.#current?.currentTo || undefined;
   }
 
-  /** True if the log beside the newest backup cannot go on. Only a new backup lets later moments be restored. */
+  /** True if the newest backup's log cannot be continued. Later moments can be restored only after a new backup. */
   get isLost(): boolean {
     return this.#standstill !== undefined && systemClock.now() >= this.#standstill.until;
   }
@@ -75,7 +75,7 @@ export class LogKeeper {
     return standsStill(log.folder, log.problem || `${this.#options.place.url} does not answer`);
   }
 
-  /** Starts the log of a backup that is put together in a directory. Resolves to the last entry before the log. */
+  /** Starts the log of a backup in its staging directory. Resolves to the index of the last entry before the log. */
   async begin(staged: string, signal: AbortSignal): Promise<number> {
     await this.drop();
     const { place, readLog } = this.#options;
@@ -86,7 +86,7 @@ export class LogKeeper {
     return after;
   }
 
-  /** Stops writing to that directory, which is about to be renamed. */
+  /** Stops writing to the staging directory, which is about to be renamed. */
   async settle(): Promise<void> {
     await this.#next?.pause();
   }
@@ -121,8 +121,8 @@ export class LogKeeper {
   }
 
   /**
-   * Looks at the log beside the newest backup. `isOurs` = this node made the backup; `applied` is the last entry that
-   * this node has applied.
+   * Checks the log of the newest backup, and starts or stops writing it as needed. `isOurs` = this node made the
+   * backup; `applied` is the last entry that this node has applied.
    */
   async look(name: string, isOurs: boolean, applied: number, signal: AbortSignal): Promise<void> {
     const current = this.#current;
@@ -143,7 +143,7 @@ export class LogKeeper {
     if (typeof found !== 'object') return;
     const log = this.#current;
     if (log === undefined) {
-      // After a start, this node continues its own log at once.
+      // At the first check, such as after a restart, this node continues the log of its own backup at once.
       const isLeft = before === undefined ? isOurs : found.last < before.applied;
       if (isLeft) this.#current = this.#goOn(name, found.last);
     } else if (log.isSurpassed(found)) {
@@ -153,14 +153,14 @@ export class LogKeeper {
     }
   }
 
-  /** Writes the log beside a backup from the entry after this one. */
+  /** Starts writing the log of the backup `name`, beginning with the entry that follows `after`. */
   #goOn(name: string, after: number): BackupLog {
     const log = new BackupLog(after, this.#options.readLog);
     log.start(this.#options.place, name);
     return log;
   }
 
-  /** Returns why no member can continue the log; undefined = a member does or may. */
+  /** Returns why no member can continue the log; undefined = a member is writing it or still could. */
   async #whyLost(found: FoundEnd, isOurs: boolean): Promise<string | undefined> {
     const { place, isWrittenElsewhere } = this.#options;
     if (found === 'unwanted') return 'it was made with --backup-log off';
@@ -170,7 +170,7 @@ export class LogKeeper {
     }
     if (isOurs)
       return `it is not in ${place.url}: see whether the disk of backups is mounted there`;
-    // Each member may have a place of its own.
+    // A backup that is missing here may still be fine, because each member may have its own backup place.
     if (await isWrittenElsewhere()) return undefined;
     return 'the member that has made it does not write it';
   }

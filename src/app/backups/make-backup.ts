@@ -18,7 +18,7 @@ import { placesIn } from './sealed-files.ts';
 const MEGABYTE = 1024 * 1024;
 /** Space for the log of the node, which grows while a backup is made. */
 const LOG_BYTES = 200 * MEGABYTE;
-/** Databases that are copied at a time: small ones mostly wait for the disk. */
+/** Number of databases copied in parallel. Copying a small one mostly waits for the disk. */
 const PARALLEL = 8;
 /** Time limit for a member that lags behind to learn which databases there are. */
 const BEHIND_MS = 10_000;
@@ -26,7 +26,7 @@ const BEHIND_POLL_MS = 100;
 
 /** The node whose databases are saved, and the place for them. */
 export interface BackupParts {
-  /** Closed with the task. */
+  /** The backup task closes this client when it is closed itself. */
   readonly client: Client;
   readonly place: BackupPlace;
   /** Data directory of this node. */
@@ -36,7 +36,7 @@ export interface BackupParts {
 
 /** One backup that a node has claimed. */
 export interface BackupJob {
-  /** Name of the cluster in the names of its backups. */
+  /** The cluster's name, as used in backup names. */
   readonly cluster: string;
   readonly period: number;
   /** Position of the claim in the log. The backup has all databases that existed then. */
@@ -49,8 +49,8 @@ export interface BackupJob {
 
 /**
  * Copies all databases from this node, checks each copy, and publishes them together as one backup. Resolves to its
- * manifest. Each database is as of one moment. A database deleted before its turn is left out, and the manifest names
- * it. A failed backup leaves nothing behind.
+ * manifest. Each copy is a consistent snapshot. A database that is deleted before it is copied is left out, and the
+ * manifest names it. A failed backup leaves nothing behind.
  */
 export async function makeBackup(
   parts: BackupParts,
@@ -113,8 +113,8 @@ export async function makeBackup(
 }
 
 /**
- * Returns the databases of the cluster at an entry of the log. A member that lags behind does not know the newest ones,
- * and its backup would lack them.
+ * Waits until this node has applied the entry `index`, and returns its databases. A lagging member does not know the
+ * newest databases, so its backup would lack them.
  */
 async function databasesAt(
   { node }: BackupParts,
@@ -146,8 +146,8 @@ async function copyUnlessDeleted(
 ): Promise<boolean> {
   const database = client.database(name);
   try {
-    // The copy comes from this node, since another node might be ahead of the index that this one reports afterwards.
-    // This node is as new as the claim, so its present state is enough; a C leader could not confirm more.
+    // Copy from this node, since another node might be ahead of the index that this one puts into the manifest. This
+    // node has applied the claim, so its current state is recent enough; a C leader could not confirm more anyway.
     await wholeDatabase(database).copyFrom(node.address, place, signal);
     return true;
   } catch (error) {

@@ -18,7 +18,7 @@ export interface BackedUpDatabase {
   /** Name in the folder of the backup; the file is a SQLite database, which may be encrypted. */
   readonly file: string;
   readonly bytes: number;
-  /** SHA-256 of the file, hexadecimal. That of an encrypted file says nothing about its content. */
+  /** SHA-256 of the stored file, in hex. For an encrypted file, the hash reveals nothing about the content. */
   readonly sha256: string;
 }
 
@@ -35,10 +35,10 @@ export interface BackupName {
 export interface Manifest extends BackupName {
   /** Start of the period of the backup, in ms since 1970. */
   readonly period: number;
-  /** Address of the member that made it. */
+  /** Address of the member that made the backup. */
   readonly node: string;
   readonly databases: readonly BackedUpDatabase[];
-  /** Last entry before the log beside the backup. All databases contain this entry; undefined = no log. */
+  /** The backup's log starts after this entry, which all database copies include; undefined = no log. */
   readonly logAfter?: number | undefined;
   /** Names of databases that were deleted during the backup, before they were copied. */
   readonly deleted?: readonly string[] | undefined;

@@ -23,8 +23,8 @@ export interface BackupPlace {
   /** Lists all folders in the place, and ignores other files. */
   folders(signal?: AbortSignal): Promise<readonly BackupFolder[]>;
   /**
-   * Returns one folder; undefined = it does not exist. With `after`, the first files of the log whose names follow that
-   * one are enough.
+   * Returns one folder; undefined = it does not exist. With `after`, the result may be limited to the first log files
+   * whose names sort after `after`.
    */
   folder(name: string, signal?: AbortSignal, after?: string): Promise<BackupFolder | undefined>;
   /** Writes a file of the log into an existing folder. The file appears completely or not at all. */
@@ -36,7 +36,7 @@ export interface BackupPlace {
   ): Promise<void>;
   /** Reads a small text file. */
   text(folder: string, file: string, signal?: AbortSignal): Promise<string>;
-  /** Returns the local path of a file as it is in the place. A remote file is first written into `directory`. */
+  /** Returns a local path to the file, which is not decrypted. A remote file is first downloaded into `directory`. */
   local(folder: string, file: string, directory: string, signal?: AbortSignal): Promise<string>;
   /**
    * Creates an empty local directory in which a new backup is put together. It removes remains of earlier backups with

@@ -22,12 +22,12 @@ export interface LoggedBackup extends StoredLog {
   readonly place: BackupPlace;
   readonly folder: BackupFolder;
   readonly manifest: Manifest;
-  /** Directory for fetched files and for their results. */
+  /** Directory for downloaded files and for the databases that are built from them. */
   readonly temporary: string;
   readonly signal: AbortSignal | undefined;
 }
 
-/** A moment in the log: everything up to this entry was committed before it. */
+/** A point in the log: all entries up to `last` were committed before `time`. */
 export interface Mark {
   readonly last: number;
   /** In ms since 1970. */
@@ -84,9 +84,9 @@ export async function replayLog(
 }
 
 /**
- * Returns the last mark at or before a moment, or the end of the log if no moment is given. The mark is never before
- * the copy of the backup's last database, since only from then on all databases show the same moment. Returns undefined
- * if the log does not reach that far. Throws BACKUP_DAMAGED.
+ * Returns the last point in the log at or before `at`, or the end of the log without `at`. The result is never earlier
+ * than the time when the last database was copied, because only from then on are all databases consistent with each
+ * other. Returns undefined if the log does not reach that far. Throws BACKUP_DAMAGED.
  */
 export async function markAt(
   backup: LoggedBackup,
@@ -146,8 +146,8 @@ async function* runsOf(
 }
 
 /**
- * Fetches a file of the log. The cluster may go on meanwhile: every few seconds a growing file is written again, under
- * a longer name.
+ * Fetches a log file. If the cluster is still running, the file may be gone: every few seconds a growing file is
+ * replaced by a longer one with a new name. That one is then fetched instead.
  */
 async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Array> {
   const { place, temporary, signal } = backup;

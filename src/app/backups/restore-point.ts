@@ -18,8 +18,8 @@ export interface RestorePoint {
   readonly stop: Mark | undefined;
   readonly notes: readonly string[];
   /**
-   * Called if a file of the backup is damaged. Returns the same moment from the backup before it and its log. Throws
-   * BACKUP_DAMAGED if that log does not reach far enough.
+   * Called if a file of the backup is damaged. Returns a restore point for the same moment, built from the previous
+   * backup and its log. Throws BACKUP_DAMAGED if that log does not reach far enough.
    */
   instead(why: string): Promise<RestorePoint>;
 }
@@ -56,8 +56,8 @@ export async function findRestorePoint(
   const { folder, manifest } = backup;
 
   /**
-   * Looks for the moment in the backup before this one. The log of that backup went on while this one was made, and
-   * continues in the folder of this one.
+   * Tries to reach the moment from the previous backup. That backup's log kept running while the chosen backup was
+   * made, and continues in the chosen backup's folder.
    */
   const earlier = async (): Promise<RestorePoint | undefined> => {
     if (previous === undefined) return undefined;
@@ -100,7 +100,7 @@ function fail(name: string, why: string): Promise<never> {
   return Promise.reject(new QuorateError('BACKUP_DAMAGED', `${name} ${why}`));
 }
 
-/** Returns an error if the moment is in a gap of the log. What was written there is unknown, so no state is guessed. */
+/** Returns an error if `at` is in or after a gap in the log. The writes in the gap are unknown and not guessed. */
 function gapOf(
   { folder, manifest, chain, hasGap }: LoggedBackup,
   { next }: ChosenBackup,

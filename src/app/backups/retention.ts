@@ -32,7 +32,7 @@ export async function removeOld(
     const manifest = await readManifest(place, folder.name, signal).catch(ignore('BACKUP_DAMAGED'));
     await place.remove(ownFiles(folder, manifest ?? newest), signal);
   }
-  // The databases of that time are no longer known, but are mostly the present ones.
+  // An interrupted backup has no manifest. Use the newest one, which mostly lists the same database files.
   for (const { folder } of own) {
     if (!isWhole(folder)) await place.remove(ownFiles(folder, newest), signal);
   }

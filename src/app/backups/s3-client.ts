@@ -10,16 +10,16 @@ import type { S3Settings } from './s3-options.ts';
 import { temporaryFailure } from './temporary-place.ts';
 
 const MEGABYTE = 1024 * 1024;
-/** Minimum size of a part of a file. It limits the memory, and the data that is sent again after a failure. */
+/** Minimum part size of a multipart upload. Parts limit memory use and the data resent after a failure. */
 const PART_BYTES = 16 * MEGABYTE;
 /** S3 accepts 10,000 parts for one object, Scaleway 1,000. */
 const PARTS_MAX = 1_000;
 /**
- * Time limit for a request and its answer, or the beginning of a long answer. A part takes this long at 60 KB/s; larger
- * parts get more time.
+ * Time limit for a request and its response, or for the start of a long response. Sending `PART_BYTES` takes this long
+ * at 60 KB/s; larger parts get more time.
  */
 const REQUEST_MS = 300_000;
-/** Time limit for cancelling an upload on the server, since the node may be waiting to end. */
+/** Time limit for aborting an upload on the server. It is short because the node may be shutting down. */
 const GIVEN_UP_MS = 3_000;
 const ATTEMPTS = 6;
 const FIRST_PAUSE_MS = 200;
@@ -42,7 +42,7 @@ interface Answer {
 }
 
 export interface S3Object {
-  /** Without the prefix. */
+  /** The object's key without the configured prefix. */
   readonly key: string;
   readonly bytes: number;
 }
@@ -134,12 +134,12 @@ export class S3Client {
         `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
       );
       await this.#request('POST', key, { query, body, signal }).catch(async (error: unknown) => {
-        // The first answer may have been lost after the upload had succeeded.
+        // An earlier attempt may have completed the upload although its response was lost.
         const found = await this.list(signal, key).catch(() => []);
         if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
       });
     } catch (error) {
-      // Parts of a cancelled upload would cost money, and nobody would see them.
+      // Abort the upload: its leftover parts would cost money without appearing in any listing.
       const options = { query, signal: AbortSignal.timeout(GIVEN_UP_MS) };
       await this.#request('DELETE', key, options).catch(() => undefined);
       throw error;
@@ -179,7 +179,7 @@ export class S3Client {
     }
   }
 
-  /** Returns a successful answer, after as many attempts as make sense. */
+  /** Sends a request and returns the successful response. Retries after temporary failures. */
   async #request(
     method: string,
     key: string | undefined,
@@ -193,7 +193,7 @@ export class S3Client {
       });
       if (answer !== undefined) {
         const { response, text } = answer;
-        // For long operations, the server sends the status before it knows the result.
+        // Check the body too: for long operations, the server sends the status before it knows the result.
         if (response.ok && !IS_ERROR.test(text)) return answer;
         // An earlier attempt, whose answer was lost, has removed the object.
         if (response.status === 404 && method === 'DELETE') return answer;

@@ -5,7 +5,7 @@ const CREDENTIALS =
   'check whether AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN are those of this provider';
 const REGION = 'name the region of the bucket (--s3-region, AWS_REGION)';
 
-/** Advice for the refusals that users meet. */
+/** Advice for common S3 errors, by error code. */
 const CURES: Readonly<Record<string, string>> = {
   AccessDenied:
     'let this key list, read, write and delete below the prefix (s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject)',
@@ -23,7 +23,7 @@ const CURES: Readonly<Record<string, string>> = {
 
 /** Statuses of a busy or interrupted server. */
 const PASSING_STATUS: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
-/** Error codes for the same reasons, or for data damaged on its way, that may come with another status. */
+/** Error codes of a busy server or of data damaged in transit. They may come with any HTTP status. */
 const PASSING_CODE: ReadonlySet<string> = new Set([
   'RequestTimeout',
   'InternalError',

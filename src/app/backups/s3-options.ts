@@ -15,7 +15,7 @@ export interface S3Settings {
   readonly sessionToken: string;
 }
 
-/** Also matches the forms of other programs, such as `s3:BUCKET`, which are refused and must not name a directory. */
+/** Also matches other tools' forms, such as `s3:BUCKET`, so that they are refused and not taken for directories. */
 export const S3_URL = /^s3:/i;
 const BUCKET = /^[A-Za-z0-9][A-Za-z0-9._-]{1,254}$/;
 
@@ -73,7 +73,7 @@ function domainOf(region: string): string {
   return region.startsWith('eusc-') ? 'amazonaws.eu' : 'amazonaws.com';
 }
 
-/** Scripts set variables to the empty text if they mean none. */
+/** Treats an empty variable as unset, because scripts often clear variables that way. */
 function given(variable: string | undefined): string | undefined {
   return variable?.trim() || undefined;
 }

@@ -8,7 +8,7 @@ import { s3Settings } from './s3-options.ts';
 import { sealed } from './sealed-files.ts';
 import { makeTemporary } from './temporary-place.ts';
 
-/** Small files mostly wait for the server, so several are sent at a time. A large one takes megabytes of memory. */
+/** Small files are sent in parallel, since they mostly wait for the server. Large ones would take too much memory. */
 const PARALLEL = 8;
 const SMALL_BYTES = 1024 * 1024;
 
@@ -95,7 +95,7 @@ export class S3Place implements BackupPlace {
     await send();
     // Sending may have taken hours. If another member has taken over meanwhile, it has removed these files.
     await confirm();
-    // The log has grown meanwhile.
+    // Send the log files that were written meanwhile.
     await send();
     await upload(MANIFEST);
     await rm(staged, { recursive: true, force: true });

@@ -15,7 +15,7 @@ import type { BackupFolder } from './place.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** Whether a backup is encrypted. Its databases then have a header, and one more block than pages. */
+/** Whether a backup is encrypted. Encryption adds a header and a block, so sizes are no multiples of a page. */
 export function isSealed({ files }: BackupFolder): boolean {
   return [...files].some(
     ([file, bytes]) => file.endsWith('.sqlite') && bytes % PAGE_SIZE_BYTES > 0,
@@ -37,7 +37,7 @@ export function sealed(
   return file;
 }
 
-/** A directory that is synced once for all its files, by its owner. */
+/** Skips directory syncs, because the directory's owner syncs it once for all files. */
 class SyncedLater extends DiskLayer {
   override syncDirectory(): Promise<void> {
     return Promise.resolve();
@@ -45,8 +45,8 @@ class SyncedLater extends DiskLayer {
 }
 
 /**
- * Returns the places of files in a directory that only the caller uses. Their names are durable when the caller has
- * synced the directory.
+ * Returns a function that gives the destination for a file name in a directory that only the caller uses. The file
+ * names are durable only after the caller has synced the directory.
  */
 export async function placesIn(
   directory: string,

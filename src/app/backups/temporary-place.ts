@@ -5,8 +5,8 @@ import { QuorateError } from '../../common/base/index.ts';
 import { isDiskFull, messageOf } from '../error-code.ts';
 
 /**
- * Returns the directory for large temporary files: the user's choice, or one beside the data. The system's own
- * temporary directory is in memory on many computers.
+ * Returns the directory for large temporary files: TMPDIR if set, else the data directory. The system's default is
+ * avoided because it is in memory on many computers.
  */
 export function temporaryPlace(dataDirectory: string): string {
   return process.env.TMPDIR || dataDirectory;
@@ -25,7 +25,7 @@ export async function makeTemporary(place: string, prefix: string): Promise<stri
   }
 }
 
-/** Returns DISK_FULL with advice if the disk with a directory for temporary files is full, else the same error. */
+/** Turns a full-disk error in a temporary directory into DISK_FULL with advice. Returns other errors unchanged. */
 export function temporaryFailure(error: unknown, directory: string): unknown {
   if (!isDiskFull(error)) return error;
   return new QuorateError(

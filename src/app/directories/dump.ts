@@ -31,10 +31,10 @@ export interface DumpResult {
   readonly pages: number;
   /** Last log entry whose data is in the file. */
   readonly index: number;
-  /** Last entry that a majority certainly had, and the last entry of the log. */
+  /** `committed` is the last entry that a majority is known to have; `lastIndex` is the last entry of the log. */
   readonly committed: number;
   readonly lastIndex: number;
-  /** Reason why the log ends there; undefined = it is complete. */
+  /** The damage at which reading the log stopped; undefined = the log is intact. */
   readonly damage: string | undefined;
   /** Reason why newer entries may be missing although the log is readable to its end; undefined = none. */
   readonly lost: string | undefined;
@@ -86,7 +86,7 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
 
 type Replay = Awaited<ReturnType<typeof readDirectory>>['replay'];
 
-/** Reads the log as far as it counts. */
+/** Replays the log to its end, or as far as `committedOnly` and `untilDamage` allow. */
 async function contentOf(
   picture: DirectoryPicture,
   id: bigint | undefined,

@@ -1,7 +1,7 @@
 import { type DirectoryReport, inspectDirectory as inspect } from '../../core/offline/index.ts';
 import { type ReadProgress, withStoredDirectory } from './stored-directory.ts';
 
-/** Number of attempts, since a running node may be between two writes. */
+/** Maximum number of attempts. A running node's directory may look inconsistent between two of its writes. */
 const LOOKS = 3;
 
 export interface InspectedDirectory extends DirectoryReport {

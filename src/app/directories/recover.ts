@@ -22,9 +22,9 @@ const POSITION = /^(?:([^=]+)=)?(\d{1,15}):(\d{1,15})$/;
 
 export interface RecoveryPlan {
   readonly survivors: readonly Survivor[];
-  /** Directory with which to continue. */
+  /** The data directory from which the cluster is recovered. */
   readonly chosen: InspectedDirectory;
-  /** Node that it belongs to. */
+  /** The node that owns the chosen directory. */
   readonly member: Omit<Member, 'role'>;
   /** Members that are no longer in the cluster. */
   readonly outside: readonly Member[];
@@ -68,8 +68,8 @@ export async function planRecovery(
 }
 
 /**
- * Reads what an operator names as the rest of a member: its data directory, a file with the output of
- * `quorate inspect --json`, or the end of its log. Throws OPTIONS for anything else, and the errors of
+ * Reads what is left of a member, as named by the operator: its data directory, a file with the output of `quorate
+ * inspect --json`, or the end of its log as TERM:ENTRY. Throws OPTIONS for anything else, and the errors of
  * `inspectDirectory`.
  */
 async function readSurvivor(

@@ -9,19 +9,19 @@ import { readIdentity } from '../start/identity.ts';
 import { wasSpareOfC } from '../start/membership-file.ts';
 import { refuseUnfinished } from '../start/unfinished-restore.ts';
 
-/** Called with the progress of reading a directory. It may throw to end that. */
+/** Called with the progress of reading a directory. The callback may throw to stop the reading. */
 export type ReadProgress = (doneBytes: number, totalBytes: number) => void;
 
 export interface StoredDirectory {
   readonly picture: DirectoryPicture;
   readonly owner: DirectoryOwner | undefined;
-  /** Description of the process that uses it. */
+  /** Description of the process that uses the directory. */
   readonly usedBy: string | undefined;
 }
 
 /**
- * Calls a function with a picture of a data directory, which is neither changed nor locked. Throws DIRECTORY_UNUSABLE,
- * DISK_FAILED, IDENTITY_DAMAGED.
+ * Calls `run` with a read-only view of a data directory, which is neither changed nor locked. Throws
+ * DIRECTORY_UNUSABLE, DISK_FAILED, IDENTITY_DAMAGED.
  */
 export async function withStoredDirectory<T>(
   { dir, encryptionKey }: DirectoryOptions,

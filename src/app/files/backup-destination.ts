@@ -31,7 +31,7 @@ async function exists(path: string): Promise<boolean> {
   return (await lstat(path).catch(ignore('ENOENT'))) !== undefined;
 }
 
-/** A link fails if the name has been taken meanwhile, while a rename would replace the other file. */
+/** Moves a file by a hard link, which fails if the name was taken meanwhile. A rename would replace that file. */
 async function publish(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to);

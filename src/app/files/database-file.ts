@@ -17,7 +17,7 @@ const WAL = 2;
 const UTF8 = 1;
 /** Encrypted files, such as those of SQLCipher, look random and consist of whole pages. */
 const ENCRYPTED_PAGE_BYTES = 512;
-/** A dump lacks these two numbers, by which programs recognise their databases. */
+/** SQL that copies `user_version` and `application_id`. Programs rely on them, and `.dump` leaves them out. */
 const NUMBERS_OF_PROGRAMS =
   "select 'pragma user_version='||user_version||'; pragma application_id='||application_id||';' from pragma_user_version, pragma_application_id";
 
@@ -106,7 +106,7 @@ async function readAt(
   return chunk;
 }
 
-/** Changes if somebody writes to the file. */
+/** Returns a fingerprint of size and modification time, which changes when the file is written. */
 async function stateOf(file: FileHandle): Promise<string> {
   const { size, mtimeNs } = await file.stat({ bigint: true });
   return `${size} bytes, written ${mtimeNs}`;
@@ -144,7 +144,7 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
     throw notUsable(path, `its text is UTF-16: use a copy with UTF-8, made by ${change}`);
   }
   const filePages = Math.floor(sizeBytes / PAGE_SIZE_BYTES);
-  // Old versions of SQLite do not update the size. Then these two numbers differ.
+  // Old versions of SQLite do not update the size in the header. The counters at offsets 24 and 92 then differ.
   const isSizeValid = view.getUint32(24) === view.getUint32(92) && headerPages(pageOne) > 0;
   const pages = isSizeValid ? headerPages(pageOne) : filePages;
   if (pages > filePages) {

@@ -17,7 +17,7 @@ const NOT_OF_THE_BUILD = /^no such (table|column)|already exists|^object name re
 /** Errors for features that other builds of SQLite may have, and that this one lacks or forbids in a schema. */
 const OF_THE_BUILD =
   /^no such (module|function|collation sequence)|^unsafe use of|^wrong number of arguments/;
-/** Such an index is empty to SQLite. */
+/** Message for a vector index of libSQL. Plain SQLite sees such an index as empty. */
 const OF_LIBSQL =
   'libSQL keeps its content elsewhere, so queries would miss rows: create it again after the restore';
 const MISSING_TABLE = /^no such table: (?:main\.)?(.*)$/;
@@ -157,7 +157,7 @@ class Trial {
     if (this.create(table)) this.use(table, this.#writes(table.name));
   }
 
-  /** Tests one trigger at a time, so that a failure clearly belongs to it. */
+  /** Tests a trigger and drops it again, so that a failure can be attributed to one trigger. */
   trigger(trigger: SchemaObject): void {
     if (!this.create(trigger)) return;
     this.use(trigger, this.#writes(trigger.table));
@@ -167,7 +167,7 @@ class Trial {
   /** Compiles statements that need the object. */
   use(object: SchemaObject, statements: readonly string[]): void {
     for (const sql of statements) {
-      // The statement is compiled again, since an earlier compilation did not know the trigger.
+      // Bypass the statement cache, since a statement compiled earlier would not include the trigger.
       const reason = this.#failure(() => this.#connection.prepareAt(utf8(sql), 0)?.release());
       if (reason === undefined) continue;
       const told = OF_THE_BUILD.test(reason) ? reason : this.#lacking(reason);
@@ -177,11 +177,11 @@ class Trial {
     }
   }
 
-  /** Returns one statement for each kind of change. Some do not fit the table in any build. */
+  /** Returns an insert, a delete and an update for the table. Some of them may be invalid in every SQLite build. */
   #writes(name: string): string[] {
     const table = quoteIdentifier(name);
     const columns: string[] = [];
-    // The view of a dropped table has no columns, and causes the same error again when it is used.
+    // Errors are ignored: a view on a dropped table has no columns, and raises the same error again when it is used.
     this.#failure(() => {
       const statement = this.#connection.prepare(`pragma table_info(${table})`);
       try {

@@ -28,8 +28,8 @@ export class NodePages implements LocalPages {
   }
 
   open(database: string, mode: 'statement' | 'snapshot', declaration: string): LocalView {
-    // The freshness is read before the version. So the version that is then pinned, or still the newest, is at least as
-    // new as the freshness says.
+    // Read the freshness before taking the database version. The version is then at least as new as the freshness
+    // claims.
     const freshness = this.#freshness.read();
     if (mode === 'snapshot') {
       requireStack();
@@ -46,10 +46,10 @@ export class NodePages implements LocalPages {
   }
 }
 
-/** A view that remains for the next statement of the turn after one has finished with it. */
+/** A view that stays open after a statement, so that later statements in this event-loop turn can reuse it. */
 class TurnView implements LocalView {
   readonly pin: PinnedDatabase;
-  /** Freshness read before the version was last known to be the newest. */
+  /** The replica's freshness, read just before this version was last confirmed to be the newest. */
   freshness: Freshness;
   readonly #word: SharedFreshness;
   readonly #index: number;

@@ -4,7 +4,7 @@ import { systemClock } from '../../common/platform/index.ts';
 import { handoverRole, type Node, type RoleChange } from '../../core/node/index.ts';
 import { probeMembers } from './probe.ts';
 
-/** Time limit for handing over role and leadership. After it the node ends without that. */
+/** Time limit for handing over role and leadership. After that the node shuts down without a handover. */
 const DEPARTURE_MS = 5_000;
 
 export interface Departing {
@@ -30,7 +30,7 @@ async function handOver(departing: Departing): Promise<void> {
   const { node, cluster } = departing;
   const { id, members } = node.status();
   if (departing.givesRole && isPairOfVoters(members) && !node.isLeader()) {
-    // Otherwise the leader would lack a majority after the end of this node.
+    // In a cluster of two voters, give up the vote. Otherwise the leader would lose its majority when this node stops.
     await cluster.assign(id, 'stand-by', { timeoutMs: DEPARTURE_MS });
     return;
   }
@@ -44,7 +44,7 @@ export function isPairOfVoters(members: readonly Member[]): boolean {
   return members.length === 2 && members.every(({ role }) => role === 'voter');
 }
 
-/** If no member can take the role, nobody is asked. */
+/** Finds candidates for this node's role. The members are not probed if none of them could take the role. */
 async function wantedChange({ node, cluster }: Departing): Promise<RoleChange | undefined> {
   const { id, members, memberRole } = node.status();
   const heir = members.some((member) => member.id !== id && mayInherit(member.role, memberRole));
@@ -57,7 +57,7 @@ function mayInherit(role: Role, own: Role | undefined): boolean {
   return (own === 'voter' && role !== 'voter') || (own === 'stand-by' && role === 'spare');
 }
 
-/** Whether one of the candidates has taken the role. */
+/** Offers the role to each candidate in turn. Returns whether one of them took it. */
 async function give({ node, cluster }: Departing, change: RoleChange): Promise<boolean> {
   for (const id of change.candidates) {
     try {
@@ -65,7 +65,7 @@ async function give({ node, cluster }: Departing, change: RoleChange): Promise<b
       else await cluster.assign(id, change.role, { timeoutMs: DEPARTURE_MS });
       return true;
     } catch {
-      // The next candidate may be able to.
+      // Try the next candidate.
     }
   }
   return false;

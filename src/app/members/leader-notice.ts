@@ -3,17 +3,17 @@ import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { type Answer, type Asked, rivalryOf, standingOf } from '../../health/index.ts';
 
-/** By then an election is over if it can succeed. */
+/** Time without a leader before that is reported. An election that can succeed is over by then. */
 const PATIENCE_MS = 5_000;
-/** Pause between two questions of a spare without a leader whether it is still a spare. */
+/** Interval at which a spare that has no leader contact asks the cluster whether it is still a spare. */
 const SPARE_MS = 10_000;
-/** Pause between two questions to servers that are not members of this cluster. */
+/** Interval at which join servers that are not members are queried, to detect a second cluster. */
 const RIVALS_MS = 5_000;
 
 export interface LeaderNoticeOptions {
   /**
-   * Servers that this node was told to join. A node without a log, such as a spare from the beginning, looks for its
-   * cluster there.
+   * Servers that this node was told to join. A node without a log, such as one that has always been a spare, looks for
+   * its cluster there.
    */
   readonly servers: readonly string[];
   readonly notice: Notice;
@@ -21,15 +21,15 @@ export interface LeaderNoticeOptions {
   /** Asks these addresses, and all members that they know. */
   askMembers(addresses: readonly string[]): Promise<Asked>;
   /**
-   * Called with true if the leader says, when asked, that this node is a spare; leaders do not tell that to spares by
-   * themselves. False = that may have changed.
+   * Called with true if the leader confirms that this node is a spare. A spare has to ask, because leaders send nothing
+   * to spares. Called with false if the node may no longer be a spare.
    */
   spare(isSpare: boolean): void;
 }
 
 /**
- * Reports why a member cannot serve. Without a leader each query only waits until its time limit, with no reason. A
- * member with a leader checks for a second cluster.
+ * Logs why a member cannot serve, because without a leader queries just time out and give no reason. While the member
+ * has a leader, this class checks for a second cluster instead.
  */
 export class LeaderNotice {
   readonly #options: LeaderNoticeOptions;
@@ -40,11 +40,11 @@ export class LeaderNotice {
     this.#options = options;
   }
 
-  /** Call this about once a second. `heardMs` is the time since the leader was last heard. */
+  /** Call this about once a second. `heardMs` is the time since the last message from the leader. */
   async look(status: NodeStatus, heardMs: number): Promise<void> {
     const { notice, spare } = this.#options;
     const { leader, memberRole } = status;
-    // A node without a vote never looks for another leader, and keeps naming the last one.
+    // A non-voter starts no elections and keeps naming its last leader, so the leader's silence counts instead.
     const isLacking = leader === undefined || (memberRole !== 'voter' && heardMs > PATIENCE_MS);
     const now = systemClock.now();
     const wasLacking = this.#lackingSince !== undefined;

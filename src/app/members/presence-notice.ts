@@ -1,10 +1,10 @@
 import type { Logger, NodeId } from '../../common/base/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 
-/** Reports on the leader when a member is no longer heard, and when it returns. */
+/** Logs on the leader when a member stops answering, and when it answers again. */
 export class PresenceNotice {
   readonly #log: Logger;
-  /** Members not heard at the last look; true = already reported. */
+  /** Members that were silent at the last check; true = already logged. */
   readonly #silent = new Map<NodeId, boolean>();
   #term = 0;
 
@@ -12,16 +12,16 @@ export class PresenceNotice {
     this.#log = log;
   }
 
-  /** Call this about once a second. A member is reported only at the second look, since it may just reconnect. */
+  /** Call this about once a second. A member is logged only when silent twice in a row, since it may reconnect. */
   look({ role, term, members, followers }: NodeStatus): void {
-    // A new leader has not heard any member yet.
+    // Start afresh in each term, because a new leader has had no answer from any member yet.
     if (role !== 'leader' || term !== this.#term) this.#silent.clear();
     this.#term = term;
     for (const { id, state } of followers) {
       const member = members.find((each) => each.id === id);
       const fields = { id, address: member?.address };
       const wasTold = this.#silent.get(id);
-      // Spares are never heard.
+      // Spares are always silent, since the leader does not replicate to them.
       if (state === 'silent' && member !== undefined && member.role !== 'spare') {
         this.#silent.set(id, wasTold !== undefined);
         if (wasTold === false) this.#log('info', 'a member does not answer', fields);

@@ -7,8 +7,8 @@ import { type Answer, askAll } from '../../health/index.ts';
 const PROBE_MS = 2_000;
 
 /**
- * Asks all members for their status. `own` is this member's. A member whose address now belongs to another node counts
- * as offline. Never rejects.
+ * Asks all members for their status. `own` describes this member. A member whose address now belongs to another node
+ * counts as offline. Never rejects.
  */
 export async function probeMembers(
   cluster: Pick<Cluster, 'status' | 'describe'>,
@@ -30,7 +30,7 @@ export async function probeMembers(
   );
 }
 
-/** Returns the member at whose address this one answers: itself, unless two members have exchanged addresses. */
+/** Returns the member at whose address `member` answers: normally itself, unless two members swapped addresses. */
 function placeOf(
   member: Member,
   members: readonly Member[],

@@ -21,14 +21,14 @@ import { probeMembers } from './probe.ts';
 const ROUND_MS = 1_000;
 /** A member keeps its role this long while it is offline, so that a restart does not count as a loss. */
 const OFFLINE_MS = 10_000;
-/** Pause between two status checks of the members while nothing changes and raft hears everybody. */
+/** Pause between two probes of the members while nothing changes and all of them answer Raft's heartbeats. */
 const CALM_MS = 10_000;
 const HEARD_MS = 1_000;
 /** If a removal leaves two voters, both remain voters for this long, in ms, since a replacement usually joins soon. */
 const REPLACEMENT_MS = 10_000;
 /**
- * A member loses its role only if the members have been the same for this long, in ms: a voter that stops first gives
- * its vote to another member, and then gives up its own.
+ * A member is demoted to spare only after the membership has been unchanged this long, in ms. This leaves time for a
+ * voter that is shutting down: it first promotes another member, and then demotes itself.
  */
 const HANDOVER_MS = 1_000;
 
@@ -43,9 +43,9 @@ export class RoleManager {
   #members: readonly Member[] = [];
   #isFresh: boolean;
   #leadingSince = 0;
-  /** Until this time nobody is asked, since all members were online and had the right roles. */
+  /** Members are not probed until this time, because all were online and had the right roles. */
   #calmUntil = 0;
-  /** Counter of changes in members and leadership. If it has changed, the manager looks again. */
+  /** Counts changes of membership and leadership. After a change, the next round starts without a pause. */
   #changes = 0;
   #removedAt = Number.NEGATIVE_INFINITY;
   #changedAt = Number.NEGATIVE_INFINITY;
@@ -101,8 +101,8 @@ export class RoleManager {
   }
 
   /**
-   * Resolves when nothing is written any more. With `handover`, first hands over this node's role and leadership. Does
-   * not wait for a promotion in progress, or for a member that does not answer.
+   * Resolves when the manager no longer writes to the disk. With `handover`, first hands over this node's role and
+   * leadership. Does not wait for a promotion in progress, or for a member that does not answer.
    */
   async stop(handover: boolean): Promise<void> {
     this.#stopped = true;
@@ -149,7 +149,7 @@ export class RoleManager {
     this.#members = members;
   }
 
-  /** Changes the role of one member if not all are right. That changes the members, so another round follows at once. */
+  /** Changes one member's role if the targets are not met. The membership change starts another round at once. */
   async #adjust(targets: RoleTargets): Promise<void> {
     const { node, clock, log } = this.#context;
     if (this.#isCalm()) return;
@@ -164,7 +164,7 @@ export class RoleManager {
     const change = adjustRoles(states, id, targets);
     const isCurrent = changes === this.#changes;
     const now = clock.now();
-    // A new leader may not have seen the removal.
+    // A new leader may have missed the removal of a member, so the wait also counts from its election.
     const mayBeReplaced = now - Math.max(this.#removedAt, this.#leadingSince) < REPLACEMENT_MS;
     if (isPairOfVoters(members) && (!isCurrent || mayBeReplaced)) return;
     if (change === undefined && isCurrent && seen.every(({ online }) => online)) {
@@ -199,7 +199,7 @@ export class RoleManager {
       this.#onlineAt.set(id, now);
       return state;
     }
-    // A new leader has not heard any member yet, so the time counts from the start of its leadership.
+    // A new leader has had no contact with the members yet, so the time counts from the start of its leadership.
     const since = now - Math.max(this.#leadingSince, this.#onlineAt.get(id) ?? 0);
     return { ...state, online: since < OFFLINE_MS && role !== 'spare' };
   }
@@ -208,7 +208,7 @@ export class RoleManager {
     return Promise.race([promise, this.#stopping.promise]);
   }
 
-  /** Asks only through these servers, because this node knows no leader. */
+  /** Asks for the members with a temporary client for `servers`, because this node knows no leader. */
   async #askMembers(servers: readonly string[]): Promise<Asked> {
     const { network, random, clock } = this.#context;
     const client = createClient({ network, random, clock, servers });
@@ -218,8 +218,8 @@ export class RoleManager {
 }
 
 /**
- * Whether an only voter was started under another address (`moved`). Other nodes and clients learn the address from the
- * list of members.
+ * Whether this node, as the only voter, was restarted under a new address (option `moved`) that the member list does
+ * not show yet. Other nodes and clients learn the address from that list.
  */
 function hasMoved(node: Node): boolean {
   const { id, address, members } = node.status();

@@ -9,16 +9,16 @@ import { PipeConnection } from '../threads/pipe.ts';
 import { spawnSqlThreads } from '../threads/sql-threads.ts';
 import { type NodeServer, type NodeServerOptions, startNodeServer } from './node-server.ts';
 
-/** What the thread is started with. */
+/** The `workerData` of the consensus thread. */
 export interface ConsensusThreadData {
   readonly options: NodeServerOptions;
-  /** For the SQL thread, which tells the host on it of slabs and stores. */
+  /** Passed on to the SQL thread, which announces page memory and page stores to the program's thread through it. */
   readonly hostDirectory: MessagePort;
   /** Memory of the `SharedFreshness`. */
   readonly freshness: SharedArrayBuffer;
 }
 
-/** What the host can call on this thread. All calls wait until the node has started, and fail if it does not start. */
+/** Calls from the program's thread (the host). They wait until the node has started, and fail if its start fails. */
 export interface ConsensusCalls
   extends Omit<NodeServer, keyof Identity | 'joined' | 'accept' | 'confirm'> {
   identity(): Identity;
@@ -66,7 +66,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     recordingLogger((record) => post({ kind: 'log', record })),
     (event) => post({ kind: 'event', event }),
   );
-  // Without its SQL a leader would go on sending heartbeats and answer nobody: it must make way for another one.
+  // Stop if a SQL thread dies. Otherwise a leader would keep sending heartbeats but answer no queries.
   death.promise.catch((error: Error) => {
     fail(error);
     const exit = (): void => process.exit(1);
@@ -93,7 +93,7 @@ function plainError(error: unknown): PlainError {
 }
 
 const started = start(workerData as ConsensusThreadData);
-// The host learns the reason of a failure as the answer to its first call.
+// A failed start is reported to the program's thread as the answer to its first call.
 started.catch(() => undefined);
 host.on('message', async ({ request, call, argument }: ToNodeServer) => {
   try {

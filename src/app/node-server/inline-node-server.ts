@@ -30,9 +30,8 @@ import { handleOf, type NodeServerHandle } from './node-server-handle.ts';
 const TEMPORARY_STATEMENT_MS = 30_000;
 
 /**
- * Everything on the caller's thread (`threads: false`), with one reader. A statement that takes longer than `statementMs`
- * fails, since nothing else happens on this thread meanwhile. With half an election timeout, a leader remains leader
- * (M8).
+ * Runs the whole node on the caller's thread (`threads: false`), with one reader. A statement blocks that thread, so it
+ * fails after `statementMs`. The limit is half an election timeout, so that a leader does not lose its leadership (M8).
  */
 export async function startInline(
   options: NodeServerOptions,
@@ -40,7 +39,7 @@ export async function startInline(
   listener: (event: NodeEvent) => void,
 ): Promise<NodeServerHandle> {
   const { temporary, memoryBytes } = options;
-  // In tests, all members of a cluster run on this thread, so a long statement delays the others as well as the leader.
+  // Temporary nodes get more time: in tests all members share this thread, so a long statement pauses them all alike.
   const statementMs = temporary
     ? TEMPORARY_STATEMENT_MS
     : Math.floor(timersOf(options).electionTimeoutMs / 2);

@@ -1,12 +1,12 @@
 import { type Clock, withResolvers } from '../../common/base/index.ts';
 import type { Node } from '../../core/node/index.ts';
 
-/** Upper bound in ms. A voter that has lost something from its disk may have to ask others first. */
+/** Maximum wait, in ms. A voter that has lost data from its disk may have to ask other nodes before it leads. */
 const PATIENCE_MS = 2_000;
 
 /**
- * Waits until an only voter leads, which takes a moment after its start. C nodes lead alone before they listen, so
- * clients of dqlite's protocol do not expect "not leader" from such a node.
+ * If this node is the only voter, waits until it is leader, which takes a moment after the start. A lone C dqlite node
+ * is leader before it listens, so dqlite clients do not expect "not leader" from such a node.
  */
 export async function untilLoneVoterLeads(node: Node, clock: Clock): Promise<void> {
   const { members, id } = node.status();

@@ -36,7 +36,7 @@ import type { NodeServer, NodeServerOptions } from './node-server.ts';
 
 /** A node server as the program's thread sees it, with the parts of the node that always run there. */
 export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
-  /** What this node has published, for local reads. */
+  /** The committed pages of this node, for local reads. */
   readonly pages: NodePages;
   readonly inProcess: HostedNode;
   dial(): Connection;
@@ -44,7 +44,7 @@ export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
 
 type DialledServer = Omit<NodeServerHandle, 'pages' | 'inProcess'>;
 
-/** Adds local reads and transactions to a node server, on whichever thread that runs. */
+/** Adds local reads and transactions to a node server, whichever thread the server runs on. */
 export function handleOf(
   server: DialledServer,
   options: NodeServerOptions,
@@ -95,7 +95,7 @@ export async function startThreaded(
   const server: DialledServer = {
     ...identity,
     joined: new Promise((resolve) => {
-      // A node that ends before it is a member says `stopped`.
+      // If the node ends before it is a member, this promise stays pending; the `stopped` event reports that.
       thread.call('joined').then(
         (refusal) => resolve(refusal && new QuorateError(...refusal)),
         () => undefined,
@@ -121,7 +121,7 @@ export async function startThreaded(
   return handleOf(server, options, { directory: openDirectory, freshness, statementMs });
 }
 
-/** Calls functions on the thread. */
+/** Starts the consensus thread and makes calls to it. */
 class ConsensusThread {
   readonly #worker: Worker;
   readonly #listener: (event: NodeEvent) => void;

@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import type { Limits, Logger } from '../../common/base/index.ts';
 
-/** Files that a node opens besides connections of clients: its directory, its threads, other members. */
+/** File descriptors reserved for the node itself: its directory, its threads and connections to other members. */
 const OWN = 128;
-/** Most connections besides those of clients, if the process may open enough files. */
+/** Maximum number of connections that do not count as clients, if the process may open enough files. */
 const GUESTS = 256;
 
 /** How many connections a node takes. */
 export interface Room {
   readonly connections: number;
-  /** Most connections that are not counted as clients. */
+  /** Maximum number of connections that do not count as clients. */
   readonly guestsMax: number;
 }
 
@@ -30,7 +30,7 @@ export async function roomForConnections(asked: Limits, log: Logger): Promise<Ro
   return room;
 }
 
-/** Connections that are not clients get what the clients leave, but at least half as many as these. */
+/** Splits the available files. Non-client connections get up to `GUESTS`, or a third if files are scarce. */
 export function roomWithin(files: number, asked: number): Room {
   const left = Math.max(3, files - OWN);
   const connections = Math.min(asked, Math.max(Math.floor((left * 2) / 3), left - GUESTS));

@@ -6,7 +6,7 @@ import { outlookOf } from '../../health/index.ts';
 
 const EVERY_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** The log needs two more segments before it goes on. */
+/** Free space at which a full disk counts as usable again: the log needs room for two more segments. */
 const ROOM_BYTES = 2 ** 24;
 
 /** Disk space as `statfs` reports it. */
@@ -14,8 +14,8 @@ type Room = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'>;
 type Watched = Pick<Node, 'on' | 'profile' | 'report' | 'status'>;
 
 /**
- * Reports free disk space to the members, and logs what ends this node's service: a full disk at once, else daily.
- * `askRoom` tells how much room the disk of the data directory has. Ends when the returned function is called.
+ * Shares the free disk space with the members, and logs problems that will stop this node: a full disk at once, others
+ * daily. `askRoom` returns the space on the data directory's disk. Call the returned function to stop watching.
  */
 export function watchOutlook(
   askRoom: () => Promise<Room>,
@@ -33,7 +33,7 @@ export function watchOutlook(
   });
   let timer: Timer | undefined;
   let isStopped = false;
-  /** One question at a time: a disk that hangs would keep all threads for files. */
+  /** Runs one check at a time, because calls to a hanging disk would block all threads for file I/O. */
   const look = async (): Promise<void> => {
     const disk = await askRoom().catch(() => undefined);
     // A node that stops or has failed does not answer.
@@ -47,7 +47,7 @@ export function watchOutlook(
     const status = node.status();
     const { freeBytes = 0 } = status.profile ?? {};
     if (status.diskFull) sayFull();
-    // A vote finds room where the log does not, and until the next write the disk counts as well.
+    // Check the free space too: storing a vote can clear `diskFull` although the next log write would fail.
     else if (freeBytes >= ROOM_BYTES) full.over('the disk has room again: this node stores writes');
     for (const { level, text } of outlookOf(status)) {
       ahead.say(`this node ${text}`, undefined, level);
@@ -61,7 +61,7 @@ export function watchOutlook(
   };
 }
 
-/** Memory for pages also holds what finds them, and versions that somebody still reads. */
+/** The size in memory is capped at the data size, because page memory also holds page tables and old versions. */
 function dataOf({ databases, memory }: NodeReport): Partial<NodeProfile> {
   const dataBytes = databases.reduce((sum, { bytes }) => sum + bytes, 0);
   const used = memory.pageBytes - memory.pageBytesFree;

@@ -1,11 +1,11 @@
 import type { Disk } from '../../common/base/index.ts';
 import { INFO, readText, removeText, replaceText } from './identity.ts';
 
-/** A small file that says how far a new node has come (docs/spec/disk-format.md §12.1). */
+/** Small files that record how far a new node has got with joining (docs/spec/disk-format.md §12.1). */
 const FLAGS = {
   /** The cluster has not added the node yet. Without this flag the next start resumes. */
   joining: { file: 'join', text: '' },
-  /** Set before Add is sent for the first time. From then on, a member with this id may be this node. */
+  /** Set before the first Add request is sent. From then on, a member with this node's id may be this node. */
   addSent: { file: 'join', text: 'add sent\n' },
   /**
    * The node has never had a log: it waits, joins or is a spare. The flag distinguishes it from a member that lost its
@@ -31,8 +31,8 @@ export function clearFlag(disk: Disk, flag: 'joining' | 'fresh'): Promise<void> 
 }
 
 /**
- * Call this before a node that waited in vain to join a cluster founds one. After a crash, the directory then counts as
- * empty, not as that of a member that lost its log.
+ * Call this before founding a cluster in the directory of a node that never managed to join one. After a crash, the
+ * directory then counts as empty, not as that of a member that lost its log.
  */
 export async function forgetWaiting(disk: Disk): Promise<void> {
   await removeText(disk, INFO);

@@ -4,8 +4,8 @@ import { askNode } from '../../health/index.ts';
 import type { Identity } from './identity.ts';
 
 /**
- * A state counts only if it has lasted this long: a killed process was heard a moment ago, and a slow one will be heard
- * in a moment.
+ * A member counts as alive or gone only after it has looked so for this long. A killed process may have answered a
+ * moment ago, and a slow one may answer in a moment.
  */
 const PATIENCE_MS = 5_000;
 const ASK_MS = 2_000;
@@ -20,9 +20,9 @@ interface Finding {
 }
 
 /**
- * A member that has a newcomer's address, but another id. Usually it is the same computer, which has lost its disk. But
- * the newcomer's options may also contain a mistake, and then removing the member would take a healthy voter from the
- * cluster. So the member counts as gone only if its address leads to the newcomer and the leader does not hear it.
+ * A member that has a joining node's address but another id, usually because that computer lost its disk. But the
+ * address may also be a mistake, and removing the member would then cost the cluster a healthy voter. So the member
+ * counts as gone only if the joining node answers at the address and the leader has no contact with the member.
  */
 export class FormerMember {
   readonly #cluster: Pick<Cluster, 'leader' | 'status'>;
@@ -74,11 +74,11 @@ export class FormerMember {
     return { evidence: 'gone', text };
   }
 
-  /** Whether the leader hears the member; undefined = there is no leader at the moment. */
+  /** Whether the leader has contact with the member; undefined = there is no leader at the moment. */
   async #isHeard(id: NodeId): Promise<boolean | undefined> {
     const leader = await this.#cluster.leader({ timeoutMs: ASK_MS }).catch(() => undefined);
     const answer = leader && (await askNode(this.#cluster, leader.address));
-    // A C leader does not report this, so it is enough that the address leads here.
+    // A C dqlite leader does not report its followers, so it must suffice that this node answers at the address.
     if (answer?.kind === 'c') return false;
     if (answer?.kind !== 'state' || answer.state.role !== 'leader') return undefined;
     return answer.state.followers.some((other) => other.id === id && other.state !== 'silent');

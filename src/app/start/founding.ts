@@ -18,7 +18,7 @@ interface Patience {
 const LOOK_MS = 500;
 const RETRY_MS = 100;
 
-/** 'member': it belongs to a cluster; 'alone': it answers, and knows no cluster. */
+/** State of a server. 'member': it belongs to a cluster; 'alone': it answers, but knows no cluster. */
 export interface Found {
   readonly address: string;
   readonly state: 'member' | 'alone' | 'silent';
@@ -36,7 +36,7 @@ export async function checkWithOthers(
   const { address } = plan.identity;
   if (plan.mode === 'bootstrap') {
     // The other nodes of a compose file may start at the same moment, and one may have restored data. If two nodes are
-    // both to found a cluster, one gives up waiting first, and the other joins it.
+    // both told to found a cluster, their different timeouts make one of them found it, and the other joins.
     const startingMs = (other: string): number =>
       other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
     const found = await lookAround(network, random, others, { silentMs: 2_000, startingMs });
@@ -69,7 +69,7 @@ export function joinInstead(plan: StartPlan, found: readonly Found[]): StartPlan
 export interface LoneCluster {
   readonly directory: string;
   readonly address: string;
-  /** True if it was founded on purpose: by a restore, or with `start: 'bootstrap'`. */
+  /** True if the cluster was founded on purpose: by a restore, or with `start: 'bootstrap'`. */
   readonly isMeant: boolean;
 }
 
@@ -101,7 +101,7 @@ export function checkNotJoining(
   );
 }
 
-/** Asks all these servers at once what they are, until one is a member or patience ends. Never rejects. */
+/** Asks all servers for their state in parallel, until one is a cluster member or time runs out. Never rejects. */
 async function lookAround(
   network: Network,
   random: Random,

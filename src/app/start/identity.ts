@@ -11,7 +11,7 @@ export interface Identity {
 }
 
 export const INFO = 'info.yaml';
-/** These files hold a few lines, and the time to read damaged YAML grows with the square of its length. */
+/** Size limit. The files hold only a few lines, and parsing damaged YAML takes time quadratic in its length. */
 const TEXT_BYTES_MAX = 64 * 1024;
 
 /** Reads `info.yaml`; undefined = there is none. Throws IDENTITY_DAMAGED if it cannot be understood. */

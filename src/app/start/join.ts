@@ -66,7 +66,7 @@ export function joinCluster(
         why === undefined ? [] : `${servers[i]} (${why})`,
       );
       const isAlone = silent.length === servers.length;
-      // This attempt probably fails after some seconds. It is still made, since other members may be known by now.
+      // Log now, since the attempt will probably take seconds to fail. Still try: other members may be known by now.
       if (isAlone && !isStopped) notice.say(waitingFor(undefined, silent));
       try {
         await attempt(client.cluster, context, identity, former);
@@ -107,16 +107,16 @@ async function explain(
   const answers = [...(await askAll(cluster, servers)).values()];
   const refused = answers.find((answer) => answer.kind === 'refused');
   if (refused !== undefined) return new QuorateError('TLS_REFUSED', refused.reason);
-  // C nodes do not report this, so they count as members.
+  // C dqlite nodes do not report their members, so they are assumed to belong to a cluster.
   const isMember = answers.some(({ kind }) => kind === 'c') || newestMembers(answers).length > 0;
   const isNew = !isMember && statesOf(answers).length > 0;
   return new QuorateError('TIMEOUT', isNew ? NO_CLUSTER : NO_LEADER);
 }
 
 /**
- * Tries to join once. A member with this node's address and another id is a computer that lost its disk, unless it
- * lives. Its old id may have acknowledged data that is lost, so that id is removed and never returns (M15). For the
- * same reason, a member with this node's id counts as this node only if this directory has asked to be added.
+ * Tries to join once. A dead member with this node's address and another id is this computer before it lost its disk.
+ * That id may have acknowledged data that is now lost, so the id is removed and never returns (M15). For the same
+ * reason, a member with this node's id counts as this node only if this directory has asked to be added.
  */
 async function attempt(
   cluster: Cluster,

@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 
 /**
- * Gives a data directory to its owner, or a new one to the owner of its parent. This is for commands that root has run
- * for the node's user, who otherwise could not read the files. Does nothing for other users.
+ * When run as root, gives the files of a data directory to the directory's owner or, if that is root, to the owner of
+ * its parent. Otherwise the node's user could not read files that root created. Does nothing for other users.
  */
 export async function leaveToOwner(dir: string): Promise<void> {
   if (process.getuid?.() !== 0) return;
@@ -12,7 +12,7 @@ export async function leaveToOwner(dir: string): Promise<void> {
     const { uid, gid } = await stat(path);
     if (uid === 0) continue;
     for (const name of [...(await readdir(dir)), '.']) {
-      // Volumes that refuse this give all files to one user anyway.
+      // Errors are ignored: volumes that refuse chown give all files to one user anyway.
       await lchown(join(dir, name), uid, gid).catch(() => undefined);
     }
     return;

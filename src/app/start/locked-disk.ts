@@ -17,8 +17,8 @@ const ADVICE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Locks a directory from the first look at it. So the facts on which the start was decided remain true until the log is
- * opened, and a directory in use is not mistaken for a damaged one.
+ * Holds a directory's lock from before the first read. So the facts on which the start was decided remain true until
+ * the log is opened, and a directory in use is not mistaken for a damaged one.
  */
 export class LockedDisk extends DiskLayer {
   readonly #lock: DiskLock;
@@ -48,7 +48,7 @@ export class LockedDisk extends DiskLayer {
     }
   }
 
-  /** Shares the lock with the log. It ends only when both the log and the caller have released it. */
+  /** Shares the lock with the log. The lock is released once both the log and the caller have released it. */
   override lock(): Promise<DiskLock> {
     return Promise.resolve({ release: this.#share() });
   }

@@ -31,8 +31,8 @@ export async function readAddresses(disk: Disk): Promise<string[]> {
 }
 
 /**
- * Whether this is the directory of a C node that was a spare. Such a node has an identity but no log, and it has made
- * no promises. A Quorate node would have left other files besides the lock that this start holds.
+ * Whether this is the directory of a C dqlite spare. Such a node has an identity but no log, and has never voted or
+ * acknowledged entries. A Quorate node would have left other files besides the lock that this start holds.
  */
 export async function wasSpareOfC(disk: Disk, id: NodeId): Promise<boolean> {
   const isOurs = (await disk.list()).some(({ name }) => /^quorate-(?!lock)/.test(name));

@@ -54,12 +54,12 @@ export async function planStart(
     if (sameAddress(known.address, options.address)) {
       return { mode: joining ? 'join' : 'resume', identity: known, isNew: false };
     }
-    // Members know each other by address, so a member that moves must join again. An only voter need not tell anybody,
-    // and continues with its data, which may be the only copy.
+    // Members know each other by address, so a member that moves must join again. A cluster's only voter needs nobody's
+    // consent, and continues with its data, which may be the only copy.
     const voters = facts.members.filter(({ role }) => role === 'voter');
     if (voters.length !== 1 || voters[0].id !== known.id)
       throw ofAnotherAddress(disk, known, options);
-    // The new address may be a mistake, and the directory may belong to another application.
+    // Require `moved`, because the new address may be a mistake, or the directory may be another application's.
     if (options.moved !== true) throw ofOnlyVoter(disk, known, options);
     const reason = `this node, the only voter of its cluster, was found at ${known.address} and is at ${address} from now on`;
     return { mode: 'resume', identity: { id: known.id, address }, isNew: true, reason };

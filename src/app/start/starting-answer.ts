@@ -22,7 +22,7 @@ export function answerWhileStarting(
   work: () => readonly WorkProgress[],
 ): void {
   if (Buffer.compare(asked, QUESTION) === 0) connection.write(utf8(JSON.stringify(work())));
-  // The connection ends in the regular way, so that TLS can first report that the certificate is accepted.
+  // Close gracefully, so that TLS can first tell the peer that its certificate is accepted.
   connection.end();
 }
 

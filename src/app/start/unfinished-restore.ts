@@ -25,7 +25,7 @@ export async function restoreInto<T>(
     );
   }
   try {
-    // The log may have filled the disk.
+    // Remove the log of an interrupted restore first, because it may have filled the disk.
     await removeLog(disk);
     await writeIdentity(disk, identity, UNFINISHED);
     const result = await fill();
@@ -59,7 +59,7 @@ async function hasLog(disk: Disk): Promise<boolean> {
 }
 
 async function undo(disk: Disk, wasUnfinished: boolean): Promise<void> {
-  // The last step was done, but may not be durable yet.
+  // If `info.yaml` exists, the restore is complete and is kept, although the rename may not be durable yet.
   if ((await readIdentity(disk)) !== undefined) return;
   await removeLog(disk);
   if (!wasUnfinished) await removeText(disk, UNFINISHED);

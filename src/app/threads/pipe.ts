@@ -3,13 +3,13 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { Connection, ConnectionEvents } from '../../common/base/index.ts';
 
 /**
- * Number of taken bytes that is reported to the other end at once. Smaller numbers are reported with the next data, or
- * a little later.
+ * Flow control: consumed bytes are acknowledged to the other end at once when there are this many. Fewer bytes are
+ * acknowledged with the next data, or after `TAKEN_MS`.
  */
 const TAKEN_BYTES = 128 * 1024;
 const TAKEN_MS = 10;
 
-/** `taken` is the number of bytes taken from the other direction since the last report. */
+/** `taken` acknowledges the bytes that the sender of this message has consumed since its last message. */
 type PipeMessage = 'end' | { readonly bytes: Uint8Array | undefined; readonly taken: number };
 
 /** A stream between two threads of one process, as a socket is between two processes. */
@@ -74,7 +74,7 @@ export class PipeConnection implements Connection {
     this.#finish(reason);
   }
 
-  /** Sends all writes of an event in one message, since a message between threads costs far more than a copy. */
+  /** Sends all writes of one tick in one message, since a message between threads costs far more than a copy. */
   #flush(): void {
     if (this.#outbox.length === 0 || this.#ended) return;
     const bytes = concatenate(this.#outbox);
@@ -82,7 +82,7 @@ export class PipeConnection implements Connection {
     this.#post(bytes);
   }
 
-  /** A separate message for each request would cost as much as the request itself. */
+  /** Acknowledges consumed bytes in batches. One message per request would cost as much as the request itself. */
   #take(bytes: number): void {
     this.#taken += bytes;
     if (this.#taken >= TAKEN_BYTES) this.#post();

@@ -14,7 +14,7 @@ export interface DashboardOptions {
 
 export type Dashboard = DashboardOptions & HttpContext;
 
-/** One call of the page. `signal` is aborted if the page gives the call up. */
+/** Handles one API call of the dashboard page. `signal` is aborted if the page cancels the call. */
 export type Call = (
   question: Question,
   dashboard: Dashboard,

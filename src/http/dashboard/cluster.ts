@@ -7,7 +7,7 @@ import type { Question } from '../question.ts';
 import type { Call, Dashboard } from './call.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
-/** Placeholder for a node that has never reported what it knows of the cluster. */
+/** Summary shown while the node has not yet reported its Raft status, by node state. */
 const SILENT = {
   starting: 'the node is starting',
   running: 'the node is starting',
@@ -40,7 +40,7 @@ async function lookAtCluster(dashboard: Dashboard): Promise<ClusterReport> {
   if (node.raft === undefined) {
     return { ...shared, ok: false, summary: SILENT[node.state], members: [], databases: [] };
   }
-  // A node that does not answer names no other nodes, so those that it knew earlier are asked.
+  // If this node does not answer, it cannot name the other members, so ask those from its last report.
   const known = node.state === 'running' ? [] : node.raft.members.map((member) => member.address);
   const places = [...new Set([nodeAddress(), ...known])];
   const { cluster } = client();
@@ -71,7 +71,7 @@ async function lookAtCluster(dashboard: Dashboard): Promise<ClusterReport> {
   return { ...shared, ok, summary, members: reports, databases: inOrder(databases), backup };
 }
 
-/** Databases of the engine, such as the one for backups, come last, since nobody opens the page for them. */
+/** Sorts database names. Internal ones, such as that for backups, come last, since users rarely need them. */
 function inOrder(databases: Iterable<string>): readonly string[] {
   const isOwn = (name: string): number => Number(name.startsWith('_quorate'));
   return [...databases].sort((a, b) => isOwn(a) - isOwn(b) || (a < b ? -1 : 1));

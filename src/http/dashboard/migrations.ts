@@ -5,7 +5,7 @@ import type { Call } from './call.ts';
 
 const LOOK_MS = 5_000;
 
-/** State of a database's migrations and their obstacles, in the words of `quorate migrate status`. */
+/** Reports a database's migrations and what blocks them, with the same wording as `quorate migrate status`. */
 export const reportMigrations: Call = async (question, dashboard, signal) => {
   const where = { database: question.database, servers: dashboard.nodeAddress(), tls: [] };
   const { statuses, waits } = await withDatabase(dashboard, where.database, (database) =>

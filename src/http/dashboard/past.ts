@@ -3,14 +3,14 @@ import type { NodeMeasurements } from '../../common/metrics/index.ts';
 import type { PastMeasurements } from '../../dashboard/public.ts';
 import type { NodeAccess } from '../context.ts';
 
-/** Pause between two measurements; together they cover a quarter of an hour. */
+/** Pause between two measurements. The `KEPT` measurements cover a quarter of an hour. */
 const EVERY_MS = 6_000;
 const KEPT = 150;
 
 /** Remembers the node's measurements, so that somebody who opens the page after a problem sees how it began. */
 export class Past {
   readonly #node: NodeAccess;
-  /** The newest at the end. */
+  /** Measurements in order, the newest last. */
   readonly list: PastMeasurements[] = [];
   #timer: Timer | undefined;
 

@@ -20,7 +20,7 @@ const ROWS_MAX = 1_000;
 const ANSWER_MAX = 4 * 1024 * 1024;
 const STATEMENTS_MAX = 100;
 const QUERY_MS = 30_000;
-/** A transaction from a typed BEGIN cannot be continued later, so it ends with the text. */
+/** Message for a BEGIN without COMMIT. A later request cannot continue the transaction, so it is rolled back. */
 const OPEN = 'the transaction that the text began was rolled back at its end: close it with COMMIT';
 
 const READ_ONLY =
@@ -29,7 +29,7 @@ const READ_ONLY =
 const NOT_ASKED_FOR =
   'the statement would write or change its connection, which a plan never does: press Run if you want that';
 
-/** As a batch of mode 'read', for which the engine asks SQLite whether the statement writes. */
+/** Reads run as a batch of mode 'read', because the engine then asks SQLite whether the statement writes. */
 const READ = { kind: 'batch', mode: 'read' } as const;
 const WRITE = { kind: 'statement', mode: 'write' } as const;
 const NO_VALUES = { kind: 'positional', values: [], exact: true } as const;
@@ -41,7 +41,7 @@ export const reportSql: Call = async (question, dashboard, signal): Promise<SqlR
   const mayWrite = canWrite && !isPlan && question.flag('mayWrite');
   const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
   const limits = { signal, timeoutMs: QUERY_MS };
-  // Reads stay on this node, whose engine refuses all other statements.
+  // Reads run on this node, whose read-only engine refuses any statement that is not a read.
   const consistency = question.flag('local') ? 'local' : undefined;
   const here: CallOptions = { ...limits, readFrom: dashboard.nodeAddress(), consistency };
   if (texts.length > STATEMENTS_MAX) {
@@ -67,7 +67,7 @@ export const reportSql: Call = async (question, dashboard, signal): Promise<SqlR
   });
 };
 
-/** A read-only engine also refuses to explain statements that would change a setting. */
+/** EXPLAIN is excluded, because a read-only engine refuses to explain statements that would change a setting. */
 function isPlainRead(sql: string): boolean {
   return surelyReadOnly(sql) && firstKeyword(sql) !== 'EXPLAIN';
 }
@@ -99,7 +99,7 @@ async function runOne(
   rows: ShownRows,
   options: CallOptions,
 ): Promise<number> {
-  // The rows of a write arrive after it is done, so there is nothing to stop.
+  // Only reads are aborted once there are enough rows. A write has already finished when its rows arrive.
   const enough = way.mode === 'read' || surelyReadOnly(sql) ? rows.enough : undefined;
   const signal = AbortSignal.any([options.signal, enough].filter((each) => each !== undefined));
   const statements = [{ sql, parameters: NO_VALUES }];
@@ -173,7 +173,7 @@ class ShownRows {
 const TEXT_SHOWN = 16 * 1024;
 const BLOB_SHOWN = 64;
 
-/** Returns a value for the page: exact, or a marked part of it. */
+/** Converts a value to a table cell for the page. Long texts and blobs are truncated and carry their full length. */
 function cellOf(value: Value): Cell {
   if (typeof value === 'string') {
     if (value.length <= TEXT_SHOWN) return value;
@@ -184,7 +184,7 @@ function cellOf(value: Value): Cell {
     return Number.isSafeInteger(number) ? number : { kind: 'integer', text: String(value) };
   }
   if (typeof value === 'number') {
-    // In JSON, 2.0 becomes 2, and infinity is missing.
+    // Whole and infinite floats are sent as text, because JSON turns 2.0 into 2 and has no infinity.
     if (Number.isFinite(value) && !Number.isInteger(value)) return value;
     return { kind: 'real', text: Number.isInteger(value) ? value.toFixed(1) : String(value) };
   }

@@ -40,7 +40,7 @@ const SIZES = `
 
 type Column = ColumnReport & { readonly tbl: string };
 
-/** Tables and columns, from this node's copy. */
+/** Lists tables and columns, read from this node's replica. */
 export const reportTables: Call = (question, dashboard, signal): Promise<TablesReport> => {
   const look = looking(dashboard, signal);
   return withDatabase(dashboard, question.database, async (database) => {
@@ -62,7 +62,7 @@ export const reportTables: Call = (question, dashboard, signal): Promise<TablesR
   });
 };
 
-/** Rows and bytes of each table, counted in its pages. */
+/** Reports the rows and bytes of each table, computed from its b-tree pages. */
 export const reportSizes: Call = (question, dashboard, signal) => {
   const look = looking(dashboard, signal);
   return withDatabase(dashboard, question.database, async (database) => {

@@ -5,8 +5,8 @@ const VALID_MS = 60_000;
 const TICKETS_MAX = 100;
 
 /**
- * Brings a token into a browser. Other users of the computer can see the address that a program opens, and it stays in
- * the history. So the address contains a ticket instead of the token, valid for one use within a minute.
+ * Passes a token to a browser without putting it into a URL, which other users of the computer can see and which stays
+ * in the browser history. The URL contains a ticket instead, valid for one use within a minute.
  */
 export class Tickets {
   readonly #clock: Clock;

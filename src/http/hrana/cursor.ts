@@ -5,7 +5,7 @@ import { columnsJson, countersJson, rowJson } from './result-text.ts';
 import type { SqlStream } from './stream.ts';
 
 /**
- * Runs a batch and yields the entries of its cursor as JSON, each on request. Leaving the loop ends the running
+ * Runs a batch and lazily yields the entries of its cursor as JSON. Closing the generator cancels the running
  * statement.
  */
 export async function* cursorEntries(
@@ -36,7 +36,7 @@ async function* stepEntries(
   const arrivals = new Arrivals();
   const abort = new AbortController();
   const statements = [bound(statement)];
-  // The column types come with the end, which a small result reaches at once.
+  // Column types arrive only when the statement ends. For a small result that happens at once.
   let types: readonly string[] | undefined;
   const ended = stream.run({ kind: 'statement', statements, ...arrivals.request }, abort.signal);
   void ended
@@ -64,7 +64,7 @@ async function* stepEntries(
     if (!begun) yield begin(result.columns, result.columnTypes);
     yield `{"type":"step_end",${countersJson(result)}}`;
   } finally {
-    // Has no effect after the end.
+    // Cancels the statement if it is still running.
     abort.abort();
     arrivals.leave();
   }

@@ -30,8 +30,8 @@ export async function describe(
 }
 
 /**
- * Describes a statement in an open transaction, whose tables only its own connection sees. That can only run
- * statements, so a query runs inside another one with LIMIT 0. The columns of RETURNING are not described.
+ * Describes a statement inside an open transaction, whose tables only its own connection sees. That connection cannot
+ * describe, only execute, so a query is run as a subquery with LIMIT 0. The columns of RETURNING are not described.
  */
 async function describedWithin(
   sql: string,
@@ -42,7 +42,7 @@ async function describedWithin(
   const { count, names } = placeholdersOf(sql);
   const values = Array.from({ length: count }, () => null);
   const parameters = values.map((_, i) => names.get(i + 1)?.replace(/^\?$/, '') ?? '');
-  // This shows errors, and that the text is a single statement, which may then become a part of another one.
+  // EXPLAIN reveals errors and proves that the text is a single statement, so it is safe to use as a subquery.
   await connection.execute(keyword === 'EXPLAIN' ? sql : `EXPLAIN ${sql}`, values);
   const noQuery = { readonly: READING.has(keyword), columns: [], columnTypes: [], parameters };
   if (!QUERIES.has(keyword)) return noQuery;

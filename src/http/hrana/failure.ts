@@ -21,8 +21,8 @@ const TEXTS: Readonly<Record<string, (message: string) => string>> = {
 };
 
 /**
- * Returns an error for the client. The protocol has no field for the outcome of a write, so the text contains it. Only
- * if SQLite refused a statement, the text is exactly SQLite's, because programs search for it.
+ * Converts an error for the client. The protocol has no field for the outcome of a write, so the message includes it.
+ * The exception is a statement that SQLite refused: its message stays exactly SQLite's, because programs match on it.
  */
 export function failureOf(error: unknown): Failure {
   if (error instanceof HttpError) return { message: error.message, code: error.code };

@@ -30,14 +30,14 @@ export interface HttpStream {
 }
 
 /**
- * Open streams of HTTP clients, found by unguessable batons. Each request takes the stream out, and its answer contains
- * a new baton.
+ * Open streams of HTTP clients, keyed by batons (unguessable one-time ids). Each request uses up its baton, and the
+ * answer contains a new one.
  */
 export class HttpStreams {
   readonly context: HttpContext;
   readonly #parked = new Map<string, { readonly stream: HttpStream; readonly timer: Timer }>();
   /**
-   * Batons that were not used in time, the oldest first. If the stream had nothing to lose, the entry contains its
+   * Expired batons, the oldest first. If the stream had no state and can be reopened, the value is the name of its
    * database.
    */
   readonly #expired = new Map<string, string | undefined>();

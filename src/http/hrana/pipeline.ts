@@ -50,11 +50,11 @@ export const answerCursor: Answer = async (exchange, body, streams) => {
     for await (const entry of cursorEntries(sql, steps)) await exchange.write(`${entry}\n`);
     return baton;
   });
-  // The stream is ready before the last byte is sent, because the client may then continue at once.
+  // End the response only after the stream is stored under its new baton, because the client may use that at once.
   exchange.end();
 };
 
-/** Requests that run no statement. The client for Rust asks before the end whether a transaction is open. */
+/** Requests that run no statement. The Rust client sends `get_autocommit` before it closes a stream. */
 const WITHOUT_SQL: ReadonlySet<unknown> = new Set(['get_autocommit', 'close_sql']);
 
 /** Whether no statement follows a request before the stream ends. */

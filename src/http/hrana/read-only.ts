@@ -2,12 +2,12 @@ import type { DatabaseRequest } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { firstKeyword, surelyReadOnly, TRANSACTION_CONTROL } from '../../common/sql/index.ts';
 
-/** Codes by which an engine that only reads refuses a statement. */
+/** Error codes with which a read-only engine refuses a statement. */
 const REFUSALS = new Set(['SQLITE_READONLY', 'BATCH_TRANSACTION', 'SESSION_STATE']);
 const MESSAGE =
   'the token only reads, and the statement would write or change its connection: use another token';
 
-/** Runs something on an engine that only reads. If the engine refuses a statement, the error has this message. */
+/** Calls `run`. If a read-only engine refuses its statement, throws SQLITE_READONLY with `message`. */
 export async function reading<T>(run: () => Promise<T>, message = MESSAGE): Promise<T> {
   try {
     return await run();
@@ -18,8 +18,8 @@ export async function reading<T>(run: () => Promise<T>, message = MESSAGE): Prom
 }
 
 /**
- * Throws SQLITE_READONLY for a statement that could take back `PRAGMA query_only`, which keeps a transaction from
- * writing. A PRAGMA takes effect as soon as it is compiled, also where it is only explained.
+ * Throws SQLITE_READONLY for a statement that could undo `PRAGMA query_only`, which keeps a transaction from writing. A
+ * PRAGMA takes effect as soon as it is compiled, even under EXPLAIN.
  */
 export function requireReading(sql: string): void {
   const keyword = firstKeyword(sql);
@@ -28,7 +28,7 @@ export function requireReading(sql: string): void {
   if (isExplained || !surelyReadOnly(sql)) throw new QuorateError('SQLITE_READONLY', MESSAGE);
 }
 
-/** A transaction that only reads must not wait for its turn to write, however its client begins it. */
+/** Turns any BEGIN into a plain one, so that a read-only transaction does not wait for the write lock. */
 export function withoutTurn(request: DatabaseRequest): DatabaseRequest {
   const [statement] = request.statements;
   if (firstKeyword(statement.sql) !== 'BEGIN') return request;

@@ -5,7 +5,7 @@ import { type Fields, integerOf, listOf, ProtocolError, recordOf, textOf } from 
 import type { SqlTexts } from './sql-texts.ts';
 import { decodeValue } from './value.ts';
 
-/** SQLite's limit. */
+/** SQLite's limit on the number of parameters in a statement. */
 const PARAMETERS_MAX = 32_766;
 
 export interface Statement {
@@ -149,7 +149,7 @@ export function holds(
   }
 }
 
-/** A request on a stream. Stored texts in it have been replaced by their content at the time when it was sent. */
+/** A request on a stream. Ids of stored SQL texts are already resolved, as of the time the request was sent. */
 export type StreamRequest =
   | { readonly type: 'execute'; readonly statement: Statement }
   | { readonly type: 'batch'; readonly steps: readonly Step[] }

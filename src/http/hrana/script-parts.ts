@@ -1,7 +1,7 @@
 import { leavesState } from '../../client/index.ts';
 import { droppedTable, splitStatements } from '../../common/sql/index.ts';
 
-/** Texts without these words need no closer check. */
+/** A script without any of these words has no statement that may be refused, so it need not be split. */
 const SUSPECT = /\b(?:drop|pragma|attach|detach|temp|temporary)\b/i;
 
 /** Part of a script that runs as one request. */
@@ -14,7 +14,7 @@ export interface ScriptPart {
   readonly isStatement: boolean;
 }
 
-/** `isEach`: each statement is a part. */
+/** Splits a script into parts. With `isEach`, every statement is a part of its own. */
 export function partsOf(script: string, isEach: boolean): readonly ScriptPart[] {
   if (isEach) return splitStatements(script).map((text) => ({ text, isStatement: true }));
   if (!SUSPECT.test(script)) return [{ text: script, isStatement: false }];

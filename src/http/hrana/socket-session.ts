@@ -17,8 +17,8 @@ const CLOSE = { protocol: 1002, binary: 1003, refused: 1008 } as const;
 /** With more unsent characters than this, nothing is read until the client has read its answers. */
 const OUTPUT_CHARACTERS = 1024 * 1024;
 /**
- * Reading also stops at this number of unanswered requests. It is higher than the number of streams that a client may
- * have. Each stream can wait for its turn to write, and the request that ends the other transaction must still be read.
+ * Reading from the socket pauses at this number of unanswered requests. The number exceeds a client's stream limit:
+ * every stream may be waiting for the write lock, and the request that releases the lock must still be read.
  */
 const UNANSWERED_MAX = 2 * LIMITS.streamsPerConnection;
 /** Pause between two pings. A client that is silent for two of these counts as gone. */
@@ -28,7 +28,7 @@ const CHECK_MS = 1_000;
 
 export interface SocketOptions extends Caller {
   readonly context: HttpContext;
-  /** Shown with the request for the WebSocket. */
+  /** Token from the HTTP request that opened the WebSocket. */
   readonly token: string | undefined;
 }
 
@@ -49,7 +49,7 @@ export class SocketSession {
   #isRefused = false;
   #unanswered = 0;
   #isHeard = true;
-  /** Ends a connection without hello; later, one that is silent. */
+  /** Before hello, the handshake deadline. After hello, the timer for the next ping. */
   #timer: Timer;
   /** Resolves when the last message has been sent. */
   #sent: Promise<void> = Promise.resolve();
@@ -124,7 +124,7 @@ export class SocketSession {
       this.#checking = undefined;
       this.#regulate();
     });
-    // Clients do not wait for the answer, and may send any amount.
+    // Stop reading during the check, because clients do not wait for its result and may send any amount of data.
     this.#socket.pause();
   }
 
@@ -158,18 +158,18 @@ export class SocketSession {
     return context.access.opening(token, database || context.defaultDatabase);
   }
 
-  /** Only tokens of the cluster can be taken back while the node runs. */
+  /** Whether the token must be checked again. Only tokens stored in the cluster can be revoked while the node runs. */
   get #isCheckDue(): boolean {
     if (this.#rights === undefined || this.#rights === ALL_RIGHTS) return false;
     return this.#options.context.clock.now() - this.#checkedAt >= CHECK_MS;
   }
 
-  /** Ends the connection if its token was taken back. */
+  /** Closes the connection if its token was revoked. */
   async #checkAgain(): Promise<void> {
     try {
       await this.#rightsOf(this.#token);
     } catch (error) {
-      // While the cluster cannot be asked, no statement runs either.
+      // Other errors keep the connection open: while the cluster is unreachable, no statement can run either.
       if (error instanceof HttpError) this.#socket.close(CLOSE.refused, error.message);
     }
     this.#checkedAt = this.#options.context.clock.now();
@@ -185,7 +185,7 @@ export class SocketSession {
     this.#timer = this.#options.context.clock.after(PING_MS, () => this.#ping());
   }
 
-  /** Errors become rejections, which are answered, too. */
+  /** Async, so that every error becomes a rejection, which the caller sends as an error response. */
   async #answer(request: Fields, share: Share, characters: number): Promise<string> {
     if (!share.take(characters)) {
       throw new QuorateError('OVERLOADED', 'too many requests and answers are under way', {
@@ -240,7 +240,7 @@ export class SocketSession {
     if (this.#cursors.has(id)) throw new ProtocolError(`the cursor ${id} is open already`);
     const steps = decodeBatch(request.batch, this.#texts);
     const opened = this.#stream(request).openCursor(steps);
-    // Requests for the cursor may arrive before it has its turn.
+    // Register the cursor at once: requests for it may arrive while it still waits behind earlier requests.
     this.#cursors.set(id, opened);
     await opened;
   }

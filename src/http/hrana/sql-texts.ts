@@ -6,8 +6,8 @@ const TEXTS_MAX = LIMITS.statementsPerConnection;
 const CHARACTERS_MAX = 16 * 1024 * 1024;
 
 /**
- * Texts that a client has stored to name them by number. They belong to a stream over HTTP, and to a connection over
- * WebSocket.
+ * SQL texts that a client has stored in order to refer to them by id. Over HTTP they belong to a stream, over WebSocket
+ * to the connection.
  */
 export class SqlTexts {
   readonly #texts = new Map<number, string>();

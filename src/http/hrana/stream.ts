@@ -42,8 +42,8 @@ const PLAIN = new Set(['SELECT', 'VALUES', 'WITH', 'INSERT', 'REPLACE', 'UPDATE'
 const AHEAD = 32;
 const INTEGERS = { integers: 'bigint' } as const;
 /**
- * Runs before DROP TABLE in the same transaction. There it changes nothing, but makes the node refuse a DROP that would
- * delete rows of other tables.
+ * Runs before DROP TABLE in the same transaction. Inside a transaction SQLite ignores this pragma, but it makes the
+ * node refuse a DROP that would delete rows of other tables.
  */
 const KEEP_OTHERS: StatementText = {
   sql: 'PRAGMA foreign_keys = OFF',
@@ -52,7 +52,7 @@ const KEEP_OTHERS: StatementText = {
 
 interface StepAnswer {
   readonly end: StepEnd;
-  /** Both are JSON. */
+  /** `result` and `error` are JSON texts. */
   readonly result: string;
   readonly error: string;
 }
@@ -61,9 +61,9 @@ const SKIPPED: StepAnswer = { end: undefined, result: 'null', error: 'null' };
 
 /** The client of a stream. */
 export interface Caller {
-  /** Its address. */
+  /** The client's IP address. */
   readonly client: string;
-  /** The name in its URL; '' = the default. */
+  /** The database named in the client's URL; '' = the default. */
   readonly database: string;
 }
 
@@ -80,7 +80,7 @@ export class SqlStream {
   #opening: Promise<DatabaseConnection> | undefined;
   /** True if `PRAGMA query_only` is set for a read-only transaction. */
   #readsOnly = false;
-  /** True if an error has ended the transaction, and the node has not been told that the client knows it. */
+  /** True if an error has rolled back the transaction, and the client has not yet acknowledged that to the node. */
   #isRolledBack = false;
   /** True if the connection is lost, together with its settings and temporary tables. */
   isLost = false;
@@ -88,7 +88,7 @@ export class SqlStream {
   #hasState = false;
   /** True if this stream continues an expired one, so that the client's earlier changes are unknown. */
   #isResumed: boolean;
-  /** Frees the stream's place; undefined after that. */
+  /** Releases this stream's share of the limit on open streams; undefined once released. */
   #leave: (() => void) | undefined;
 
   /** Throws TOO_MANY_STREAMS. */
@@ -97,7 +97,7 @@ export class SqlStream {
     try {
       this.#leave = enterStream(context.streams, caller.client);
     } catch (error) {
-      // The node's client keeps every database object until it is closed.
+      // Close the database object, which the node's client would otherwise keep forever.
       this.close();
       throw error;
     }
@@ -105,14 +105,14 @@ export class SqlStream {
     this.#isResumed = isResumed;
   }
 
-  /** True if another stream could replace it without any difference for the client. */
+  /** True if a new stream could replace this one without the client noticing. */
   get isReplaceable(): boolean {
     return this.isAutocommit && !this.#isRolledBack && !this.#hasState;
   }
 
   /**
-   * Also true if an error has rolled the transaction back, although the node refuses all statements until the client
-   * reacts to that.
+   * True outside a transaction. Also true if an error has rolled the transaction back, although the node then refuses
+   * all statements until the client acknowledges the rollback.
    */
   get isAutocommit(): boolean {
     return this.#isRolledBack || !this.#isOpen;
@@ -141,7 +141,7 @@ export class SqlStream {
         return `{"type":"describe","result":${description}}`;
       }
       case 'get_autocommit':
-        // A client that learns that the transaction is over may continue.
+        // This answer tells the client about the rollback, so acknowledge it. The node then accepts statements again.
         if (this.#isRolledBack) await this.#connection?.execute('ROLLBACK');
         this.#isRolledBack = false;
         return `{"type":"get_autocommit","is_autocommit":${this.isAutocommit}}`;
@@ -202,8 +202,8 @@ export class SqlStream {
     const asksWhatIsGone = this.#isResumed && isAbout && !leavesState(sql);
     if (asksWhatIsGone || (isLast && this.#opening === undefined)) return runAlone();
     if (isLast && !this.#isOpen && makesState(sql)) {
-      // Outside its connection the statement is refused if something would be lost with the connection. It may also
-      // fail there for other reasons.
+      // Try the statement without a connection first: that fails with SESSION_STATE if its effect would be lost when
+      // the stream ends. Other errors of this attempt are ignored.
       await runAlone().catch((error: unknown) => {
         if (error instanceof QuorateError && error.code === 'SESSION_STATE') throw error;
       });
@@ -232,7 +232,7 @@ export class SqlStream {
     return lastOf(await this.#noticing(() => runRaw(connection, asked, options)));
   }
 
-  /** Does work on the connection, and records what an error means for the connection. */
+  /** Runs `work`, and records whether an error rolled back the transaction or lost the connection. */
   async #noticing<T>(work: () => Promise<T>): Promise<T> {
     const wasOpen = this.#isOpen;
     try {
@@ -306,7 +306,7 @@ export class SqlStream {
   }
 }
 
-/** DETACH only removes something that an earlier statement has created. */
+/** Whether a statement creates connection state. DETACH does not: it only removes earlier state. */
 function makesState(sql: string): boolean {
   return leavesState(sql) && firstKeyword(sql) !== 'DETACH';
 }

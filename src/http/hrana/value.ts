@@ -61,8 +61,8 @@ export function valueJson(value: Value): string {
 }
 
 /**
- * JSON has no infinity, but it has numbers that every reader treats as infinity or refuses. `JSON.stringify` would
- * write null.
+ * Formats a float as JSON. JSON has no infinity, and `JSON.stringify` would write null, so infinity becomes 1e999,
+ * which every parser reads as infinity or refuses.
  */
 export function floatJson(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return '1e999';

@@ -34,7 +34,7 @@ export async function runWholeTransaction(
   }
   const isRead = inner.every(({ statement }) => surelyReadOnly(statement.sql));
   const asked = BEGIN.exec(steps[0].statement.sql.trim())?.[1]?.toUpperCase();
-  // The single steps show which statement writes.
+  // If a read-only batch may write, run its steps one by one, so that the error names the statement that writes.
   if ((readOnly || asked === 'READONLY') && !isRead) return undefined;
   const texts = inner.map(({ statement }) => new ResultText(statement.wantsRows, share));
   const rows = (): RowsHandler => {
@@ -56,7 +56,7 @@ export async function runWholeTransaction(
   }
 }
 
-/** Whether a statement was refused, so that nothing has taken effect, and would be refused again. */
+/** Whether the steps may be rerun one by one: nothing took effect, and the same statement would fail again. */
 function mayRunAgain({ code, outcome, statementIndex }: QuorateError): boolean {
   if (outcome === 'unknown' || outcome === 'committed') return false;
   const isOfStatement = statementIndex !== undefined || code.startsWith('SQLITE_');
