@@ -17,35 +17,35 @@ import {
 import type { NodeTask } from './node-task.ts';
 import type { SqlStep, Step } from './steps.ts';
 
-/** What a program declares. */
+/** The migrations that a program declares. */
 export interface MigrationsOptions {
-  /** An independent line of migrations of the database. Default 'app'. */
+  /** Name of an independent sequence of migrations in the database. Default 'app'. */
   readonly namespace?: string | undefined;
   /** The migrations in order. Only append to the list: applied migrations must never be edited, renamed or moved. */
   readonly entries: readonly (Step | NodeTask)[];
   /**
-   * Texts outside of the history, such as triggers and views. They run after all migrations, whenever one of them or
-   * the schema has changed, so they should begin with `drop … if exists`.
+   * Repeatable SQL outside of the history, such as triggers and views. These texts run after all migrations, and again
+   * whenever one of the texts or the schema has changed, so they should begin with `drop … if exists`.
    */
   readonly repeatable?: readonly string[] | undefined;
   /** The program can serve once this migration is applied. Default: all except contracts. */
   readonly servesFrom?: string | undefined;
-  /** The beginning of the list, if older migrations were removed from it (`Migrations.baseAt`). */
+  /** Describes the older migrations that were removed from the start of the list (`Migrations.baseAt`). */
   readonly base?: SquashedHistory | undefined;
 }
 
 /**
- * Migrations that a build no longer contains. A database that has them continues. An older one is refused with
- * SCHEMA_EPOCH_GAP, until a release in between has applied them.
+ * Migrations that a build no longer contains. The build works with a database that has applied them. An older database
+ * is refused with SCHEMA_EPOCH_GAP until an intermediate release has applied them.
  */
 export interface SquashedHistory extends Omit<Base, 'snapshot'> {
-  /** Migration that does the same as all of these in an empty database. */
+  /** One migration that has the same effect on an empty database as all squashed migrations. */
   readonly snapshot?: SqlStep | undefined;
 }
 
 export interface PlacedTask {
   readonly task: NodeTask;
-  /** Earlier migrations in the list, for which it waits. */
+  /** The earlier migrations in the list, which the task waits for. */
   readonly after: readonly string[];
 }
 
@@ -59,7 +59,7 @@ export interface RecordedMigration {
   readonly bare?: string | undefined;
 }
 
-/** Recorded properties of a migration that replace those in the program, whose difference no longer matters. */
+/** Kind and checksum as the database recorded them. They override the program's values if those differ harmlessly. */
 type Recorded = Pick<ManifestEntry, 'kind' | 'checksum'>;
 
 interface Variant {
@@ -105,8 +105,8 @@ export class Migrations {
 
   /**
    * Returns the `base` for a build that no longer contains this migration and all earlier ones in the list. Throws
-   * QuorateError BAD_MIGRATIONS. `release`: the last release that contains them, which refused builds are told to
-   * deploy first.
+   * QuorateError BAD_MIGRATIONS. `release`: the last release that contains them. If a database is too old, the error
+   * names it as the release to deploy first.
    * @example console.log(JSON.stringify(migrations.baseAt('0040_orders', '2.7.0')));
    */
   baseAt(name: string, release?: string): Omit<Base, 'snapshot'> {
@@ -136,10 +136,7 @@ export class Migrations {
     return only === undefined || only.has(name) ? this.#steps.get(name) : undefined;
   }
 
-  /**
-   * Returns the same migrations, of which this program applies only those with these names. It still declares the whole
-   * list.
-   */
+  /** Returns a variant that applies only the migrations with these names, but still declares the whole list. */
   applyingOnly(names: ReadonlySet<string>): Migrations {
     return new Migrations(this.#options, { ...this.#variant, only: names });
   }
@@ -154,7 +151,7 @@ export class Migrations {
     for (const row of history) {
       const step = this.#steps.get(row.name);
       if (step === undefined) continue;
-      // Release 1 could run a migration in either list. It keeps its number.
+      // Release 1 could apply one migration both with a number and as a contract. The numbered record wins.
       const { kind = 'contract' } = recorded.get(row.name) ?? {};
       if (row.version === 0 && kind !== 'contract') continue;
       const own = checksumOf(step);
@@ -170,7 +167,7 @@ export class Migrations {
   }
 }
 
-/** Returns an entry as it was applied: as a contract or not. */
+/** Adjusts an entry to the database's record: its checksum, and whether it was applied as a contract. */
 function asApplied(entry: ManifestEntry, recorded: Recorded | undefined): ManifestEntry {
   if (recorded === undefined) return entry;
   const { name, kind } = entry;
@@ -233,7 +230,7 @@ function entryOf(step: Step, tasks: ReadonlyMap<string, NodeTask>): ManifestEntr
   const { name } = step;
   const needed = (step.after ?? []).flatMap((other) => tasks.get(other) ?? []);
   const others = (step.after ?? []).filter((other) => !tasks.has(other));
-  // An `after` with only tasks says nothing about migrations.
+  // If `after` names only tasks, the step keeps the default order among migrations.
   const after = needed.length > 0 && others.length === 0 ? undefined : step.after && others;
   const waitsFor = needed.map(({ name: task, once }) => ({ name: task, once }));
   const kind = step.kind ?? 'breaking';

@@ -7,7 +7,7 @@ import type { SchemaClient } from './schema-client.ts';
 
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';
-/** Whether programs with another text have registered. */
+/** Query: whether a backfill has begun, and a program has registered a different text for it. */
 const CORRECTED = `${BEGUN} and exists (select 1 from __quorate_schema_manifest m, json_each(m.body, '$.entries') e
   where m.ns = ?1 and json_extract(e.value, '$.name') = ?2 and json_extract(e.value, '$.checksum') <> ?3)`;
 
@@ -29,8 +29,8 @@ export async function refuseToForgetProgress(
 }
 
 /**
- * Leaders of release 1 continue a corrected backfill where the old text was, so that earlier rows would keep its
- * results. Throws MIGRATION_BLOCKED if that may happen.
+ * If a backfill's text is corrected midway, a leader of release 1 continues from the current position, so earlier rows
+ * would keep the results of the old text. Throws MIGRATION_BLOCKED if that may happen.
  */
 export async function refuseToGoOnInTheMiddle(
   database: AnyDatabase,
@@ -44,7 +44,7 @@ export async function refuseToGoOnInTheMiddle(
   throw blocked(`would let ${name} go on in the middle, although its text was corrected`);
 }
 
-/** A leader of release 1 does not know when participants were last heard. */
+/** Detects a leader of release 1, which does not support the request `presence`. */
 async function isOfRelease1(client: SchemaClient, options?: CallOptions): Promise<boolean> {
   return !(await client.presence(options).catch(ignoring('SCHEMA_BAD_REQUEST')));
 }

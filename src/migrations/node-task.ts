@@ -3,9 +3,9 @@ import type { TaskScope } from '../common/migration-rules/public.ts';
 
 /** What a task can use. */
 export interface TaskContext {
-  /** The program's own handle, with its options. Its calls wait while the program may not use the database yet. */
+  /** The program's own handle, with its options. Calls wait until the program may use the database. */
   readonly database: Database;
-  /** Id of the participant on which it runs. */
+  /** Id of the participant that runs the task. */
   readonly node: string;
   /** Aborted when the program leaves. */
   readonly signal: AbortSignal;
@@ -20,9 +20,9 @@ export interface NodeTask {
 }
 
 /**
- * Work outside of the database, in the list of migrations. It runs when all before it is applied, on every node
- * (`once: 'node'`; programs that `connect` run none) or in one program ('cluster'), and again until it is recorded. A
- * `contract` or `breaking` with its name in `after` waits until it is done everywhere.
+ * Work outside of the database, in the list of migrations. The task runs once earlier migrations are applied, on every
+ * node (`once: 'node'`; not in programs that `connect`) or in one program ('cluster'), and is retried until its success
+ * is recorded. A `contract` or `breaking` that names the task in `after` waits until it is done everywhere.
  * @example nodeTask('0017_cache', { once: 'node', run: async ({ signal }) => { await rebuildCache(signal); } })
  */
 export function nodeTask(name: string, options: Pick<NodeTask, 'once' | 'run'>): NodeTask {

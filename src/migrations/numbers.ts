@@ -1,4 +1,4 @@
-/** Matches `2026-01-31-093000`, `2026.01.31T09.30.00`. A part that a letter follows belongs to the name. */
+/** Matches `2026-01-31-093000`, `2026.01.31T09.30.00`. Digits directly before a letter belong to the name. */
 const DATE = /^(?:19|20)\d\d([-_.])\d\d\1\d\d(?!\d)(?:[-_.T]\d{1,20}(?![\p{L}\d]))*/u;
 
 /** Returns the number at the beginning of a name, or the parts of a date; undefined if there is none. */

@@ -9,8 +9,8 @@ import { refuseToForgetProgress } from './leader-of-release-1.ts';
 import { SchemaClient } from './schema-client.ts';
 
 /**
- * Declares the sessions of a database as those of an operator's tool. They may read whatever the policy for undeclared
- * sessions says, so that operators can always look. For programs that serve no code of the database's application.
+ * Declares the sessions of a database as those of an operator's tool. Such sessions may read under any policy for
+ * undeclared sessions, so operators can always inspect the database. Not for programs that run the application's code.
  */
 export function asOperator(database: AnyDatabase): void {
   schemaAccess(database).declare(OPERATOR);

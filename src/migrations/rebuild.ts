@@ -18,8 +18,8 @@ export interface RebuildOptions extends StepOptions {
   /** The complete `create table` of the new shape, with the table's own name. */
   readonly create: string;
   /**
-   * Expressions over the old columns for columns of the new table; every other column is copied from the old one of its
-   * name. `null`: the column gets its default.
+   * Values of the new table's columns, as expressions over the old columns. A column not listed here is copied from the
+   * old column of the same name. `null`: the column gets its default.
    */
   readonly copy?: Readonly<Record<string, string | null>> | undefined;
   /** Indexes and triggers of the old table that are not created again. All others are. */
@@ -32,9 +32,9 @@ const TEMPORARY = '__rebuilt';
 const CONSTRAINTS = ['constraint', 'primary', 'unique', 'check', 'foreign'];
 
 /**
- * Rebuilds a table, for changes that ALTER TABLE cannot make: foreign keys off, new table, copy, drop, rename.
- * References, indexes, triggers, views and AUTOINCREMENT counters stay. Missing rows undo everything, unless
- * `mayLoseRows` names the table. Throws BAD_MIGRATIONS when `create` is not a plain `create table` of this table.
+ * Rebuilds a table, for changes that ALTER TABLE cannot make: foreign keys off, new table, copy, drop, rename. Keeps
+ * references, indexes, triggers, views and AUTOINCREMENT counters. Rolls back if rows are lost, unless `mayLoseRows`
+ * names the table. Throws BAD_MIGRATIONS when `create` is not a plain `create table` of this table.
  * @example
  * rebuildTable('0015_not_null', { table: 'orders', copy: { qty: 'coalesce(qty, 1)' },
  *   create: 'create table orders (id integer primary key, qty integer not null)' })
@@ -87,7 +87,7 @@ function sequenceOf(table: string): string[] {
 }
 
 interface Shape {
-  /** Name of the table as it is written here. */
+  /** Name of the table as the `create` statement spells it. */
   readonly name: string;
   /** The text after the table's name. */
   readonly definition: string;

@@ -12,10 +12,10 @@ const TOKEN_MS = 1_000;
 
 type NumberedMigration = RecordedMigration & { readonly seq: number };
 
-/** The migrations that a database has applied, as far as they were read. */
+/** Reads a database's history of applied migrations incrementally. */
 export class RecordedHistory {
   readonly #database: AnyDatabase;
-  /** By namespace: the newest row that was read. */
+  /** By namespace: `seq` of the newest history row read so far. */
   readonly #read = new Map<string, number>();
 
   constructor(database: AnyDatabase) {
@@ -23,8 +23,8 @@ export class RecordedHistory {
   }
 
   /**
-   * Returns a text that differs after each change for which programs wait, according to the nearest node; undefined if
-   * the node cannot say.
+   * Reads the fence token from the nearest node. The token changes whenever the migration tables do, so a waiting
+   * program can poll it. Returns undefined if the read fails.
    */
   async token(): Promise<string | undefined> {
     const near = { consistency: 'local', timeoutMs: TOKEN_MS } as const;
@@ -33,8 +33,8 @@ export class RecordedHistory {
   }
 
   /**
-   * Returns the migrations as the database has recorded them. `anew`: rows that were read before may have changed.
-   * Throws QuorateError.
+   * Returns the migrations as the database has recorded them. `anew`: read the whole history again, because rows that
+   * were read before may have changed. Throws QuorateError.
    */
   async agree(migrations: Migrations, anew: boolean, call?: CallOptions): Promise<Migrations> {
     const { namespace } = migrations;
@@ -45,7 +45,7 @@ export class RecordedHistory {
   }
 }
 
-/** Returns the applied migrations of a namespace in order, from the one behind `after`. Throws QuorateError. */
+/** Returns the applied migrations of a namespace whose `seq` is above `after`, in order. Throws QuorateError. */
 export async function historyOf(
   database: AnyDatabase,
   namespace: string,

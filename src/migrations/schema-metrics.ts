@@ -4,7 +4,7 @@ import { exposition, type MetricFamily, type Sample } from '../common/metrics/in
 
 /** Counts of one program since its start. */
 export interface SchemaCounts {
-  /** How long migrations were delayed by older code, holds and the order, in seconds. */
+  /** How long migrations were delayed by older code, operators' holds and ordering rules, in seconds. */
   readonly blockedSeconds: number;
   readonly migrations: number;
   /** How long migrations of this program took, in seconds. */
@@ -61,7 +61,7 @@ export class SchemaMeter {
     this.#blocked.delete(key);
   }
 
-  /** Migrations that are not pending in `statuses` no longer wait, whoever has applied them. */
+  /** Returns the counts. A migration not pending in `statuses` stops counting as blocked, whoever applied it. */
   counts(statuses: readonly NamespaceStatus[]): SchemaCounts {
     const keys = statuses.flatMap((each) =>
       each.pending.map(({ name }) => `${each.namespace} ${name}`),

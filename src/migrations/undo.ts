@@ -8,9 +8,9 @@ import type { Step } from './steps.ts';
 
 /** How to undo a migration. */
 export interface UndoOptions {
-  /** Statements that undo it, if they should not be derived from its text. */
+  /** Statements that undo the migration. By default they are derived from its text. */
   readonly sql?: string | undefined;
-  /** What the migration created may be removed with its rows. */
+  /** Allows dropping what the migration created even if that deletes rows. */
   readonly loseRows?: boolean;
 }
 
@@ -21,8 +21,8 @@ export interface UndoOptions {
 const TEXT = `select json_extract(x, '$.sql') as text from __quorate_schema_history where seq = ?1`;
 
 /**
- * Whether the newest applied migration is declared unchanged, and others are still to come. Undoing it would not help
- * them, so the developer means a later attempt that has failed.
+ * Whether the database is merely behind: its newest migration is declared unchanged, and later ones are pending. An
+ * undo would not help then, because the developer means a later migration whose attempt has failed.
  */
 export async function isOnlyBehind(
   database: AnyDatabase,
@@ -37,9 +37,9 @@ export async function isOnlyBehind(
 }
 
 /**
- * Undoes the newest migration of a database, during development, and returns its name. What it created is removed; rows
- * that it changed stay. The server refuses an undo that would not lead to the schema before it. Throws QuorateError
- * UNDO_REFUSED, and the errors of `Database.query`.
+ * Undoes the newest migration of a database, during development, and returns its name. Objects that the migration
+ * created are dropped; rows that it changed stay. The server refuses an undo that would not restore the earlier schema.
+ * Throws QuorateError UNDO_REFUSED, and the errors of `Database.query`.
  */
 export async function undoNewest(
   database: AnyDatabase,
@@ -79,7 +79,7 @@ function statementsFor(
   throw new QuorateError('UNDO_REFUSED', why);
 }
 
-/** Nothing would be undone. The migration would only run on the same rows again. */
+/** Returns the error for a migration that changed only rows: nothing would be undone, and it would then run twice. */
 function changedRows(name: string): QuorateError {
   return new QuorateError(
     'UNDO_REFUSED',

@@ -21,7 +21,7 @@ export function backfillChecksum({ table, key, step, verify = '' }: BackfillText
   return digestOf(JSON.stringify([table, key, step, verify]));
 }
 
-/** Does the same, but comments and white space do not count. */
+/** Like `sqlChecksum`, but ignores comments and white space. */
 export function bareSqlChecksum(sql: string): string {
   return digestOf(bareText(sql));
 }

@@ -6,9 +6,9 @@ import type { Situation, Trial } from './situation.ts';
 import { blockers, failedTrial, type Presence, type Wait, waitsOf, waitText } from './waits.ts';
 
 /**
- * Decides, by the tables, whether code may replace an older copy. "Waiting for older copies" is the answer only if
- * nothing else delays its next migration, and if that and all later ones succeeded on a copy of the data (`trial`).
- * Otherwise the older copies are still needed.
+ * Decides from the migration tables whether this copy of the program may replace an older copy. The result is 'waiting'
+ * (for older copies to stop) only if nothing else delays the next migration, and if that migration and all later ones
+ * succeeded on a copy of the data (`trial`). Otherwise the older copies are still needed.
  */
 export function schemaReadiness(
   program: Program,
@@ -33,7 +33,7 @@ export function schemaReadiness(
   return { state: 'waiting', reason: waitText(end) };
 }
 
-/** Returns the migration that waits only for the end of older copies; undefined if there is none. */
+/** Returns the migration that waits only for older copies of the program to stop; undefined if there is none. */
 export function keptByOlderCode(
   program: Program,
   situation: Situation,
@@ -44,8 +44,8 @@ export function keptByOlderCode(
 }
 
 /**
- * Returns what the next migration of a program waits for. `older`: it ends with the older copies, which C nodes are
- * too.
+ * Returns the reasons why a program's next migration waits. `older` has the waits that end when the older copies of the
+ * program stop. C nodes count as older copies.
  */
 function nextWaits(program: Program, situation: Situation, presence: Presence) {
   const next = nextInLine(program, situation.state);

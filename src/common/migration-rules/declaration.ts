@@ -21,8 +21,8 @@ export function declarationOf(manifests: Readonly<Record<string, string>>): Decl
 }
 
 /**
- * Declaration of a tool that can look at any schema, and is not the code of any release. It may read under every
- * policy, so that operators can look when nobody else may. It is never registered.
+ * Declaration of an operator's tool, which works with any schema and belongs to no release. Such a session may read
+ * under every policy, so operators can inspect a database that refuses everybody else. It is never registered.
  */
 export const OPERATOR = declarationOf({}).id;
 

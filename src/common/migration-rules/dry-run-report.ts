@@ -8,11 +8,9 @@ export interface DryRunReport {
   readonly version: number;
   /** All pending migrations, in the order in which they were tried. */
   readonly migrations: readonly MigrationDryRun[];
-  /**
-   * Differences if the contracts that may come late run after everything else; undefined if there are none of these.
-   */
+  /** How the result differs if the contracts that may be delayed run last; undefined if there are no such contracts. */
   readonly late: readonly string[] | undefined;
-  /** Bytes in a millisecond that the estimated delays assume. */
+  /** Throughput, in bytes per ms, that the estimated delays assume. */
   readonly bytesPerMs: number;
 }
 
@@ -21,15 +19,15 @@ export interface MigrationDryRun {
   readonly kind: string;
   /** 'skipped': the migration is code, or an earlier one did not finish. */
   readonly outcome: 'applied' | 'failed' | 'skipped';
-  /** Why it failed or was skipped; '' otherwise. */
+  /** Why the migration failed or was skipped; '' otherwise. */
   readonly code: string;
   readonly message: string;
-  /** Time that it took on the node that tried it. */
+  /** Duration of the migration on the node that did the dry run. */
   readonly ms: number;
   readonly statements: number;
-  /** Number of pages as the history of the real run counts them. */
+  /** Number of pages that the migration history would record for the real run. */
   readonly pages: number;
-  /** Pages in all its log entries, and the bytes of their images. */
+  /** Number of pages in all log entries of the migration, and the size of these pages in bytes. */
   readonly entryPages: number;
   readonly entryBytes: number;
   /** How long writers will wait; for a backfill: for its longest batch. */

@@ -37,7 +37,7 @@ export type TaskScope = 'node' | 'cluster';
 
 export const TASK_SCOPES: readonly TaskScope[] = ['node', 'cluster'];
 
-/** Stands for the node in the record of a task that is done once for all. */
+/** Used in place of a node id in the record of a task that runs once for the whole cluster. */
 export const WHOLE_CLUSTER = '*';
 
 /** The migrations of one namespace that a program knows, in order. */
@@ -50,15 +50,15 @@ export interface Manifest {
   readonly servesFrom?: string | undefined;
 }
 
-/** A part of the history that a program no longer contains. */
+/** The oldest migrations, which were squashed and which the program no longer contains. */
 export interface Base {
   readonly version: number;
   readonly chain: string;
-  /** Contracts of that part, with their checksums. All of them must be applied before the program starts. */
+  /** The squashed contracts, with their checksums. All of them must be applied before the program starts. */
   readonly contracts?: Readonly<Record<string, string>> | undefined;
-  /** Last release that contains the whole part. A database from before must first be upgraded with it. */
+  /** Last release that contains all squashed migrations. An older database must first be upgraded with it. */
   readonly release?: string | undefined;
-  /** Migration that does the same as the whole part in an empty database. */
+  /** One migration that has the same effect on an empty database as all squashed migrations. */
   readonly snapshot?: { readonly name: string; readonly checksum: string } | undefined;
 }
 
@@ -74,7 +74,7 @@ export function digestOf(text: string | Uint8Array): string {
   return hexadecimal(sha256(typeof text === 'string' ? utf8(text) : text));
 }
 
-/** Returns the next link of a history, which depends on everything before it. */
+/** Returns the next link of the history's hash chain. Each link depends on all migrations before it. */
 export function chainOf(before: string, entry: Pick<ManifestEntry, 'name' | 'checksum'>): string {
   return digestOf(`${before}\n${entry.name}\n${entry.checksum}`);
 }
@@ -87,12 +87,12 @@ export function inLine(entry: ManifestEntry): boolean {
   return entry.kind !== 'contract';
 }
 
-/** A manifest, and what follows from it. */
+/** A manifest with the values derived from it: digest, ordinals, hash chain and range of schema versions. */
 export class Program {
   readonly manifest: Manifest;
   /** SHA-256 of the canonical text, which identifies the manifest. */
   readonly digest: string;
-  /** The migrations with an ordinal. The first one has `base + 1`. */
+  /** The numbered migrations (all except contracts). The first one has the ordinal `base + 1`. */
   readonly line: readonly ManifestEntry[];
   readonly base: number;
   readonly max: number;
@@ -184,8 +184,8 @@ export class Program {
   }
 
   /**
-   * Returns the migrations that must be applied before this contract. This takes as long as the manifest has entries;
-   * for many contracts use `lineBefore`.
+   * Returns the migrations that must be applied before this contract. The time is linear in the size of the manifest,
+   * so use `lineBefore` for many contracts.
    */
   needed(contract: ManifestEntry): readonly string[] {
     if (contract.after !== undefined) return contract.after;

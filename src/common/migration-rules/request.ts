@@ -18,13 +18,13 @@ import {
 import type { Value } from '../base/public.ts';
 import { MIGRATION_KINDS, Program, TASK_SCOPES } from './manifest.ts';
 
-/** Most characters of a statement that a program reports. */
+/** Maximum length, in characters, of a statement that a program reports. */
 export const STATEMENT_MAX = 8192;
 
 const WORD = text(1, 1024);
 const ID = text(1, 128);
 const SQL = text(1, 16 * 1024 * 1024);
-/** A missing text is ''. */
+/** An optional text; '' if missing. */
 const REMARK = optional(text(0, 1024), '');
 const FLAG = optional(flag, false);
 
@@ -39,8 +39,8 @@ const CLAIM = {
   /** Digest of the manifest that the caller has registered. */
   manifest: WORD,
   /**
-   * Identifies this attempt. If its answer is lost, this shows whether the migration was applied by it or by another
-   * program.
+   * Identifies this attempt. If the response is lost, the id shows whether this attempt or another program applied the
+   * migration.
    */
   run: ID,
   by: WORD,
@@ -69,7 +69,7 @@ const OPTIONS = {
   stallMs: optional(count, 0),
 };
 
-/** What a migration must fulfil, and what it is allowed. */
+/** Checks that a migration must pass, and limits on the rows it may lose and the time it may take. */
 export type MigrationOptions = ShapedObject<typeof OPTIONS>;
 
 /** Returns how long writers may wait for a migration, in ms. */
@@ -124,7 +124,7 @@ const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
 
 const TOLD = { sql: text(1, STATEMENT_MAX), ageMs: count };
 const SENT = objectOf({ ...TOLD, release: REMARK, declaration: WORD, by: WORD });
-/** `all`: these are all statements of the program. Otherwise only those that it has not reported before. */
+/** If `all` is set, `texts` has all statements of the program. Otherwise it has only those not yet reported. */
 const STATEMENTS = objectOf({ all: FLAG, texts: listOf(objectOf(TOLD)) });
 
 /** Statements that a program reports when it registers. */
@@ -162,26 +162,26 @@ const REQUESTS = {
     statements: optional(STATEMENTS),
   },
   /**
-   * Like `register`, for a client that names only the newest migration that it was written for. It counts as knowing
-   * what the others have up to there.
+   * Like `register`, for a client that names only the newest migration that it was written for. The client is assumed
+   * to know the same migrations as the other participants, up to that one.
    */
   knows: { id: ID, release: REMARK, name: WORD },
   leave: { id: WORD, boot: WORD },
-  /** Asks when participants were last heard. Nothing is written. */
+  /** Asks when the leader last had contact with each participant. Nothing is written. */
   presence: {},
-  /** Asks which statements their releases have sent lately. Nothing is written. */
+  /** Asks which statements the participants' releases have sent lately. Nothing is written. */
   statements: {},
   migrate: { ...CLAIM, ...OPTIONS, sql: SQL },
   batch: { ...CLAIM, ...OPTIONS, batch: BATCH },
   /**
-   * Takes the write transaction of this session for a migration in code, whose statements follow. `checksum`: '' if the
-   * program does not name it.
+   * Begins this session's write transaction for a migration in code, whose statements follow. `checksum` is '' if the
+   * program sends none.
    */
   begin: { ...CLAIM, ...OPTIONS, checksum: REMARK },
   end: { run: WORD },
   /**
-   * Reports why a migration in code has failed in its program, which only the program knows. `isLate`: it took longer
-   * than allowed.
+   * Reports why a migration in code failed. The code runs in the program, so only the program knows the reason.
+   * `isLate`: the migration exceeded its time limit.
    */
   failed: { ...CLAIM, reason: WORD, isLate: FLAG },
   /** Reports the result of a migration on a copy of the data, while older code delays it. */
@@ -193,13 +193,13 @@ const REQUESTS = {
     outageMs: optional(count),
   },
   /**
-   * Runs a text that is repeated whenever it or the schema has changed. `again`: the caller has run it before, so a
-   * text that another release has run since then stays.
+   * Runs repeatable SQL, which runs again whenever its text or the schema has changed. `again`: the caller has run this
+   * SQL before, so a different text that another release has run since then is not replaced.
    */
   repeat: { namespace: WORD, sql: SQL, by: WORD, again: FLAG },
   /**
-   * Undoes the newest migration, during development. `sql`: the statements that undo it; `loseRows`: what it created
-   * may be removed with its rows.
+   * Undoes the newest migration, during development. `sql`: the statements that undo it. `loseRows`: objects that the
+   * migration created may be dropped even if they contain rows.
    */
   undo: { ...NAMED, sql: optional(SQL, ''), loseRows: FLAG },
   control: { namespace: WORD, action: oneOf(...CONTROL_ACTIONS), value: REMARK, ...DECIDED },
@@ -230,7 +230,7 @@ const DRY_RUN_STEP = objectOf({
 /** What a migration does. Migrations without such a description are left out of a dry run. */
 export type DryRunStep = Shaped<typeof DRY_RUN_STEP>;
 
-/** `statements` were sent by releases which may not know the migrations. */
+/** `statements` are the SQL statements of releases that may not know the migrations. */
 const DRY_RUN = objectOf({
   manifest: PROGRAM,
   steps: listOf(DRY_RUN_STEP),

@@ -12,7 +12,7 @@ export interface Unfit {
   readonly message: string;
 }
 
-/** The applied migrations, as far as they are needed. */
+/** The lookups in the history of applied migrations that these rules need. */
 export interface History {
   /** Returns the numbered migration that is in force with this ordinal. */
   at(version: number): AppliedMigration | undefined;
@@ -22,17 +22,17 @@ export interface History {
 }
 
 /**
- * Returns why code that knows these migrations may not use the database; undefined = it may
- * (docs/migrations-reference.md). It may if the histories agree, if it knows every migration that would break it, and
- * if nothing that it needs is missing (MI1).
+ * Returns why a program may not use the database; undefined = it may (docs/migrations-reference.md). Three conditions
+ * must hold: the two histories agree, the program knows every applied migration that breaks older code, and all
+ * migrations that the program needs are applied (MI1).
  */
 export function unfit(program: Program, state: SchemaState, history: History): Unfit | undefined {
   return mayNotRegister(program, state, history) ?? tooOld(program, state);
 }
 
 /**
- * Does the same as `unfit` for a program that registers. What it needs may still be missing, since it will wait or
- * migrate.
+ * Like `unfit`, for a program that registers. Migrations that the program needs may still be missing, because it will
+ * apply them or wait for them.
  */
 export function mayNotRegister(
   program: Program,
@@ -47,7 +47,7 @@ export function mayNotRegister(
   );
 }
 
-/** Returns the reason if the database lacks something that the program no longer contains. */
+/** Returns an error if the database lacks a migration that was squashed, so that the program cannot apply it. */
 function epochGap(program: Program, state: SchemaState, history: History): Unfit | undefined {
   if (state.version === 0 || program.base === 0) return undefined;
   const code = 'SCHEMA_EPOCH_GAP';
@@ -67,7 +67,7 @@ function epochGap(program: Program, state: SchemaState, history: History): Unfit
   return { code, message };
 }
 
-/** Returns the release that leads from an older state to the beginning of this program's list. */
+/** Names the release to deploy first, which migrates an older database to where this program's list begins. */
 function inBetween({ manifest: { base } }: Program): string {
   return base?.release === undefined ? 'an intermediate release' : `release ${base.release}`;
 }
@@ -109,7 +109,7 @@ function firstDifference(program: Program, common: number, history: History): Un
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
-/** Returns what makes a list continue the history again. */
+/** Returns advice on how to fix the program's list of migrations so that it matches the history again. */
 function wayBack(program: Program, own: ManifestEntry, applied: AppliedMigration): string {
   if (own.checksum === applied.checksum) return `it was renamed; call it ${applied.name} again`;
   return program.entry(applied.name) === undefined
@@ -125,9 +125,7 @@ function different(name: string, own: string, recorded: string, applied?: Applie
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
-/**
- * Whether a migration was inserted before applied ones, as by a branch that was merged late. It would never be applied.
- */
+/** Returns the error for a migration inserted before applied ones, as by a late merge. It would never be applied. */
 function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
   const message =
     `${own.name} comes before ${applied.name}, which was applied ${origin(applied)} without it: ` +
@@ -136,8 +134,8 @@ function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
 }
 
 /**
- * A migration was applied as a contract, so it has no ordinal from which the line could continue. Our programs adopt
- * the way in which it was applied (`Migrations.asRecorded`). Others must neither run it again nor wait for it.
+ * Returns an error if the next numbered migration was already applied as a contract, without an ordinal. Quorate's own
+ * programs adopt the recorded kind (`Migrations.asRecorded`). Others must neither rerun nor wait for the migration.
  */
 function relabelled(program: Program, state: SchemaState, history: History): Unfit | undefined {
   const next = nextInLine(program, state);
@@ -170,7 +168,7 @@ function tooOld(program: Program, state: SchemaState): Unfit | undefined {
   return { code: 'SCHEMA_TOO_OLD', message };
 }
 
-/** Returns the name of the first migration that a program lacks in order to serve. */
+/** Returns the name of the first migration that must still be applied before the program can serve. */
 export function neededNext(program: Program, { version }: SchemaState): string | undefined {
   if (version >= program.min) return undefined;
   return (version < program.base ? program.snapshot : program.at(version + 1))?.name;
@@ -183,8 +181,8 @@ function origin({ by, release, finishedMs }: AppliedMigration): string {
 }
 
 /**
- * Returns the migrations of a program that could come next, in its order, whatever delays them. A migration that was
- * applied as another kind, and is a contract now, is among them; `History.named` tells.
+ * Returns a program's migrations that could come next, in order, even if something delays them. This includes a
+ * migration that is a contract now but was already applied as another kind; use `History.named` to detect that.
  */
 export function pending(program: Program, state: SchemaState): readonly ManifestEntry[] {
   const next = nextInLine(program, state);
@@ -206,7 +204,7 @@ export function isDue(program: Program, state: SchemaState, contract: ManifestEn
 
 /**
  * Returns the numbered migration that could come next. In an empty database that may be the snapshot, which replaces
- * all that a program no longer contains.
+ * the squashed migrations.
  */
 export function nextInLine(program: Program, state: SchemaState): ManifestEntry | undefined {
   return state.version === 0 && program.base > 0 ? program.snapshot : program.at(state.version + 1);
@@ -218,7 +216,7 @@ export function isApplied(program: Program, state: SchemaState, name: string): b
   return ordinal === undefined ? Object.hasOwn(state.contracts, name) : ordinal <= state.version;
 }
 
-/** Whether older code must be gone before this migration. */
+/** Whether all older code must have stopped before this migration can run. */
 export function hasBarrier(entry: ManifestEntry): boolean {
   return entry.kind === 'contract' || entry.kind === 'breaking';
 }

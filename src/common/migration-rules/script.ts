@@ -9,13 +9,13 @@ import {
 import { bareSqlChecksum } from './checksum.ts';
 
 export interface SchemaScript {
-  /** The text, in which comments and white space do not count. */
+  /** Checksum of the text, ignoring comments and white space. */
   readonly bare: string;
   readonly statements: readonly string[];
-  /** Whether foreign keys must be off while it runs, because it says so or rebuilds a table. */
+  /** Whether foreign keys must be off while the script runs, because it turns them off or rebuilds a table. */
   readonly foreignKeysOff: boolean;
   readonly legacyAlterTable: boolean;
-  /** All names in it, in lower case. */
+  /** All names in the script, in lower case. */
   readonly names: ReadonlySet<string>;
   /** All names in the statements that may change rows themselves. */
   readonly writes: ReadonlySet<string>;
@@ -25,8 +25,8 @@ export interface SchemaScript {
   readonly remade: ReadonlySet<string>;
   readonly definesSchema: boolean;
   /**
-   * By statement: the table that it drops, and whose indexes and triggers are created again at the end
-   * (`-- quorate: recreate = TABLE`).
+   * Maps the index of a DROP TABLE statement to its table, if the table's indexes and triggers must be created again at
+   * the end (`-- quorate: recreate = TABLE`).
    */
   readonly recreates: ReadonlyMap<number, string>;
 }
@@ -64,7 +64,7 @@ export function schemaScript(sql: string): SchemaScript {
     if (WRITING.has(keyword)) for (const word of words) writes.add(word);
     // SQLite creates its own tables. Dumps, such as Rails' structure.sql, contain them nevertheless.
     if (TRANSACTION.has(keyword) || OF_SQLITE.test(statement)) continue;
-    // SQLite would use NULL for a parameter.
+    // Parameters are refused, because SQLite would silently bind NULL to them.
     const placeholder = firstPlaceholder(statement);
     const refusal =
       placeholder === undefined
@@ -120,8 +120,8 @@ export function refusalIn(keyword: string): string | undefined {
 }
 
 /**
- * Whether a migration runs without foreign keys. With them, dropping a table that comes back would delete or empty the
- * rows that refer to it. If the migration may lose the rows of that table, it may also lose those.
+ * Whether a migration runs with foreign keys off. With foreign keys on, dropping and recreating a table would delete
+ * the referencing rows or set their keys to NULL. That is acceptable only if `mayLoseRows` includes the table.
  */
 export function runsWithoutForeignKeys(
   script: SchemaScript,
@@ -138,8 +138,8 @@ export function mayLose(mayLoseRows: readonly string[], table: string): boolean 
 const NAMING = new Set(['word', 'number', 'quoted', 'text']);
 
 /**
- * Returns the words, names and numbers of a statement, in lower case and without quotes. Texts are included, because
- * SQLite reads 'p' as a name where it expects one.
+ * Returns the words, names and numbers of a statement, in lower case and without quotes. String literals are included,
+ * because SQLite reads 'p' as a name where it expects a name.
  */
 export function namesOf(statement: string): string[] {
   return wordsOf(statement)

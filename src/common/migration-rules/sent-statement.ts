@@ -6,7 +6,7 @@ export interface SentStatement {
   readonly declaration: string;
   /** The participant that has sent it last: its address, or its id if the address is unknown. */
   readonly by: string;
-  /** Time since then. */
+  /** Time since the statement was last sent. */
   readonly ageMs: number;
 }
 

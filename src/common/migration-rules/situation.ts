@@ -14,8 +14,8 @@ export const STATE = 'ns, version, floor, chain, fingerprint, gen, phase, x';
 export const PARTICIPANT = 'ns, id, kind, boot, state, release, manifest, seen_ms';
 
 /**
- * Queries that fill `SchemaTables` from one version of the database. The leader runs them inside a transaction, and
- * programs anywhere.
+ * Queries that fill `SchemaTables` from one version of the database. The leader runs them inside a transaction;
+ * programs can run them on any node.
  */
 export const TABLE_QUERIES = {
   states: `select ${STATE} from __quorate_schema_state`,
@@ -32,14 +32,14 @@ export const TABLE_QUERIES = {
 
 export type TableRows = Readonly<Record<keyof typeof TABLE_QUERIES, readonly Row[]>>;
 
-/** Key of the whole schema's fingerprint, among the controls without a namespace. */
+/** Key of the whole schema's fingerprint in the control table. Its row has the namespace ''. */
 export const FINGERPRINT = 'fingerprint';
 
 /** Failed attempts at one text of a migration. */
 export interface Attempts {
   readonly attempts: number;
   readonly error: string;
-  /** Whether another text has replaced this one, which then does not come back. */
+  /** Whether another text of the migration has replaced this one. A replaced text is not tried again. */
   readonly replaced: boolean;
   /** The migration took too long `times` times in a row, and is tried again at `again`, in ms since 1970. */
   readonly late?: { readonly times: number; readonly again: number } | undefined;
@@ -56,9 +56,9 @@ export interface BrokenCode {
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };
 
-/** Result of a migration and all later ones on a private copy of the data, while older code delays it. */
+/** Result of trying a migration and all later ones on a private copy of the data, while older code delays it. */
 export interface Trial {
-  /** 'unknown': it could not be tried. */
+  /** 'unknown': the trial could not be run. */
   readonly outcome: 'passed' | 'failed' | 'unknown';
   /** The reason; '' if it passed. */
   readonly text: string;
@@ -76,11 +76,11 @@ export interface Job {
   readonly error: string;
   /** For a backfill: number of rows done in this pass. */
   readonly done: number;
-  /** Attempts by checksum; undefined if only older releases have tried it. */
+  /** Attempts by checksum; undefined if only older releases have tried the migration. */
   readonly texts: Readonly<Record<string, Attempts>> | undefined;
   /** Trials, by digest of the program whose migrations were tried. */
   readonly trials: Readonly<Record<string, Trial>>;
-  /** Whether no program has another text under this name. */
+  /** Whether all programs have the same text for the migration with this name. */
   readonly isOnlyText: boolean;
 }
 
@@ -152,8 +152,8 @@ export class SchemaTables {
 }
 
 /**
- * Returns the SHA-256 of a schema's meaning (`canonicalSchema`), without what belongs to the engine or to SQLite
- * itself.
+ * Returns the SHA-256 of a schema's canonical form (`canonicalSchema`), without the internal objects of the engine and
+ * of SQLite.
  */
 export function fingerprintOf(rows: readonly Row[]): string {
   const own = rows
@@ -162,7 +162,7 @@ export function fingerprintOf(rows: readonly Row[]): string {
   return digestOf(canonicalSchema(own));
 }
 
-/** Programs by digest. The content of a digest never changes. */
+/** Cache of programs by digest. Entries never go stale, because the digest determines the manifest. */
 const programs = new Map<string, Program>();
 const PROGRAMS_MAX = 64;
 

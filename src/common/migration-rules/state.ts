@@ -1,6 +1,6 @@
 import { EMPTY_CHAIN, type MigrationKind } from './manifest.ts';
 
-/** What a database knows of one namespace. */
+/** The migration state that a database stores for one namespace. */
 export interface SchemaState {
   readonly namespace: string;
   /** Number of applied migrations, without contracts. */
@@ -44,7 +44,7 @@ export interface AppliedMigration {
   readonly run: string;
 }
 
-/** Errors of a migration itself, as opposed to what keeps it from beginning. */
+/** Error codes for a migration that ran and failed, as opposed to one that could not start. */
 export const MIGRATION_FAILURES: ReadonlySet<string> = new Set([
   'MIGRATION_FAILED',
   'MIGRATION_TOO_LARGE',
@@ -64,31 +64,31 @@ export type MemberState = 'active' | 'draining' | 'excluded';
 export interface Participant {
   readonly id: string;
   readonly kind: 'node' | 'client';
-  /** Random, different for each start. */
+  /** Random id, different for each start of the program. */
   readonly boot: string;
   readonly state: MemberState;
   readonly release: string;
-  /** Digest of its manifest of the namespace. */
+  /** Digest of the participant's manifest for this namespace. */
   readonly manifest: string;
   readonly seenMs: number;
 }
 
-/** What a program is told about one namespace. */
+/** The state of one namespace, as the database reports it to a program. */
 export interface NamespaceReport {
   readonly namespace: string;
   /** Number of applied migrations, without contracts. */
   readonly version: number;
   /** Number of the newest applied `breaking` migration. */
   readonly floor: number;
-  /** Grows with every change. */
+  /** Grows with every change of the namespace's state. */
   readonly generation: number;
   readonly phase: string;
   /** Whether the program may use the database. */
   readonly canServe: boolean;
-  /** Why not, and the code of the error; '' otherwise. */
+  /** Why the program cannot serve, and the error code; '' if it can. */
   readonly reason: string;
   readonly code: string;
-  /** Migrations that come next, whatever delays them. */
+  /** Migrations that come next, even if something delays them. */
   readonly pending: readonly string[];
   /** Why a pending migration is not tried again automatically. */
   readonly stuck?: string;

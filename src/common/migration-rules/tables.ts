@@ -1,4 +1,4 @@
-/** Names that belong to the engine. */
+/** Prefix of the names that belong to the engine. */
 export const RESERVED_PREFIX = '__quorate_';
 
 /** Whether a name belongs to the engine or to SQLite itself, and so not to the schema of migrations. */
@@ -12,7 +12,7 @@ export const TABLES_FORMAT = 1;
 
 /**
  * The tables of schema migrations, created by the first registration. Their columns never change
- * (docs/migrations-reference.md). `fence` has one row with a token that changes with every change of any of them.
+ * (docs/migrations-reference.md). The `fence` table has one row, whose token changes whenever any of the tables does.
  */
 export const CREATE_TABLES: readonly string[] = [
   `create table __quorate_schema_fence (id integer primary key check (id = 1), token blob not null)`,
@@ -37,7 +37,7 @@ export const CREATE_TABLES: readonly string[] = [
   `create table __quorate_schema_declaration (
     id text primary key not null, body text not null
   ) without rowid`,
-  // `blob` keeps a key as it is. Any other type would turn a text of digits into a number.
+  // `after_key` is a `blob` so that keys are stored unchanged. Other types would turn a text of digits into a number.
   `create table __quorate_schema_job (
     ns text not null, name text not null, attempts integer not null, after_key blob, done integer not null, total integer not null,
     error text not null, x text not null default '{}', primary key (ns, name)
@@ -57,8 +57,8 @@ export const CREATE_TABLES: readonly string[] = [
 
 export const TABLES_EXIST = `select 1 from sqlite_schema where name = '__quorate_schema_fence'`;
 
-/** First bytes of a token, by which the page of the fence can be recognised. */
+/** First bytes of the token in the fence table. They identify the database page that holds the token. */
 export const TOKEN_MAGIC = 'QUORATE FENCE 1\0';
 
-/** Random bytes of a token. */
+/** Number of random bytes in the fence table's token. */
 export const TOKEN_RANDOM_BYTES = 16;

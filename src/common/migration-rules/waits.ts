@@ -6,20 +6,20 @@ import type { Participant } from './state.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
-/** Participants are heard every few seconds. After this silence one may be gone for good. */
+/** Participants contact the leader every few seconds. One that is silent for this long may be gone for good. */
 export const SILENT_MS = 15_000;
 /** Longest pause before a migration that took too long is tried again. */
 export const LATE_PAUSE_MS = 600_000;
 
-/** What is known about the presence of participants, besides the tables. */
+/** What is known about cluster members and the liveness of participants, beyond the migration tables. */
 export interface Presence {
   /** Addresses of the cluster's members by id; undefined = unknown, so all nodes count. */
   readonly members: ReadonlyMap<string, string> | undefined;
-  /** Members that are or may be C nodes, by id. These let older code continue after a migration that breaks it. */
+  /** Members that are or may be C nodes, by id. C nodes do not stop older code after a migration that breaks it. */
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
   /** Time of the leader's clock, in ms since 1970; undefined = unknown. */
   readonly nowMs: number | undefined;
-  /** How long the leader has not heard a participant, in ms; undefined = unknown. */
+  /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
   silentMs(id: string): number | undefined;
 }
 
@@ -27,13 +27,11 @@ export interface Presence {
 export interface KnownMember {
   readonly id: string;
   readonly address: string;
-  /**
-   * 'silent': it accepts connections but does not say what it is, as old C nodes do. 'unknown': it was never reached.
-   */
+  /** 'silent': accepts connections but does not identify itself, like old C nodes. 'unknown': was never reached. */
   readonly make: 'quorate' | 'c' | 'silent' | 'unknown';
 }
 
-/** `members`: undefined = unknown. */
+/** `members` is undefined if the cluster's members are unknown. */
 export function presenceOf(
   members: readonly KnownMember[] | undefined,
   nowMs: number | undefined,
@@ -51,19 +49,19 @@ export function presenceOf(
 
 /** Something that delays a migration. */
 export type Obstacle =
-  /** An operator holds all migrations. */
+  /** An operator has put all migrations on hold. */
   | 'hold'
   /** An operator must confirm that the migration may break older code. */
   | 'finalize'
-  /** Somebody must find out why it fails. */
+  /** Somebody must find out why the migration fails. */
   | 'repair'
-  /** It took too long, and is tried again later. */
+  /** The migration took too long, and is tried again later. */
   | 'pause'
-  /** The leader does not know whether a member keeps older code away. */
+  /** The leader does not know whether a member is a C node, which would not lock out older code. */
   | 'member'
-  /** A C node, which does not keep older code away. */
+  /** A member is a C node, which does not lock out older code. */
   | 'fence'
-  /** Participants whose code would not work after it. */
+  /** Some participants run code that would not work after the migration. */
   | 'older-code'
   /** A task is not done everywhere. */
   | 'task'
@@ -76,22 +74,22 @@ export interface ParticipantStatus {
   readonly kind: string;
   readonly release: string;
   readonly state: string;
-  /** Version up to which its code knows the migrations. */
+  /** Highest schema version that the participant's code knows. */
   readonly knows: number;
   /** Time of its registration, in ms since 1970. */
   readonly sinceMs: number;
   /** HOST:PORT of a node, if the members of the cluster are known. */
   readonly address?: string | undefined;
-  /** How long the leader has not heard it, in ms. Missing if unknown, as shortly after a change of the leader. */
+  /** Time since the leader's last contact with the participant, in ms. Missing if unknown, as after an election. */
   readonly silentMs?: number | undefined;
-  /** Name of a migration that its code needs and that is not applied yet. Missing if it can serve. */
+  /** A migration that the participant needs and that is not applied yet. Missing if the participant can serve. */
   readonly waitsFor?: string | undefined;
 }
 
 /** A task that is not done everywhere. */
 export interface OpenTask {
   readonly name: string;
-  /** Nodes on which it must be done; empty if it is done once for all. */
+  /** Nodes that must still do the task; empty if it runs once for the whole cluster. */
   readonly nodes: readonly string[];
 }
 
@@ -100,7 +98,7 @@ export interface Wait {
   readonly namespace: string;
   readonly migration: string;
   readonly obstacle: Obstacle;
-  /** The participants that it waits for; empty if it waits for an operator. */
+  /** The participants that the migration waits for; empty if it waits for an operator. */
   readonly participants: readonly ParticipantStatus[];
   /** The reason in words. */
   readonly why: string;
@@ -109,8 +107,8 @@ export interface Wait {
 }
 
 /**
- * Whether migrations wait for a participant: for nodes while they are members of the cluster, for clients while they
- * are heard.
+ * Whether migrations wait for a participant. A node counts while it is a member of the cluster. A client counts while
+ * it keeps contacting the leader.
  */
 export function counts(
   { state, kind, id }: Pick<Participant, 'state' | 'kind' | 'id'>,
@@ -167,10 +165,10 @@ export function olderParticipants(
   });
 }
 
-/** An operator's permission for single migrations: to break older code, or to run beside members without a fence. */
+/** An operator's permission for one migration: to break older code, or to run although members may be C nodes. */
 export type Permission = 'finalized' | 'override-fence';
 
-/** Returns the key of a permission for one migration. Earlier versions know only the newest one, under its plain key. */
+/** Returns the key of a permission for one migration. Older Quorate keeps only the newest, keyed `permission`. */
 export function permissionKey(permission: Permission, migration: string): string {
   return `${permission} ${migration}`;
 }
@@ -183,7 +181,7 @@ function isPermitted(
   return controls.get(permission) === name || controls.has(permissionKey(permission, name));
 }
 
-/** Whether an operator has released this migration by name, whatever older code runs. */
+/** Whether an operator has allowed this migration by name, even if older code still runs. */
 export function mayBreakOlderCode(
   situation: Pick<Situation, 'controls'>,
   entry: ManifestEntry,
@@ -229,7 +227,7 @@ export function failedTrial({ text }: Trial): string {
   return `it would fail: leave older copies running, and correct the data or the migration. The error on a copy of the data: ${text}`;
 }
 
-/** For how long nobody will serve; in few steps, since each trial measures something else. */
+/** Describes the expected outage. The time is rounded coarsely, because it varies from trial to trial. */
 function outageText({ outageMs }: Partial<Trial> = {}): string {
   if (outageMs === undefined) return '';
   const seconds = Math.ceil(outageMs / 1000);
@@ -293,7 +291,7 @@ export function waitsOf(
   }
   if (hasBarrier(entry) && !isPermitted(situation, 'override-fence', entry)) {
     for (const [id, make] of presence.unfenced) {
-      // Excluding a member means that it is gone for good. A member that answers or accepts connections is not.
+      // An exclusion says that a member is gone for good, so it is ignored if the member accepts connections.
       const isExcluded = participants.some((each) => each.id === id && each.state === 'excluded');
       if (make === 'unknown' && isExcluded) continue;
       const address = presence.members?.get(id) ?? id;

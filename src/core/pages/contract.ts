@@ -10,27 +10,27 @@ export interface Version {
   readonly root: number;
   /** Size of the database in pages. */
   readonly pages: number;
-  /** Number of the commit, apply, revert or restore that created it. SQLite sees it modulo 2^32. */
+  /** Number of the commit, apply, revert or restore that created this version. SQLite sees it modulo 2^32. */
   readonly change: number;
   /** Schema number in page 1, which SQLite changes with the schema; 0 = there are no pages. */
   readonly schema: number;
-  /** Log index from publish or apply. An unpublished version has that of its base. */
+  /** Log index at which the version was published or applied. An unpublished version has the index of its base. */
   readonly index: number;
 }
 
 /**
- * Keeps one version readable. A pin of head follows its holder's own commits as long as nobody else commits. Otherwise
- * `version` never changes. Return it with `release` exactly once.
+ * Keeps one version readable. A pin of head (the newest version) follows its holder's own commits as long as nobody
+ * else commits. Otherwise `version` never changes. Call `release` exactly once for each pin.
  */
 export interface Pin {
   readonly version: Version;
   /** False if the store has taken the version away (S5). Then release the pin without reading. */
   readonly usable: boolean;
-  /** True if the holder has the write slot. A revert takes it away. */
+  /** True if the holder has the write slot (the exclusive right to write). A revert revokes the write slot. */
   readonly writes: boolean;
 }
 
-/** Finds and reads pages. An entry is a page table's number for a page; 0 = the page is absent. */
+/** Finds and reads pages. An entry is the page table's value that locates a page; 0 = the page is absent. */
 export interface PageMemory {
   find(root: number, pageNumber: number): number;
   /** The 4,096 bytes of a page. */
@@ -66,9 +66,9 @@ export interface WritableSource extends PageSource {
   pinHead(): Pin;
   /** Gives a pin's holder the write slot. 'busy' = it is taken; 'stale' = head has changed (SQLITE_BUSY_SNAPSHOT). */
   beginWrite(pin: Pin): 'ok' | 'busy' | 'stale';
-  /** Returns the write slot and drops uncommitted pages. */
+  /** Releases the write slot and drops uncommitted pages. */
   endWrite(pin: Pin): void;
-  /** Moves the write set into head, and the writer's pin with it. Returns whether any page has changed. */
+  /** Moves the write set into head and advances the writer's pin to head. Returns whether any page changed. */
   commit(pin: Pin): boolean;
 }
 
@@ -94,7 +94,7 @@ export interface Seal {
 
 /** Data from which another thread creates a `SharedPageReader`. Structured-clonable. */
 export interface SharedStore {
-  /** Has the published versions and the pin tables of several stores. */
+  /** Holds the published versions and the pin tables of several stores. */
   readonly buffer: SharedArrayBuffer;
   /** Number of this store in the buffer. */
   readonly number: number;

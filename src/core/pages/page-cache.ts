@@ -6,18 +6,18 @@ const WAYS = 8;
 const PART_FRAMES = 2 ** 14;
 const PART_SETS = PART_FRAMES / WAYS;
 
-/** Size of a page with its sequence, place and mark. */
+/** Bytes per frame: the page, plus its values in `sequences`, `places` and `used`. */
 const FRAME_BYTES = PAGE_SIZE_BYTES + 9;
-/** Space after the frames of a part: number of filled frames, and number of fillings. */
+/** Size of the two counters after a part's frames: frames in use, and total number of fills. */
 const COUNTS_BYTES = 8;
 
 interface Part {
   readonly pages: Uint8Array<SharedArrayBuffer>;
-  /** Odd while the frame is being filled. Each filling increases it. */
+  /** Sequence lock of each frame: odd while the frame is being filled. Each fill increases it. */
   readonly sequences: Int32Array<SharedArrayBuffer>;
   /** Place in the page file of the frame's content; 0 = empty. */
   readonly places: Int32Array<SharedArrayBuffer>;
-  /** 1 = the frame was read since it was last considered for another page. */
+  /** 1 = the frame was read since it was last considered for eviction. */
   readonly used: Uint8Array<SharedArrayBuffer>;
   readonly counts: Int32Array<SharedArrayBuffer>;
 }
@@ -30,7 +30,7 @@ export interface PageCacheStatistics {
 
 /**
  * Creates the memory for a cache of `bytes`, in parts that several threads share. Frames that are never filled use no
- * memory of the computer.
+ * physical memory.
  */
 export function createPageCache(bytes: number): SharedArrayBuffer[] {
   const parts = Math.ceil(bytes / (PART_FRAMES * PAGE_SIZE_BYTES));
@@ -41,9 +41,9 @@ export function createPageCache(bytes: number): SharedArrayBuffer[] {
 }
 
 /**
- * The pages of the page file that were read last, for all threads. Nobody waits. If a reader finds a frame that is
- * being filled, it reads the page from the disk. After copying from a frame, it checks that the frame still has the
- * same content.
+ * A lock-free cache of recently read pages of the page file, shared by all threads. A reader that finds a frame being
+ * filled reads the page from the disk instead of waiting. After copying from a frame, the reader checks that the frame
+ * was not refilled meanwhile.
  */
 export class PageCache {
   readonly #parts: readonly Part[];
@@ -77,7 +77,7 @@ export class PageCache {
       const sequence = Atomics.load(part.sequences, frame);
       if ((sequence & 1) !== 0 || Atomics.load(part.places, frame) !== place) continue;
       target.set(pageOf(part, frame), offset);
-      // This is an addition, because on some processors a plain load could overtake the copy.
+      // Adds 0 instead of loading, because some processors could reorder a plain load before the copy.
       if (Atomics.add(part.sequences, frame, 0) !== sequence) continue;
       if (part.used[frame] === 0) part.used[frame] = 1;
       return true;
@@ -107,7 +107,7 @@ export class PageCache {
     Atomics.store(part.sequences, frame, sequence + 2);
   }
 
-  /** Returns the frame that was filled least often among those not read since the last look at all of them. */
+  /** Picks the frame to evict: the least often filled among those not read since `used` was last cleared. */
   #longestUnused({ used, sequences }: Part, first: number): number {
     if (used.subarray(first, first + WAYS).every((mark) => mark === 1)) {
       used.fill(0, first, first + WAYS);
@@ -120,7 +120,7 @@ export class PageCache {
     return Math.max(found, first);
   }
 
-  /** Call this when the place gets another page. Nobody reads the old one any longer. */
+  /** Call this when a place in the page file gets a new page. The old page must have no readers left. */
   forget(place: number): void {
     const set = place % this.#sets;
     const part = this.#parts[Math.floor(set / PART_SETS)];
@@ -142,8 +142,8 @@ export class PageCache {
 }
 
 /**
- * Returns the page of a frame. The first frames of all sets come first, then the second ones, and so on. So a cache that
- * is not full has its pages side by side, although they do not begin where those of the computer's memory do.
+ * Returns the page of a frame. The first frames of all sets are stored first, then the second ones, and so on. This
+ * keeps a partly filled cache contiguous, which matters because frames are not aligned with the system's memory pages.
  */
 function pageOf({ pages, places }: Part, frame: number): Uint8Array<SharedArrayBuffer> {
   const sets = places.length / WAYS;

@@ -58,7 +58,7 @@ export function writeProblem(
 ): string | undefined {
   const { pages } = writeSet;
   const written = writeSet.find(1);
-  // The present page 1 was already checked.
+  // Page 1 is unchanged, and was checked earlier.
   if (written === 0 && pages === head.pages && pages > 0) return undefined;
   if (pages > LIMITS.databasePages) return 'the database is too large';
   const image = written === 0 ? memory.pageIn(head.root, 1) : memory.page(written);

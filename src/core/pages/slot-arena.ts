@@ -26,9 +26,9 @@ const POISON = 0xdb;
 const FREE = -1;
 /** 1 TiB of pages. */
 const SLOTS_MAX = 2 ** 28;
-/** Limited because some systems count reserved memory as used. The system's own file cache serves the rest. */
+/** Maximum cache size, because some systems count reserved memory as used. The system's file cache does the rest. */
 const CACHE_BYTES_MAX = 512 * 1024 * 1024;
-/** Maximum number of slots reserved for writes during a checkpoint. More would only make the next one longer. */
+/** Maximum number of slots reserved for writes during a checkpoint. More would only lengthen the next checkpoint. */
 const SLOTS_KEPT_MAX = 16_384;
 /** Memory for the checksum and generation of each page in the page file. */
 const PLACE_BYTES = 12;
@@ -44,18 +44,18 @@ export interface SlotArenaOptions {
 }
 
 /**
- * All slots of a node, shared by its stores. One thread allocates and frees them. Slabs are never returned to the
- * system, so pages that the configured memory has no room for are in a temporary file until the next checkpoint.
- * `born` is the generation of the owning store at which a page became part of a version.
+ * All page slots of a node, shared by its stores. One thread allocates and frees them. Slabs are never returned to the
+ * system, so pages that do not fit into the configured memory go to a temporary file until the next checkpoint. `born`
+ * is the generation of the owning store at which a page became part of a version.
  */
 export class SlotArena extends SlotMemory {
   /** Free slots in memory, and in the temporary file. */
   readonly #free: number[] = [];
   readonly #freeInFile: number[] = [];
   #slabsInFile = 0;
-  /** Maximum of `#usedInMemory` so far. Slots are taken again before others are used for the first time. */
+  /** Maximum of `#usedInMemory` so far. Freed slots are reused before untouched ones. */
   #mostInMemory = 1;
-  /** Opens the file for pages that memory has no room for. Undefined = all slots are in memory. */
+  /** Opens the file for pages that do not fit into memory. Undefined = all slots are in memory. */
   temporaryFile: (() => TemporaryFile) | undefined;
   #file: TemporaryFile | undefined;
   readonly #poison: boolean;
@@ -69,7 +69,7 @@ export class SlotArena extends SlotMemory {
   #storedBorn = new Generations();
   /** Slots that were in use when the running checkpoint began. Undefined = none is running. */
   #usedBefore: number | undefined;
-  /** For the stores that have their pages here. */
+  /** Allocates the shared-memory state (published version, pins) of the stores that use this arena. */
   readonly sharedWords = new SharedWords();
   /** Called with each new buffer before its content is published. It must be posted to all readers at once (S7). */
   onPart: ((part: MemoryPart) => void) | undefined;
@@ -108,8 +108,8 @@ export class SlotArena extends SlotMemory {
   }
 
   /**
-   * Whether slots whose pages are also in the page file should be freed. A third of the slots is left for changes until
-   * the next pages are in the page file.
+   * Whether slots whose pages are also in the page file should be freed. A third of the slots is kept free for the
+   * changes made until the next checkpoint ends.
    */
   get isScarce(): boolean {
     const known = (this.#storedBorn.table.length * PLACE_BYTES) / PAGE_SIZE_BYTES;
@@ -126,8 +126,8 @@ export class SlotArena extends SlotMemory {
   }
 
   /**
-   * Whether writers must wait for the end of the running checkpoint. They must if so many slots were taken since it
-   * began that the next checkpoint would take too long. Slots that were in use before, such as those of a large
+   * Whether writers must wait for the running checkpoint to end. This is the case if so many slots were allocated since
+   * it began that the next checkpoint would take too long. Slots that were in use before, such as those of a large
    * transaction, do not count.
    */
   get isFull(): boolean {
@@ -136,8 +136,8 @@ export class SlotArena extends SlotMemory {
   }
 
   /**
-   * Like `isFull`, but counts slots that were in use before the checkpoint, too. For followers: no writer waits for the
-   * entries that they apply, so each checkpoint would begin with more slots than the last.
+   * Like `isFull`, but also counts slots that were in use before the checkpoint. Followers need this: no writer waits
+   * for a follower to apply entries, so each checkpoint would otherwise begin with more slots than the last.
    */
   get isExceeded(): boolean {
     return this.#usedBefore !== undefined && this.#slotsAbove > 0;
@@ -173,13 +173,13 @@ export class SlotArena extends SlotMemory {
   put(before: number, source: Uint8Array, offset: number, pageNumber: number): number {
     const image = source.subarray(offset, offset + PAGE_SIZE_BYTES);
     const isNew = before === ABSENT;
-    // Each look at a database begins with page 1.
+    // Page 1 always stays in memory, because every access to a database begins with it.
     const isShort = pageNumber > 1 && this.#usedInMemory >= this.#slotsMeant;
     if (isNew ? isShort && this.temporaryFile !== undefined : this.#isInFile(before)) {
       try {
         return this.#putInFile(before, image);
       } catch (error) {
-        // The disk is full, most likely. Then the page takes memory.
+        // The disk is probably full, so keep the page in memory instead.
         if (!(error instanceof DiskError)) throw error;
       }
     }
@@ -241,7 +241,7 @@ export class SlotArena extends SlotMemory {
     this.#born.table[slot] = generation;
   }
 
-  /** `slots`: number of slots in memory that were ever used. Others take no memory of the computer. */
+  /** `slots`: number of in-memory slots that were ever used. Untouched slots take no physical memory. */
   statistics(): { readonly slots: number; readonly free: number } {
     const free = this.#mostInMemory - this.#usedInMemory;
     return { slots: this.#mostInMemory - 1, free };

@@ -10,9 +10,9 @@ import { PageCache, type PageCacheStatistics } from './page-cache.ts';
 
 const SLAB_SHIFT = 13;
 /**
- * Number of slots in one slab: 8,192 × 4 KiB = 32 MiB. The system gives memory to a slot when it is first used. glibc
- * never puts blocks of this size into its heap. Smaller slabs would be scattered there among short-lived buffers, and
- * would keep their gaps from being returned.
+ * Number of slots in one slab: 8,192 × 4 KiB = 32 MiB. A slot takes physical memory only once it is used. glibc never
+ * puts blocks of this size into its heap. Smaller slabs would be scattered there among short-lived buffers, and the
+ * gaps between them could not be returned to the system.
  */
 export const SLOTS_PER_SLAB = 2 ** SLAB_SHIFT;
 export const SLOT_MASK = SLOTS_PER_SLAB - 1;
@@ -27,13 +27,13 @@ export const PLACES_PER_BUFFER = 2 ** 16;
 
 /** Slot 0 is never used. As a table entry it means "absent", and as a page it reads as zeroes. */
 export const ABSENT = 0;
-/** Table entries below this number are slots. From it on they are places in the page file, plus this number. */
+/** A table entry below this number is a slot. Any other entry is `STORED` plus a place in the page file. */
 export const STORED = 2 ** 30;
 
 /** `SLOTS_PER_SLAB` slots, in memory or in a temporary file. */
 interface Slab {
   readonly buffer: SharedArrayBuffer;
-  /** Content of `buffer`: that of the slots, or their checksums if they are in `file`. */
+  /** View of `buffer`: the slots' content, or only their checksums if the slots are in `file`. */
   readonly words: Int32Array<SharedArrayBuffer>;
   readonly file: SharedFile | undefined;
 }
@@ -54,8 +54,8 @@ export type MemoryPart =
   | { readonly kind: 'cache'; readonly buffers: readonly SharedArrayBuffer[] };
 
 /**
- * Numbered slots in slabs that several threads share, and access to pages in the page file. Every thread can create
- * this reading part. `SlotArena` adds allocation for the writing thread. Slabs have a fixed size, because growable
+ * Read access to numbered page slots, in slabs that several threads share, and to pages in the page file. Any thread
+ * can create an instance. `SlotArena` adds allocation for the writing thread. Slabs have a fixed size, because growable
  * shared buffers are read 3–4 times as slowly (S7).
  */
 export class SlotMemory {
@@ -63,8 +63,8 @@ export class SlotMemory {
   readonly parts: MemoryPart[] = [];
   readonly #slabs: Slab[] = [];
   /**
-   * Views of slots in memory. Each is created for its first reader: those of all slots would take a thirtieth of the
-   * slots' own memory on every thread.
+   * Views of the slots in memory, created on first read. Views of all slots would cost each thread a thirtieth of the
+   * slots' own memory.
    */
   readonly #pages: (Uint8Array<SharedArrayBuffer> | undefined)[] = [];
   /** Checksums of the pages in the page file, by place. */
@@ -72,11 +72,11 @@ export class SlotMemory {
   #cache: PageCache | undefined;
   #isOnDisk = false;
   /**
-   * Called when something is in a buffer that this thread does not have yet. Must add the buffer with `add` before it
-   * returns, by draining the port that delivers buffers.
+   * Called when a slot or checksum is in a buffer that this thread has not received yet. The callback must `add` the
+   * buffer before it returns, by draining the port that delivers buffers.
    */
   onMissingPart: (() => void) | undefined;
-  /** Reads pages that are not in memory. By default this thread must not wait for a disk. */
+  /** Reads pages that are not in memory. The default throws, for threads that must not wait for a disk. */
   readPlace: ReadPlace = () => {
     throw new QuorateError('STATEMENT_TOO_LONG', 'a page must be read from the disk');
   };

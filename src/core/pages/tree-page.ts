@@ -5,14 +5,14 @@ const INDEX_LEAF = 10;
 const TABLE_LEAF = 13;
 /** The tree on page 1 begins after the header of the database. */
 const DATABASE_HEADER_BYTES = 100;
-/** Position in that header of the number of reserved bytes at the end of each page. */
+/** Offset of the database header's field that gives the number of reserved bytes at the end of each page. */
 export const RESERVED_BYTES_AT = 20;
 
-/** Pages to which a page of a table's or index's tree refers. */
+/** A parsed b-tree page: the numbers of the child pages and overflow pages that it refers to. */
 export class TreePage {
   /** Numbers of the pages below. */
   readonly children: number[] = [];
-  /** First page of the rest of each row that does not fit here, and the length of that rest. */
+  /** For each row that does not fit on this page: its first overflow page, and the number of overflow bytes. */
   readonly overflows: [first: number, bytes: number][] = [];
   /** True if the tree belongs to a table with row ids. */
   readonly isOfTable: boolean;
@@ -39,7 +39,7 @@ export class TreePage {
     if (!isLeaf) page.children.push(view.getUint32(header + 8));
     for (let i = 0; i < cells; i++) {
       const cell = view.getUint16(pointers + 2 * i);
-      // This is the length of the shortest cell of an interior page. A longer cell that is cut off refers to nothing.
+      // A cell needs at least 4 bytes, for a child pointer. A longer cell that is truncated gives no overflow page.
       if (cell + 4 > image.length) return undefined;
       if (!isLeaf) page.children.push(view.getUint32(cell));
       if (kind !== TABLE_INTERIOR) page.#addPayload(isLeaf ? cell : cell + 4);
@@ -47,11 +47,11 @@ export class TreePage {
     return page;
   }
 
-  /** Reads a row or a key: its length, the id of a row, and the part of it that fits here. */
+  /** Parses a cell's payload (length, row id if any, local bytes) and records its overflow page, if it has one. */
   #addPayload(start: number): void {
     const view = this.#view;
-    // Most rows are short, with a length in one byte or two. A long row begins well before the end of its page, unless
-    // the page is damaged.
+    // Skip short rows, the common case: their length takes one or two bytes. Also skip a row that begins near the end
+    // of the page, which a long row does only if the page is damaged.
     const first = view.getUint8(start);
     if (first < 128 || start + 18 > view.byteLength) return;
     if (first < 136 && view.getUint8(start + 1) < 128) return;
@@ -68,7 +68,7 @@ export class TreePage {
   }
 }
 
-/** Reads a number of 1 to 9 bytes, of which all but the ninth contain 7 bits. Also returns its end. */
+/** Reads a varint of 1 to 9 bytes (7 bits each, 8 in the ninth). Returns its value and end offset. */
 function varint(view: DataView, start: number): [value: number, end: number] {
   let value = 0;
   for (let at = start; at < start + 8; at++) {

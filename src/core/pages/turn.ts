@@ -1,16 +1,16 @@
 import { TURN, TURN_ACTIVITY } from './shared-words.ts';
 
 /**
- * `idle`: the holder keeps the turn for its next transaction. `busy`: a transaction runs. `wanted`: like `busy`, and
- * others wait for its end. `committing`: the changes are on their way and cannot be stopped.
+ * States of the turn (the right to write). `idle`: the holder keeps it for its next transaction. `busy`: a transaction
+ * runs. `wanted`: like `busy`, and others wait. `committing`: the changes are being committed and cannot be stopped.
  */
 const STATE = { none: 0, idle: 1, busy: 2, wanted: 3, committing: 4 } as const;
 const STATE_BITS = 3;
 const STATE_MASK = 7;
 
 /**
- * The turn to write to a database, while a transaction outside of the SQL thread has it: one word in shared memory. The
- * SQL thread lends it and takes it back. Each time it gets a new number, so nobody can commit with the turn of another.
+ * The right to write to a database, as one word in shared memory. The SQL thread lends this "turn" to a transaction on
+ * another thread and takes it back. Each loan gets a new number, so a former holder cannot commit.
  */
 export class Turn {
   readonly #words: Int32Array;
@@ -22,8 +22,8 @@ export class Turn {
   // — for the SQL thread —
 
   /**
-   * Lends the turn for a transaction that begins now, or perhaps later (`isIdle`). Returns its number. `count` covers
-   * the turns of all databases, since a deleted database may have a successor with the same name.
+   * Lends the turn for a transaction that begins now, or perhaps later (`isIdle`). Returns the turn's number. `count`
+   * counts the turns of all databases, because a deleted database may be created again under the same name.
    */
   lend(count: number, isIdle: boolean): number {
     const word = (count << STATE_BITS) | (isIdle ? STATE.idle : STATE.busy);
@@ -36,7 +36,7 @@ export class Turn {
     Atomics.store(this.#words, TURN, this.#word() & ~STATE_MASK);
   }
 
-  /** Takes an idle turn back, or marks it as wanted. `waits` = the running transaction was not marked before. */
+  /** Takes back an idle turn ('free') or marks a busy one as wanted ('waits'). 'busy' = wanted or committing. */
   ask(): 'free' | 'waits' | 'busy' {
     for (;;) {
       const word = this.#word();
@@ -49,7 +49,7 @@ export class Turn {
     }
   }
 
-  /** Takes the turn back from a transaction. False = its changes are on their way. */
+  /** Takes the turn back from a transaction. Returns false if the transaction is already committing. */
   revoke(): boolean {
     for (;;) {
       const word = this.#word();
@@ -58,12 +58,12 @@ export class Turn {
     }
   }
 
-  /** Grows while the holder works. */
+  /** A counter that grows while the holder of the turn is active. */
   get activity(): number {
     return Atomics.load(this.#words, TURN_ACTIVITY);
   }
 
-  // — for its holder —
+  // — for the holder of the turn —
 
   /** Begins a transaction with a turn that was kept. False = the turn is gone. */
   resume(number: number): boolean {
@@ -87,9 +87,9 @@ export class Turn {
     this.#words[TURN_ACTIVITY]++;
   }
 
-  // — for the thread of consensus —
+  // — for the consensus thread —
 
-  /** Call this when a transaction's changes have arrived, so that the turn stays. False = it was taken back before. */
+  /** Call this when a transaction's changes arrive, so the turn cannot be revoked. False = it was already revoked. */
   claim(number: number): boolean {
     for (;;) {
       const word = this.#word();

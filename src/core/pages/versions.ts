@@ -13,16 +13,16 @@ export class VersionRecord implements Version {
   change: number;
   schema: number;
   index: number;
-  /** One for being published, one for a seal, and one for each pin. */
+  /** Reference count: one while the version is the published one, one for a seal, and one for each pin. */
   references = 0;
-  /** True if it was published. Other threads may then pin it without a reference. */
+  /** True if the version was ever published. Other threads may then pin it without a reference. */
   shared = false;
-  /** True if its pins were taken away (S5), and its memory is being freed. */
+  /** True if the version's pins were revoked (S5), and its memory is being freed. */
   killed = false;
   /**
-   * Entries that newer versions no longer use, and for which this is the newest live version that does. When this
-   * version dies, they move to the next older one that uses them, or are freed. Negative: slots of pages that newer
-   * tables have in the page file.
+   * Page table entries that this version uses and no newer live version does. When this version dies, they move to the
+   * next older version that uses them, or are freed. A negative value is a slot whose page newer versions read from the
+   * page file.
    */
   held: number[] = [];
 
@@ -35,7 +35,7 @@ export class VersionRecord implements Version {
     this.index = base.index;
   }
 
-  /** Number of slots that only this version keeps. Those already moved to the page file are freed soon anyway. */
+  /** Number of slots that only this version keeps, except those moved to the page file, which are freed soon anyway. */
   get heldSlots(): number {
     let count = 0;
     for (const one of this.held) if (one > 0 && one < STORED) count++;
@@ -81,8 +81,8 @@ export class LiveVersions {
   }
 
   /**
-   * Called when head no longer uses an entry. Negative = the tables now refer to the page file instead of this slot,
-   * which current readers and versions with their own tables may still read.
+   * Called when head no longer uses an entry. A negative value is a slot whose page the tables now locate in the page
+   * file. Current readers, and versions with their own tables, may still read that slot.
    */
   supersede(left: number): void {
     const last = this.list.at(-1);
@@ -128,8 +128,8 @@ export class LiveVersions {
   }
 
   /**
-   * Called when head goes back to `published`, which uses its slots again. It holds all its own slots. Newer versions
-   * may hold some, if they were frozen before the slot was dropped.
+   * Called when head reverts to `published`: the slots of `published` are in use again, so they are removed from the
+   * `held` lists. They may be in its own list, or in that of a newer version frozen before the slot was dropped.
    */
   resurrect(published: VersionRecord): void {
     for (const version of this.list) {
@@ -198,8 +198,8 @@ export function difference(memory: SlotMemory, base: Extent, next: Extent): Int3
 
 /**
  * Returns the numbers of pages that have changed since generation `since` of the same store, ascending. That version
- * need not be live: newer nodes and pages were born after it, and pages in the page file are unchanged. An absent page
- * of a changed leaf counts, since it may have had a slot.
+ * need not be live: changed nodes and pages have a later generation, and pages in the page file are unchanged. An
+ * absent page in a changed leaf counts as changed, because it may have existed before.
  */
 export function changedSince(arena: SlotArena, { root, pages }: Extent, since: number): number[] {
   const numbers: number[] = [];
@@ -216,7 +216,7 @@ export function changedSince(arena: SlotArena, { root, pages }: Extent, since: n
   return numbers;
 }
 
-/** Calls `visit` for each slot that only the tree `of` has, including nodes. `levels`: levels of nodes, with `of`. */
+/** Calls `visit` for each slot (page or node) in the tree `of` but not in `unlike`. `levels` is the tree's height. */
 export function forEachOwnSlot(
   memory: SlotMemory,
   of: number,

@@ -4,8 +4,8 @@ import { ABSENT } from './slot-memory.ts';
 /** Memory for the pages that a transaction writes. */
 export interface WriteMemory {
   /**
-   * Copies the image at `offset` of `source` into `slot`, or into a new one if that is ABSENT. Returns the slot with
-   * the image, which may be another one.
+   * Copies the image at `offset` of `source` into `slot`, or into a new slot if `slot` is ABSENT. Returns the slot that
+   * now holds the image, which may differ from `slot`.
    */
   put(slot: number, source: Uint8Array, offset: number, pageNumber: number): number;
   free(slot: number): void;
@@ -32,7 +32,7 @@ export class WriteSet {
     return this.#pages;
   }
 
-  /** Lowest size so far. Pages above it that are not in the set have lost their content. */
+  /** Smallest size of the database in this transaction. Pages above it are empty unless they are in the write set. */
   get floor(): number {
     return this.#floor;
   }

@@ -13,7 +13,7 @@ export interface AdoptOptions {
   readonly from?: HistoryTool | 'auto' | undefined;
   /** Name of the tool's table, if it is not the usual one. Only together with `from`. */
   readonly table?: string | undefined;
-  /** Reads no history: the schema of the database is that after this migration. */
+  /** Name of the last migration that the database's schema already includes. No tool's history is read then. */
   readonly at?: string | undefined;
   /** Author of the decision, stored in the audit with the reason. */
   readonly by?: string | undefined;
@@ -37,9 +37,9 @@ export interface Adoption {
 }
 
 /**
- * Records the migrations that another tool has applied as the beginning of this history, without executing anything.
- * The tool's own table stays. If a program already takes part, also through this `database`, it has failed at the first
- * migration and continues now.
+ * Records the migrations that another tool has applied as the beginning of Quorate's history, without executing them.
+ * The tool's own table stays. A program that is already running, even one that uses this `database`, will have failed
+ * at its first migration, and now continues.
  *
  * Throws QuorateError: HISTORY_NOT_FOUND, HISTORY_AMBIGUOUS, HISTORY_DIRTY, HISTORY_MISMATCH, MIGRATION_UNKNOWN,
  * BASELINE_REFUSED when another history has begun.
@@ -51,7 +51,7 @@ export async function adoptHistory(
   migrations: Migrations,
   { from = 'auto', table, at, by = 'adoption', reason = '', dryRun = false }: AdoptOptions = {},
 ): Promise<Adoption> {
-  // Sessions of a participant are refused until its migrations are applied.
+  // Use an operator's session, because a program's own sessions are refused until its migrations are applied.
   const observer = schemaAccess(database).observer();
   schemaAccess(observer).declare(OPERATOR);
   const { namespace } = migrations;
@@ -67,7 +67,7 @@ export async function adoptHistory(
       throw new QuorateError('BASELINE_REFUSED', why);
     }
     if (dryRun) return { outcome: 'would-adopt', namespace, ...found };
-    // Begins before the migrations are recorded, so that no event is missed.
+    // Start watching before the migrations are recorded, so that no event is missed.
     const news = database.schema?.watch();
     const last = found.migrations.at(-1) ?? '';
     const version = await record(observer, migrations, last, { by, reason });
@@ -81,10 +81,10 @@ export async function adoptHistory(
 
 const OTHER_LIST = /^(?:SCHEMA|BAD|PARTICIPANT|MIGRATION_OUT)_/;
 
-/** Waits until the program knows that something is applied. Its earlier failure no longer counts then. */
+/** Waits until the running program has seen the adopted history, which clears the program's earlier failure. */
 async function hasSeen(news: AsyncIterable<SchemaEvent>, namespace: string): Promise<void> {
   for await (const event of news) {
-    // The program may have another list.
+    // The program may declare other migrations than the adopted ones. It is then refused, so stop waiting.
     if (event.kind === 'refused' && OTHER_LIST.test(event.error.code)) return;
     if (event.kind === 'registered' && event.namespace === namespace && event.version > 0) return;
   }
@@ -112,7 +112,7 @@ function upTo({ namespace, program }: Migrations, at: string): Found {
   return { migrations: names.slice(0, last + 1), notes: [] };
 }
 
-/** The database must know the list before a part of it can be recorded. Returns the version. */
+/** Registers the list, which the database must know first, and records it up to `last`. Returns the version. */
 async function record(
   database: AnyDatabase,
   migrations: Migrations,

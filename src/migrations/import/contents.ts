@@ -4,7 +4,7 @@ import type { MigrationFiles } from './types.ts';
 const FILES_MAX = 20_000;
 const DEPTH_MAX = 8;
 export const SQL_FILE = /\.sql$/i;
-/** The beginning of a migration's file name, whatever its ending is: a number, or Flyway's letter. */
+/** Matches the start of a migration's file name, with any extension: a number, or Flyway's prefix letter. */
 export const MIGRATION_NAME = /^(?:\d|[VUBR]\d*(?:[._]\d+)*__)/i;
 
 /** A directory and its content, without hidden files. */
@@ -28,7 +28,7 @@ export async function contentsOf(files: MigrationFiles, directory: string): Prom
   const directories = new Map<string, readonly string[]>();
   for (const name of names) {
     if (SQL_FILE.test(name)) continue;
-    // This fails for a file.
+    // Listing fails if the name is a file.
     const inside = await files.list(`${directory}/${name}`).catch(() => undefined);
     if (inside !== undefined) directories.set(name, visible(inside));
   }

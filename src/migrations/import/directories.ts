@@ -3,11 +3,11 @@ import type { Contents } from './contents.ts';
 import { inOrder, type PlacedFile } from './order.ts';
 import { folderError, readText } from './text.ts';
 
-/** `20260101120000_name`: all tools begin a directory's name with such a time. */
+/** Matches `20260101120000_name`. All tools begin a directory's name with such a timestamp. */
 const TIMED = /^\d{14}_./;
 export const PRISMA_LOCK = 'migration_lock.toml';
 
-/** Throws MIGRATION_FOLDER for the migrations of another database than SQLite. */
+/** Throws MIGRATION_FOLDER if Prisma's migrations are for a database other than SQLite. */
 async function checkPrisma({ files, directory }: Contents): Promise<void> {
   const { source, text } = await readText(files, `${directory}/${PRISMA_LOCK}`);
   const provider = /^\s*provider\s*=\s*"([^"]*)"/m.exec(text)?.[1];
@@ -36,11 +36,11 @@ export async function placesInDirectories(
   const { directory, names, directories } = contents;
   if (format === 'prisma' && names.includes(PRISMA_LOCK)) await checkPrisma(contents);
   const text = format === 'diesel' ? 'up.sql' : 'migration.sql';
-  // A directory named after a time counts even without the file, so that reading it reports the missing file.
+  // A directory named with a timestamp counts even without its SQL file, so that the missing file is reported.
   const own = [...directories.keys()].filter((name) => {
     return directories.get(name)?.includes(text) || TIMED.test(name);
   });
-  // Prisma orders by the whole name, whatever it begins with: 0_init, or two migrations of the same second.
+  // Prisma sorts by the whole name. This allows names like 0_init, and two migrations in the same second.
   if (format === 'prisma') return own.toSorted().map((name) => ({ name, file: `${name}/${text}` }));
   const numbered = own.map((file) => ({ file, number: numberIn(directory, file, format) }));
   return inOrder(numbered).map(({ file: name, number }) => {
@@ -51,7 +51,7 @@ export async function placesInDirectories(
   });
 }
 
-/** The time in a directory's name, in ms; its digits are those of UTC. */
+/** Parses the UTC timestamp in a directory's name. Returns ms since 1970. */
 function timeOf(name: string): number {
   const part = (from: number, to: number) => Number(name.slice(from, to));
   return Date.UTC(part(0, 4), part(4, 6) - 1, part(6, 8), part(8, 10), part(10, 12), part(12, 14));

@@ -17,10 +17,10 @@ const DIALECTS: readonly unknown[] = ['sqlite', 'turso'];
 const BREAKPOINT = '--> statement-breakpoint';
 
 const ENTRY = objectOf({ idx: decimal, when: decimal, tag: text() });
-/** The tag becomes a part of a path. */
+/** Valid tags in Drizzle's journal. A tag becomes part of a file path, so it must not contain slashes. */
 const TAG = /^[^/\\\p{Cc}]{1,190}$/u;
 
-/** Reads the journal of drizzle-kit 0.x, which says which files belong to it, and in which order. */
+/** Reads the journal of drizzle-kit 0.x, which lists the migration files in order. */
 export async function placesInJournal(contents: Contents): Promise<PlacedFile[]> {
   const { files, directory, texts } = contents;
   const path = `${directory}/meta/_journal.json`;

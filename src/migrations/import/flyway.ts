@@ -68,7 +68,7 @@ export async function refuseSettings(files: MigrationFiles, script: FolderText):
   }
 }
 
-/** Returns one of Flyway's settings for a single file, which are in another file beside it. */
+/** Returns a setting from the `.conf` file that Flyway allows beside a script. */
 function settingOf(settings: string, name: string): string | undefined {
   return new RegExp(`^[ \\t]*${name}[ \\t]*[=:][ \\t]*(.*?)\\s*$`, 'im').exec(settings)?.[1];
 }

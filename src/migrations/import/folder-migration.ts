@@ -18,7 +18,7 @@ export async function readMigration(
 ): Promise<FolderMigration> {
   const read = await readText(files, `${directory}/${file}`);
   if (format === 'flyway') await refuseSettings(files, read);
-  // The way back is never run, but a damaged file is reported wherever it is.
+  // The down migration is never run. Its file is read anyway, so that every damaged file is reported.
   if (back !== undefined) await readText(files, `${directory}/${back}`);
   refuseOtherRuns(read);
   const options = fileOptions(read.source, read.text, named);

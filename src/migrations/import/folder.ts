@@ -83,7 +83,7 @@ async function recognised(contents: Contents): Promise<FolderFormat> {
   return isGoose((await readText(files, `${directory}/${first}`)).text) ? 'goose' : 'plain';
 }
 
-/** Says where the migrations are, or why the content cannot be read. */
+/** Throws for a directory without migrations. The error says where they are, or why the files cannot be read. */
 async function refuseEmpty(contents: Contents): Promise<never> {
   const { files, directory } = contents;
   for (const name of contents.directories.keys()) {

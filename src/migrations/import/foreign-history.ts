@@ -2,7 +2,7 @@ import type { AnyDatabase } from '../../client/public.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
-/** Tools whose history can be adopted. Umzug's is that of Sequelize. */
+/** Tools whose history can be adopted. Sequelize uses Umzug's history. */
 export type HistoryTool =
   | 'drizzle'
   | 'prisma'
@@ -19,7 +19,7 @@ export interface ForeignMigration {
   readonly label: string;
   readonly name?: string | undefined;
   readonly version?: string | undefined;
-  /** Time at which Drizzle created it, in ms, which identifies it. */
+  /** Time at which Drizzle created the migration, in ms. Drizzle identifies migrations by this time. */
   readonly when?: number | undefined;
   /** SHA-256 of its file. */
   readonly digest?: string | undefined;
@@ -41,17 +41,17 @@ export interface ForeignHistory {
 type Row = Readonly<Record<string, unknown>>;
 
 interface Source {
-  /** Its table, unless the tool is configured otherwise. */
+  /** Default name of the tool's history table. */
   readonly table: string;
-  /** What the table must have to be this tool's. */
+  /** Columns that a table must have to count as this tool's history, separated by spaces. */
   readonly columns: string;
   readonly order: string;
-  /** Whether the tool has a table `…_lock`, in which `is_locked` is set while it runs, and after it was killed. */
+  /** Whether the tool has a table `…_lock`. Its `is_locked` is set while the tool runs, and stays set after a kill. */
   readonly hasLock?: boolean;
   read(rows: readonly Row[]): ForeignMigration[];
 }
 
-/** The tables according to the tools' documentation and code. The tests have fixtures made by the tools themselves. */
+/** Each tool's history table, from its documentation and code. The tests use fixtures made by the tools themselves. */
 const SOURCES: Readonly<Record<HistoryTool, Source>> = {
   drizzle: {
     table: '__drizzle_migrations',
@@ -96,7 +96,7 @@ const SOURCES: Readonly<Record<HistoryTool, Source>> = {
 
 export const HISTORY_TOOLS = Object.keys(SOURCES) as readonly HistoryTool[];
 
-/** A history that may be in the database. */
+/** A tool's history table that may exist in the database. */
 interface Candidate extends Source {
   readonly tool: HistoryTool;
 }
@@ -191,7 +191,7 @@ function readGolangMigrate(rows: readonly Row[]): ForeignMigration[] {
   });
 }
 
-/** Each run of a migration, forward or back, has a row. The last row of a version counts. */
+/** goose adds a row each time it runs a migration up or down. The last row of a version counts. */
 function readGoose(rows: readonly Row[]): ForeignMigration[] {
   const last = new Map<string, boolean>();
   for (const { version_id: version, is_applied: applied } of rows) {
@@ -202,13 +202,13 @@ function readGoose(rows: readonly Row[]): ForeignMigration[] {
   return standing.map(([version]) => ({ label: `version ${version}`, version }));
 }
 
-/** Each run has a row. If a migration was undone, or removed from the history by `repair`, a later row says so. */
+/** Flyway adds a row for each run. A later row records that a migration was undone, or removed by `repair`. */
 function readFlyway(rows: readonly Row[]): ForeignMigration[] {
   const standing = new Map<string, ForeignMigration>();
   for (const row of rows) {
     const [label, version, type] = [text(row.script), text(row.version), text(row.type)];
     if (Number(row.success) === 0) throw dirty('flyway', `${label} failed`);
-    // A script without a version runs again after each change.
+    // Skip repeatable scripts, which have no version and run again after each change.
     if (version === '') continue;
     standing.delete(version);
     if (type === 'DELETE' || type.startsWith('UNDO')) continue;

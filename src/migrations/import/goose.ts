@@ -7,7 +7,7 @@ export function isGoose(text: string): boolean {
   return /^\s*--\s*\+goose\s+up\s*$/im.test(text);
 }
 
-/** Returns the way up of a file with goose's markers. Throws MIGRATION_FOLDER. */
+/** Returns the SQL of the "Up" section of a goose file. Throws MIGRATION_FOLDER. */
 export function gooseUp(source: string, text: string): string {
   const bad = (what: string) => folderError(source, what);
   const parts = new Map<string, string[]>();
@@ -42,7 +42,7 @@ export function gooseUp(source: string, text: string): string {
         part.push(...statement, ...(isComplete(statement.join('\n')) ? [] : [';']));
         statement = undefined;
         break;
-      // Here a migration always runs in one transaction. A statement that cannot is refused when it is applied.
+      // Ignored: Quorate always runs a migration in one transaction, and refuses statements that cannot run in one.
       case 'no transaction':
       case 'envsub off':
         break;

@@ -4,15 +4,15 @@ import type { FolderMigration } from './types.ts';
 
 const PROGRAM =
   /(?<!\.d)\.(?:[cm]?[jt]sx?|go|java|kt|py|rb|rs|php|cs|exs?|pl|groovy|scala|sh|fizz)$/i;
-/** Documents may be in the directory, too. */
+/** Documentation and data files, which are allowed beside the migrations. */
 const DOCUMENT = /\.(?:md|markdown|rst|adoc|html?|pdf|png|jpe?g|svg|csv|tsv|json|d\.[cm]?ts)$/i;
 const CHANGELOG = /changelog.*\.(?:xml|ya?ml|json)$/i;
-/** Directories with these names contain backward migrations. */
+/** Directories with these names contain down migrations. */
 const BACK = /^(?:down|undo|rollback|revert)s?$/i;
 
 /**
- * Refuses a file that looks like a migration but was not read, since leaving it out would lose it. Throws
- * MIGRATION_FOLDER.
+ * Throws MIGRATION_FOLDER for a file that looks like a migration but was not read. Otherwise that migration would be
+ * skipped silently.
  */
 export async function refuseLeftOut(
   { files, directory, names, directories }: Contents,
@@ -36,7 +36,7 @@ export async function refuseLeftOut(
   }
 }
 
-/** `hasTwin`: a file that was read has the same name with another ending. */
+/** `hasTwin`: a file with the same name but another extension was read as a migration. */
 function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): string | undefined {
   if (CHANGELOG.test(name)) {
     return "a changelog of Liquibase cannot be read; write its changes as SQL, in files like '0001_name.sql'";
@@ -48,7 +48,7 @@ function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): str
   if (PROGRAM.test(name)) {
     return 'a program cannot be read as a migration; declare it with codeMigration, or write it as SQL';
   }
-  // An editor may keep a copy beside the file.
+  // A twin may be an editor's backup of the migration file.
   if (DOCUMENT.test(name) || hasTwin) return undefined;
   return "would be left out, since its name does not end with '.sql'; correct that, or move it elsewhere";
 }

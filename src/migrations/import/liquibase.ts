@@ -10,14 +10,14 @@ const CHANGESET_OF = /^\s*--\s*changeset\b.*\bdbms:(?:"([^"]*)"|(\S+))/i;
 const REPEATED = /^\s*--\s*changeset\b.*\brunAlways:"?true/i;
 const IGNORED_LINES = /^\s*--\s*ignoreLines:/i;
 
-/** Whether a text is Liquibase's formatted SQL, whose comments also contain the backward part. */
+/** Whether a text is Liquibase's formatted SQL, which keeps its rollback statements in comments. */
 export function isLiquibase(text: string): boolean {
   return FORMATTED.test(text);
 }
 
 /**
- * The whole file is run once. Throws MIGRATION_FOLDER if Liquibase would run less of it, run it more often, or change
- * it.
+ * Quorate runs the whole file exactly once. Throws MIGRATION_FOLDER if Liquibase would skip a part of the file, run it
+ * more often, or change its text.
  */
 export function refuseOtherRuns(file: FolderText): void {
   const { source, text } = file;

@@ -6,7 +6,7 @@ import { flywayVersion } from './flyway.ts';
 import type { ForeignHistory, ForeignMigration } from './foreign-history.ts';
 
 export interface HistoryMatch {
-  /** The first migrations of the list, in order. */
+  /** The migrations that count as applied: a prefix of the program's list. */
   readonly names: readonly string[];
   /** Harmless irregularities. */
   readonly notes: readonly string[];
@@ -60,7 +60,7 @@ function placeOf(history: ForeignHistory, each: ForeignMigration, known: readonl
     refuseEdited(history, each, known[place]);
     return place;
   }
-  // Drizzle's journal may have been created again, with other times.
+  // Fall back on the file's hash: Drizzle's journal may have been regenerated with other timestamps.
   const again =
     each.when === undefined ? -1 : known.findIndex(({ origin }) => hasDigest(each.digest, origin));
   if (again >= 0) return again;
@@ -74,7 +74,7 @@ function isSame({ name, version, when }: ForeignMigration, { name: own, origin }
   return version !== undefined && plain(version) === plain(origin.version ?? leading(own));
 }
 
-/** Line ends do not count, since a checkout on another system may have changed them. */
+/** Whether a file has this digest, ignoring line ends, which a checkout on another system may have changed. */
 function hasDigest(digest: string | undefined, origin: StepOrigin): boolean {
   const { fileDigest, lineEndDigests = [] } = origin;
   return digest !== undefined && (fileDigest === digest || lineEndDigests.includes(digest));

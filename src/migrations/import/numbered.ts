@@ -6,7 +6,7 @@ import { folderError } from './text.ts';
 /** Matches `0001_name.expand.up.sql`: number, name, and perhaps kind and direction. */
 const NUMBERED =
   /^(\d{1,20}(?:[_-].+?|(?!\d).*?))(?:\.(expand|data|contract|breaking))?(?:\.(up|down))?\.sql$/;
-/** Matches `0001_name_down.sql`, `0001.name.rollback.sql`. The part before is the name of the forward file. */
+/** Matches `0001_name_down.sql`, `0001.name.rollback.sql`. Captures the name of the up migration's file. */
 const BACK = /^(.+)[-_.](?:down|undo|rollback|revert)$/;
 /** Matches postgrator's `001.undo.name.sql`, beside `001.do.name.sql`. */
 const UNDO = /^(\d+)\.undo(?=\.|$)/;
@@ -17,7 +17,7 @@ const UNDO = /^(\d+)\.undo(?=\.|$)/;
  */
 export function numberedPlaces({ directory, texts }: Contents, gaps: boolean): PlacedFile[] {
   const ups: (PlacedFile & { readonly number: readonly bigint[] })[] = [];
-  /** Backward files, by the name of the forward one. */
+  /** Files of down migrations, by the name of their up migration. */
   const downs = new Map<string, string>();
   const stems = new Set(texts.map(stemOf));
   for (const file of texts) {
@@ -49,8 +49,8 @@ function stemOf(file: string): string {
 }
 
 /**
- * Returns the forward file to which a backward one belongs; tools mark these in several ways. Without a counterpart the
- * file is an ordinary migration.
+ * Returns the up migration that a down migration's file belongs to; tools mark these files in several ways. Returns
+ * undefined if there is no counterpart, and the file then is an ordinary migration.
  */
 function upOf(stem: string, stems: ReadonlySet<string>): string | undefined {
   if (UNDO.test(stem)) return stem.replace(UNDO, '$1.do');

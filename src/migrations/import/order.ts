@@ -2,7 +2,7 @@ import { printable, QuorateError } from '../../common/base/index.ts';
 import { compareNumbers } from '../numbers.ts';
 import type { FolderMigration } from './types.ts';
 
-/** Numbers with at least this many digits are times, between which gaps are normal. */
+/** Numbers with at least this many digits are timestamps, so gaps between them are normal. */
 const TIME_DIGITS = 8;
 
 interface Numbered {
@@ -10,13 +10,13 @@ interface Numbered {
   readonly file: string;
 }
 
-/** The file of a migration, and what its place in the directory says about the migration. */
+/** The file of a migration, and what its name and position in the directory say about the migration. */
 export interface PlacedFile extends Partial<Numbered>, Pick<FolderMigration, 'name' | 'when'> {
   /** Path within the directory. */
   readonly file: string;
   /** Kind in the name of the file. */
   readonly named?: string | undefined;
-  /** The file with the way back. */
+  /** The file of the down migration. */
   readonly back?: string | undefined;
   readonly isRepeatable?: boolean;
 }
@@ -47,7 +47,7 @@ export function refuseGaps(sorted: readonly Numbered[]): void {
   }
 }
 
-/** Returns the error for two files with the same place. */
+/** Returns the error for two files that claim the same position in the order of migrations. */
 export function duplicate(first: string, second: string, what: string): QuorateError {
   const files = `${printable(first)} and ${printable(second)}`;
   return new QuorateError('MIGRATION_DUPLICATE', `${files} ${what}`);

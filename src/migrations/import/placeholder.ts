@@ -3,14 +3,14 @@ import { folderError } from './text.ts';
 import type { FolderText } from './types.ts';
 
 /**
- * Flyway and Liquibase replace `${name}` by a value, also in texts; nothing does that here. `kept`: how to write a text
- * that must stay as it is. Throws MIGRATION_FOLDER.
+ * Throws MIGRATION_FOLDER for a placeholder `${name}`. Flyway and Liquibase replace these, even in string literals, but
+ * Quorate does not. `kept`: advice on how to write a `${…}` that is meant literally.
  */
 export function refusePlaceholder({ source, text }: FolderText, kept: string): void {
   for (const token of tokens(text)) {
     if (isBlank(token)) continue;
     const { kind, start, end } = token;
-    // Outside of texts its first character is a separate token.
+    // Outside of string literals, the `$` of a placeholder is a token of its own.
     const piece = text.slice(start, kind === 'illegal' ? start + 200 : end);
     const [placeholder] =
       (kind === 'illegal' ? /^\$\{[^}\n]*\}/ : /\$\{[^}\n]*\}/).exec(piece) ?? [];

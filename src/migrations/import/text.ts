@@ -23,7 +23,7 @@ export async function readText(files: MigrationFiles, source: string): Promise<F
     throw folderError(source, `larger than ${FILE_BYTES_MAX} bytes; split the migration`);
   }
   const text = normalised(decoded(source, bytes));
-  // For SQLite the text would end there.
+  // SQLite would stop reading the text at a NUL character.
   if (text.includes('\0')) {
     throw folderError(source, 'it holds a NUL character, so it is no text; save the file in UTF-8');
   }
@@ -37,8 +37,8 @@ export function lineEndDigests(text: string): readonly string[] {
 }
 
 /**
- * Finds out the encoding. Notepad and PowerShell's `>` write UTF-16, other tools also without a byte order mark. SQL
- * begins with an ASCII character, which has a zero byte there.
+ * Detects the encoding. Notepad and PowerShell's `>` write UTF-16, and other tools write it without a byte order mark.
+ * SQL begins with an ASCII character, so one of the first two bytes is then zero.
  */
 function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
@@ -50,7 +50,7 @@ function decoded(source: string, bytes: Uint8Array): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
-    // Usually that line has a letter in the code page of an older editor.
+    // Find the first invalid line. It usually has a letter that an older editor saved in its own code page.
     const lines = new TextDecoder().decode(bytes).split('\n');
     const broken = lines.findIndex((line) => line.includes('\ufffd'));
     const place = broken < 0 ? '' : ` in line ${broken + 1}`;
@@ -60,8 +60,8 @@ function decoded(source: string, bytes: Uint8Array): string {
 }
 
 /**
- * Returns the text with LF as line ends, because checkouts change them. If lines end with CR alone, as on old Macs,
- * SQLite would read everything after the first comment as a part of it.
+ * Returns the text with LF as line ends, because checkouts change them. This includes lines that end with CR alone, as
+ * on old Macs: SQLite would read everything after the first `--` as one comment.
  */
 function normalised(text: string): string {
   const lines = text.replaceAll('\r\n', '\n');

@@ -4,9 +4,9 @@ import { folderError } from './text.ts';
 
 const UP = new Set(['up', 'ups']);
 const BACK = new Set(['down', 'downs', 'undo', 'rollback', 'revert']);
-/** Tools that write their name into the comment. */
+/** Tools that put their own name into the marker comment, as in `-- +goose Up`. */
 const TOOLS = new Set(['migrate', 'goose', 'micrate', 'rambler', 'dbmate']);
-/** Words that may accompany the direction. */
+/** Other words that a marker comment may contain besides "up" or "down". */
 const FILLING = new Set(
   'migration migrations section part script sql begin start transaction notransaction true false'.split(
     ' ',
@@ -14,24 +14,24 @@ const FILLING = new Set(
 );
 /** Matches `-- Down: drop the table`, `-- Up Migration for users`. */
 const EXPLAINED = /^--[^\p{L}]*(up|down)\s*(?:[^\p{L}\s]|migration\b)/iu;
-/** Text such as `-- down payments` is prose, unless an earlier `-- Up` lacks its counterpart. */
+/** A comment such as `-- down payments` is no marker, but is ambiguous after an `-- Up` without a `-- Down`. */
 const PROSE = /^--[^\p{L}]*down\b/iu;
-/** The only marker line of tern, between the two parts. */
+/** The only marker of the tool tern. It separates the up part from the down part. */
 const TERN = /^--[\s-]*create above \/ drop below/i;
 const ATLAS_ARCHIVE = /^\s*--\s*atlas:txtar/i;
 
-/** A comment that begins one of the parts, or may do so. */
+/** A comment that begins the up or down part of a file, or may do so. */
 interface Mark {
   readonly way: 'up' | 'down' | 'prose';
-  /** Whether only a tool writes it like this. `-- undo` may also be the heading of a table with that name. */
+  /** Whether the comment is clearly a tool's marker. A plain `-- undo` may be the heading of a table named undo. */
   readonly certain: boolean;
   readonly start: number;
   readonly text: string;
 }
 
 /**
- * Removes the backward part of a file that has both, as dbmate, sql-migrate, node-pg-migrate, MyBatis and others write
- * them. A file without backward statements stays exactly as it is. Throws MIGRATION_FOLDER if the parts are ambiguous.
+ * Removes the down part of a file that has an up and a down part, as dbmate, sql-migrate, node-pg-migrate, MyBatis and
+ * others write them. A file without down statements is unchanged. Throws MIGRATION_FOLDER if the parts are ambiguous.
  */
 export function withoutWayBack(source: string, text: string): string {
   const all = isLiquibase(text) ? [] : marksOf(text);
@@ -59,8 +59,8 @@ function hasStatements(text: string): boolean {
 }
 
 /**
- * Returns the marks, which are comments with a line of their own. The same words in a text or after a statement do not
- * count.
+ * Returns the up and down markers, which are comments on a line of their own. The same words in a string literal or
+ * after a statement do not count.
  */
 function marksOf(text: string): Mark[] {
   const archive = ATLAS_ARCHIVE.test(text);

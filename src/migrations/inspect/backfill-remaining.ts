@@ -5,7 +5,7 @@ import { quoteIdentifier } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { ignoring } from '../ignoring.ts';
 
-/** Most rows that are counted, so that this takes milliseconds for a table of any size. */
+/** Maximum number of rows to count, so that counting takes only milliseconds for a table of any size. */
 const REMAINING_MAX = 100_000;
 const CURSOR = 'select after_key as after from __quorate_schema_job where ns = ?1 and name = ?2';
 

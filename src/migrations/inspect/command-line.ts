@@ -1,4 +1,4 @@
-/** Options with which suggested commands find the same database. */
+/** Command-line options that a suggested command needs to reach the same database. */
 export interface Where {
   readonly servers: string;
   readonly database: string;
@@ -22,11 +22,11 @@ export function migrateLine(
   return line.map(quoted).join(' ');
 }
 
-/** Matches commands in texts of the server, which does not know the options that reach it. */
+/** Matches commands in the server's messages. They lack connection options, which the server does not know. */
 const COMMAND =
   /quorate migrate ((?:exclude|include|repair|rerecord|override|finalize|release) \S+?|[a-z-]+)(?=[,;:)\s]|\.\s|\.?$)/g;
 
-/** Returns a text of the server with complete commands. */
+/** Adds the connection options to each command in a message from the server. */
 export function withWhere(text: string, namespace: string, where: Where): string {
   return text.replaceAll(COMMAND, (_, words: string) =>
     migrateLine(words.split(' '), namespace, where),

@@ -8,7 +8,7 @@ import { finding, type LintCode, type LintFinding } from '../lint/finding.ts';
 
 /** A migration with at least this many pages (16 MiB) counts as large. */
 const LARGE_PAGES = 4096;
-/** A migration that takes this share of the transaction limit with old members causes a warning. */
+/** A migration gets a warning if it exceeds this share of the transaction size limit that old members impose. */
 const ENTRY_PART = 0.25;
 
 const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {
@@ -22,8 +22,8 @@ const FIXES = {
 };
 
 /**
- * Returns the results of a dry run as findings with code and level. Failures without a code here are only in the
- * report.
+ * Returns the results of a dry run as lint findings. A failure that has no lint code yields no finding, and appears
+ * only in the report.
  */
 export function dryRunFindings(report: DryRunReport): LintFinding[] {
   const findings = report.migrations.flatMap(findingsOf);

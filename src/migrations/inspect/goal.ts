@@ -3,7 +3,7 @@ import { inLine, type ManifestEntry } from '../../common/migration-rules/index.t
 import type { Migrations } from '../define.ts';
 
 export interface Goal {
-  /** The last one to apply. Default: all. */
+  /** Name of the last migration to apply. Default: all migrations. */
   readonly to?: string | undefined;
   /** 'expand': only migrations that older code survives, so that every running release continues to work. */
   readonly phase: 'expand' | 'all';
@@ -22,8 +22,8 @@ export function allowedNames({ program }: Migrations, { to, phase }: Goal): Read
 }
 
 /**
- * Returns whether a goal is reached, or can be reached. `barred`: migrations that must come before it and do not belong
- * to the phase. `report` must be about the same migrations.
+ * Returns whether a goal is reached. `barred` names a migration that makes the goal unreachable, because it must come
+ * first but the goal's phase does not allow it. `report` must be about the same migrations.
  */
 export function goalState(
   migrations: Migrations,
@@ -43,13 +43,13 @@ export function goalState(
   return { reached: false, barred: isBarred(goal.to) ? barred : undefined };
 }
 
-/** Returns what a list can apply: its migrations, and the snapshot with which it may begin. */
+/** Returns all entries that can be applied: the snapshot, if there is one, and the migrations. */
 export function knownEntries({ program }: Migrations): readonly ManifestEntry[] {
   const { snapshot, manifest } = program;
   return snapshot === undefined ? manifest.entries : [snapshot, ...manifest.entries];
 }
 
-/** Returns those of them that are not applied yet. */
+/** Returns the entries of `knownEntries` that are not applied yet. */
 export function missingEntries(
   migrations: Migrations,
   report: NamespaceReport,
@@ -63,10 +63,10 @@ export function hasApplied(migrations: Migrations, report: NamespaceReport, name
   const ordinal = program.ordinal(name);
   if (ordinal !== undefined) return ordinal <= report.version;
   const entry = program.entry(name);
-  // A contract can come next as soon as all earlier ones are applied. So it is either among the next ones, or done.
+  // A contract is pending as soon as its prerequisites are applied. If they are and it is not pending, it is done.
   return (
     entry !== undefined &&
-    // Before the base, no migration of this list can be next.
+    // Nothing is pending below the base version, so `pending` proves nothing there.
     report.version >= program.base &&
     !report.pending.includes(name) &&
     program.needed(entry).every((needed) => hasApplied(migrations, report, needed))

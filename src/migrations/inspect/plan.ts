@@ -13,31 +13,31 @@ import { knownEntries, missingEntries } from './goal.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
 import { readTables, type Sight } from './status.ts';
 
-/** A dry run copies no data, but it counts rows and runs everything. */
+/** Default timeout of a dry run. It is long because a dry run counts rows and runs all pending migrations. */
 const TIMEOUT_MS = 600_000;
 
-/** Prospects of a build that starts now, in one namespace. */
+/** What would happen, in one namespace, to a build that started now. */
 export interface PreflightReport {
   readonly namespace: string;
   /**
-   * 'fine': it serves at once, or after it has applied its migrations; 'waits': others must come first; 'refused': it
-   * can never serve.
+   * 'fine': the build serves at once, or after applying its migrations. 'waits': a migration that the build needs is
+   * blocked for now. 'refused': the build can never serve.
    */
   readonly verdict: 'fine' | 'waits' | 'refused';
-  /** Whether it could serve the database as it is now. */
+  /** Whether the build could serve the database as it is now. */
   readonly canServe: boolean;
   /** Version of the database; undefined if the build is refused. */
   readonly version: number | undefined;
-  /** Why it cannot serve now, and the code of the error; '' if it can. */
+  /** Why the build cannot serve now, and the error code; '' if it can. */
   readonly code: string;
   readonly reason: string;
-  /** Migrations that it would apply, in order. */
+  /** Migrations that the build would apply, in order. */
   readonly pending: readonly { readonly name: string; readonly kind: string }[];
-  /** What these would wait for. Waits of contracts do not prevent the build from serving. */
+  /** What the pending migrations would wait for. A waiting contract does not prevent the build from serving. */
   readonly waits: readonly Wait[];
   /** Findings about the texts of pending migrations. */
   readonly findings: readonly LintFinding[];
-  /** Results of the checks before pending migrations, on the current data. */
+  /** Results of the pending migrations' `checks.before` on the current data. */
   readonly checks: readonly Precheck[];
 }
 
@@ -51,7 +51,7 @@ export interface PlanOptions extends CallOptions {
 export interface MigrationPlan extends PreflightReport {
   /** Findings about pending migrations: from the texts, the history, and the dry run. */
   readonly findings: readonly LintFinding[];
-  /** Only with `dryRun`, and not if the build would be refused. */
+  /** Report of the dry run. Set only with `dryRun`, and not if the build would be refused. */
   readonly rehearsal: DryRunReport | undefined;
   /** Whether no finding is an error, no migration has failed, and the build is not refused. */
   readonly ok: boolean;
@@ -66,10 +66,10 @@ const REFUSED = new Set([
 ]);
 
 /**
- * Checks a build with these migrations against a database before it is deployed: whether it could serve, which
- * migrations it would apply and whom they would wait for, questionable SQL in them (lint), and the current results of
- * their checks (`checks.before`), which are queries on the node that `readFrom` names, 'any' by default. Writes
- * nothing. Needs a leader. Throws QuorateError.
+ * Checks a build against a database before the build is deployed. Reports whether it could serve, which migrations it
+ * would apply, what they would wait for, questionable SQL (lint), and the current results of their `checks.before`.
+ * These checks run on the node that `readFrom` names, 'any' by default. Writes nothing. Needs a leader. Throws
+ * QuorateError.
  * @example const [report] = await preflight(database, [migrations]);
  */
 export async function preflight(
@@ -77,15 +77,15 @@ export async function preflight(
   migrations: readonly Migrations[],
   options: CallOptions & { readonly members?: ReadonlySet<string> | undefined } = {},
 ): Promise<readonly PreflightReport[]> {
-  // The leader knows its members.
+  // The option `members` is ignored, because the leader knows the cluster's members.
   const { members: _, ...call } = options;
   return await plansOf(database, migrations, call, undefined);
 }
 
 /**
- * Returns what these migrations would do to a database: which are pending, whom they would wait for, and questionable
- * SQL. With `dryRun` they are applied to a copy, on the node that `readFrom` names ('any' by default: a near one), by
- * the code that the real run uses. The report then says what each writes, how long writers wait, and what fails. The
+ * Returns what these migrations would do to a database: which are pending, what they would wait for, and questionable
+ * SQL. With `dryRun`, the code of the real run applies them to a copy of the data, on the node that `readFrom` names
+ * (default 'any': a nearby one). The report then says what each writes, how long writers wait, and what fails. The
  * database itself is not written. Needs a leader. Throws QuorateError: REHEARSAL_TOO_LARGE, REHEARSAL_BUSY,
  * SNAPSHOT_TOO_OLD, TIMEOUT (of `timeoutMs`; by default the dry run may take 10 minutes).
  * @example const [plan] = await planMigrations(database, [migrations], { dryRun: true, signal });
@@ -100,7 +100,7 @@ export async function planMigrations(
   return await plansOf(database, migrations, elsewhere, dryRun ? given : undefined);
 }
 
-/** `dryRun`: how to request one; undefined = none. */
+/** `dryRun`: the call options for the dry run; undefined = no dry run. */
 async function plansOf(
   database: AnyDatabase,
   migrations: readonly Migrations[],
@@ -110,7 +110,7 @@ async function plansOf(
   const client = new SchemaClient(schemaAccess(database));
   const sight = await readTables(database, call);
   const statements = dryRun === undefined ? [] : await client.sentStatements(call);
-  // Work on all data may take long. A missing server is noticed earlier.
+  // Checks and dry runs may read all data, so they get a long timeout. The calls above detect a missing server sooner.
   const { timeoutMs = TIMEOUT_MS } = call;
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
@@ -135,7 +135,7 @@ async function pretend(
   migrations: Migrations,
   call: CallOptions,
 ): Promise<NamespaceReport | QuorateError> {
-  // No participant is registered under this name, since the request only asks.
+  // A made-up participant. With `pretend`, nothing is registered under this name.
   const participant = { id: 'preflight', kind: 'client', boot: 'preflight', release: '' } as const;
   try {
     const options = { ...call, pretend: true };
@@ -212,7 +212,7 @@ function isNeeded({ program }: Migrations, name: string): boolean {
 
 /** Returns findings about the order or the texts of migrations that prevent a build from using the database. */
 function historyFindings(migrations: Migrations, code: string, text: string): LintFinding[] {
-  // The server sends only the text, which names the migration first.
+  // The server sends only a message. The first migration named in it is the one at fault.
   const named = text.split(' ').find((word) => migrations.program.entry(word) !== undefined);
   const migration = named ?? migrations.namespace;
   const fix = 'put back what was applied; add what is new at the end';
@@ -235,7 +235,7 @@ export async function dryRunOf(
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
   const request = JSON.stringify({ manifest, steps, statements });
   const answer = await schemaAccess(database).dryRun(request, { readFrom: 'any', ...call });
-  // Its fields are not checked: later releases only add some.
+  // The report's fields are not validated, because later releases only add fields.
   const report: DryRunReport | null = JSON.parse(answer);
   if (Array.isArray(report?.migrations)) return report;
   throw new QuorateError('PROTOCOL', 'an answer about a dry run has another form than expected');

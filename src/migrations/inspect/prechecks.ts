@@ -23,8 +23,8 @@ const ROWS_SHOWN = 3;
 const CHARACTERS_SHOWN = 200;
 
 /**
- * Runs the checks before pending migrations as plain queries, on the node that `readFrom` names. They are put into a
- * SELECT, so that one that is no query changes nothing. Throws QuorateError of the cluster, not of a check.
+ * Runs the `checks.before` of pending migrations on the node that `readFrom` names. Each check is wrapped in a SELECT,
+ * so it cannot change anything. Throws QuorateError if the cluster fails, but not if a check does.
  */
 export async function runPrechecks(
   database: AnyDatabase,

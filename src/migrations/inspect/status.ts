@@ -37,10 +37,10 @@ type AppliedRow = AppliedStatus & { readonly ns: string };
 const PRESENCE_MS = 2_000;
 const UNKNOWN_PRESENCE = presenceOf(undefined, undefined, () => undefined);
 
-/** A database of a cluster with its cluster, as `connect` gives it. */
+/** A database together with its cluster, as `connect` returns it. */
 export type ClusterDatabase = Database & { readonly cluster: Cluster };
 
-/** What one look at a database has found. */
+/** Result of `lookAt`: the migration status of each namespace, and what the next migrations wait for. */
 export interface Look {
   readonly statuses: readonly NamespaceStatus[];
   readonly waits: readonly Wait[];
@@ -52,7 +52,7 @@ export interface Sight {
   readonly presence: Presence;
 }
 
-/** Reads the tables, also without a leader if 'local'; undefined = no program has registered. Throws QuorateError. */
+/** Reads the migration tables ('local' needs no leader); undefined = no program has registered. Throws QuorateError. */
 export async function readTables(
   database: AnyDatabase,
   options: CallOptions = {},
@@ -60,20 +60,20 @@ export async function readTables(
   const exist = await database.query(TABLES_EXIST, [], options);
   if (exist.length === 0) return undefined;
   if (options.consistency === 'local') {
-    // Without a leader there are no transactions; a change in between is seen at the next look.
+    // A transaction would need a leader, so use separate queries. The next call sees any change between them.
     const tables = await tablesOf((sql) => database.query(sql, [], options));
     return { tables, presence: UNKNOWN_PRESENCE };
   }
   const { signal, timeoutMs = PRESENCE_MS } = options;
   const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
-  // There may be no leader, or one of a release that cannot answer this.
+  // Errors are ignored: there may be no leader, or its release may not support this request.
   const presence = await new SchemaClient(schemaAccess(database)).presence(call).catch(ignoring());
   const read = { ...options, mode: 'read' } as const;
   const tables = await database.transaction((tx) => tablesOf((sql) => tx.query(sql)), read);
   return { tables, presence: presence ?? UNKNOWN_PRESENCE };
 }
 
-/** Reads the tables with `ask`, which must see one version in which they exist. */
+/** Reads the migration tables. All calls of `ask` must see the same database version, in which the tables exist. */
 export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promise<SchemaTables> {
   const tables: unknown[][] = [];
   for (const [table, sql] of Object.entries(TABLE_QUERIES)) {
@@ -149,7 +149,7 @@ function statusOf(
   };
 }
 
-/** Migrations that have begun, and that no copy knows any more: their release was ended in the middle. */
+/** Returns backfills that have begun but that no active program knows, because their release was stopped midway. */
 function leftBehind(situation: Situation, next: readonly ManifestEntry[]): PendingStatus[] {
   const entries = activePrograms(situation).flatMap(({ manifest }) => manifest.entries);
   const known = new Set([...next, ...entries].map(({ name }) => name));

@@ -6,8 +6,8 @@ export interface HistoryRow extends RecordedMigration {
 }
 
 /**
- * Returns the inconsistencies of a history: each link must follow from the one before it, and the state must be its
- * end. `rows` are in the order of application.
+ * Returns the inconsistencies of a history. Each link of the hash chain must follow from the previous link, and `state`
+ * must match the last one. `rows` are in the order of application.
  */
 export function brokenHistory(
   rows: readonly HistoryRow[],
@@ -17,7 +17,7 @@ export function brokenHistory(
   const problems: string[] = [];
   let before: HistoryRow | undefined;
   for (const row of line) {
-    // A history that was taken over in one piece begins with a link that cannot be recomputed.
+    // A history that starts with a snapshot begins after version 1, so its first link cannot be recomputed.
     const known = before?.chain ?? (row.version === 1 ? EMPTY_CHAIN : undefined);
     if (before !== undefined && row.version !== before.version + 1) {
       problems.push(`${row.name} has number ${row.version} after ${before.version}`);
@@ -56,7 +56,7 @@ export function differences(
     if (own === undefined && place !== undefined && place !== version) {
       return { text: `${name} was applied as number ${version} and has moved since` };
     }
-    // The snapshot has a number, but no place in the line.
+    // The snapshot has a number, but `program.at` does not return it.
     const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);
     if (declared === undefined || declared === checksum) return [];
     const [now, then] = [declared, checksum].map((digits) => digits.slice(0, 12));

@@ -83,7 +83,7 @@ async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
     findings.push(finding('migrations', ns, texts, declaredText(declared, own), commands));
   }
   findings.push(...missing(applied, wanted), drift(tables));
-  // Open tasks are unknown here.
+  // Only finished tasks are listed, because the task table has no record of open ones.
   for (const ns of tables.namespaces) {
     for (const [name, nodes] of tables.of(ns).tasks) {
       findings.push(finding('tasks', ns, [], `${name} was done on ${[...nodes].join(', ')}`));
@@ -108,7 +108,7 @@ function missing(applied: readonly string[], { migrations, namespace }: Wanted):
   return subjects.map((subject) => finding('history', subject, [text], ''));
 }
 
-/** Names the declared migrations that are not applied yet. They are no fault, but must not look applied. */
+/** Names the declared migrations that are not applied yet. That is no error, but the report must show it. */
 function declaredText(migrations: Migrations, applied: readonly HistoryRow[]): string {
   const names = new Set(applied.map(({ name }) => name));
   const open = migrations.program.manifest.entries.filter(({ name }) => !names.has(name));

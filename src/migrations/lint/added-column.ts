@@ -38,7 +38,7 @@ export function keepsCheck(column: string, definition: readonly Word[]): boolean
 type Literal = number | string | null;
 /** A value in a CHECK; undefined = not known. */
 type Operand = number | string | undefined;
-/** Stands for a text in lower case whose original letters are lost, since names are compared in lower case. */
+/** Stands for a literal whose exact value is unknown, such as a name used as a string, which was lower-cased. */
 const UNKNOWN = Symbol('text');
 
 /** Reads the literal at `start`; undefined = it is an expression. */
@@ -57,8 +57,8 @@ function literalAt(words: readonly Word[], start: number): Literal | typeof UNKN
 }
 
 /**
- * Evaluates a CHECK, comparisons joined by AND, for one value of its only column. Parts that it does not understand are
- * undefined, and pass. `start`: position of the opening parenthesis.
+ * Evaluates a CHECK made of comparisons joined by AND, for one value of its only column. Returns undefined if a part is
+ * not understood. `start`: position of the opening parenthesis.
  */
 function holds(
   words: readonly Word[],
@@ -111,7 +111,7 @@ function holds(
 }
 
 function compare(left: Operand, operator: string, right: Operand): boolean | undefined {
-  // SQLite compares texts as bytes, and values of two types by their affinity.
+  // Give up on mixed types and on the order of texts: SQLite uses affinity for the first, bytes for the second.
   if (left === undefined || right === undefined || typeof left !== typeof right) return undefined;
   if (operator === '=' || operator === '==') return left === right;
   if (operator === '!=' || operator === '<>') return left !== right;

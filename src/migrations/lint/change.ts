@@ -8,9 +8,9 @@ import {
   type Word,
 } from '../../common/sql/index.ts';
 
-/** Effect of a statement on one table, as far as rules need it. */
+/** Effect of a statement on one table, in as much detail as the lint rules need. */
 export type Change =
-  /** `definition`: what stands behind the name. */
+  /** `definition`: the words after the table's name. */
   | To<'create-table', { definition: readonly Word[] }>
   /** `columns`: the columns of an index, without expressions. */
   | To<'create-object', CreatedObject>
@@ -41,7 +41,7 @@ interface CreatedObject {
 
 export type ChangeOf<K extends Change['kind']> = Extract<Change, { readonly kind: K }>;
 
-/** A table that another table refers to. Says whether its changes also change the rows that refer to it. */
+/** A table that a foreign key refers to. `acts`: deleting its rows deletes or updates the referencing rows. */
 export interface Parent {
   table: string;
   readonly acts: boolean;
@@ -118,7 +118,7 @@ function creation(words: readonly Word[]): Change {
   return { kind: 'create-table', table: name, definition: words.slice(end) };
 }
 
-/** Returns a name in a change as the statement writes it: a column keeps its capital letters in results. */
+/** Returns a name in the case that the statement uses, because a column keeps its capital letters in results. */
 export function asWritten(words: readonly Word[], name: string): string {
   return words.find(({ text }) => text === name)?.written ?? name;
 }

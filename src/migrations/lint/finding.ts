@@ -4,7 +4,7 @@ export type LintCode =
   | `C${1 | 2 | 3}`
   | `S${1 | 2 | 3 | 4 | 5}`
   | `N${1 | 2}`
-  /** T1 is not found any more: what is taken out needs nobody's attention. */
+  /** T1 is no longer reported: statements that are removed before the run need no attention. */
   | `T${1 | 2}`
   | `V${1 | 2 | 3}`
   | `O${1 | 2 | 3 | 4 | 5 | 6}`;

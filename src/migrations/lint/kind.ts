@@ -22,9 +22,8 @@ const NAMES_MAX = 4;
 const NEUTRAL = new Set(['begin', 'commit', 'end', 'pragma', 'select', 'analyze', 'explain']);
 
 /**
- * Finds the kind of a migration from its statements. The result is `expand` if each statement only adds things that
- * code without knowledge of them can ignore. Otherwise it is `breaking`, which is always safe, with the reason against
- * `expand`.
+ * Infers the kind of a migration from its statements. The result is `expand` if every statement only adds things that
+ * older code can ignore. Otherwise it is `breaking`, which is always safe, and `reason` says what rules out `expand`.
  */
 export function judgedKind(sql: string): JudgedKind {
   const own = new Set<string>();
@@ -41,7 +40,7 @@ export function judgedKind(sql: string): JudgedKind {
   return { kind: 'expand', reason: printable(reason) };
 }
 
-/** Whether a text only removes things. Then new code can run without it. */
+/** Whether the SQL only drops things. New code can then run before the migration is applied. */
 export function onlyDrops(sql: string): boolean {
   return splitStatements(sql)
     .map(wordsOf)
@@ -58,7 +57,7 @@ interface Effect {
   readonly doubt?: string | undefined;
 }
 
-/** `own` contains tables that the migration itself has certainly made, which no other code knows. */
+/** `own`: tables that this migration has certainly created, so that older code cannot know them. */
 function effectOf(words: readonly Word[], own: Set<string>): Effect {
   const first = words[0]?.text ?? '';
   if (NEUTRAL.has(first)) return {};

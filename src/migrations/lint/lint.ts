@@ -41,7 +41,7 @@ export function lintMigrations(
   return [...findings, ...withoutKind(unkind)];
 }
 
-/** Files of a folder are read in the right order, whatever their names begin with. */
+/** Whether a step comes from a folder. A folder's reader orders the steps, so their numbers need no check. */
 function isOrdered(step: Step | undefined): boolean {
   return step?.origin !== undefined || (step?.step === 'code' && step.source !== undefined);
 }
@@ -52,7 +52,7 @@ function outOfOrder(migration: string, before: string): LintFinding {
   return finding('O1', 'error', migration, text, fix);
 }
 
-/** A text that contains only a comment is intended. */
+/** Whether the text has nothing but option lines. Any other comment shows that the migration is empty on purpose. */
 function isBlankText(sql: string): boolean {
   return sql.replaceAll(/^--[ \t]*quorate:.*$/gim, '').trim() === '';
 }
@@ -63,8 +63,8 @@ function empty(migration: string): LintFinding {
 }
 
 /**
- * Returns one finding for all these migrations, with the reason for the last one. The kind does not matter for applied
- * migrations.
+ * Returns one warning for all steps that count as breaking because they declare no kind, with the reason for the last
+ * step. The kind does not matter for applied migrations.
  */
 function withoutKind(steps: readonly Step[]): LintFinding[] {
   const last = steps.at(-1);
@@ -83,7 +83,7 @@ function withoutKind(steps: readonly Step[]): LintFinding[] {
 
 const REQUIRES = /^alter\s+table\s+(\S+)\s+alter\s+(?:column\s+)?(\S+)\s+set\s+not\s+null/i;
 
-/** Returns what to write into a file that counts as breaking. */
+/** Returns advice for the author of a migration file that counts as breaking. */
 function adviceFor(step: Step): string {
   const sql = step.step === 'sql' ? step.sql : '';
   const instead = 'write this line in place of the statement, and copies of both releases serve:';

@@ -1,7 +1,7 @@
 import { find, findOutside, isAt, nameAt, partsIn, type Word } from '../../common/sql/index.ts';
 import { keepsCheck, unaddable } from './added-column.ts';
 
-/** Functions and keywords before a parenthesis that accept every value. */
+/** Functions, and keywords before a parenthesis, that never fail whatever their arguments are. */
 const TAKE_ALL = new Set(
   'and as between cast check coalesce collate glob hex iif ifnull in instr is json_valid length like lower ltrim max min not nullif or replace round rtrim substr trim typeof unicode upper where'.split(
     ' ',
@@ -56,7 +56,7 @@ function isNullWithColumn(column: string, definition: readonly Word[], start: nu
 }
 
 /**
- * Returns how a reference may make writes of older code to the referenced table fail; undefined = none does. `parts`
+ * Returns how a foreign key may make older code's writes to the referenced table fail; undefined = it cannot. `parts`
  * are the columns and constraints of `child`. `own`: tables that older code does not know.
  */
 export function hindrance(

@@ -4,7 +4,7 @@ import { type Change, type ChangeOf, namesIn, type Parent, parentsIn } from './c
 /** A table after the statements so far. It remains the same object when it is renamed. */
 export interface Table {
   readonly definition: readonly Word[];
-  /** Indexes and triggers made by statements of their own, by name. */
+  /** Indexes and triggers created by CREATE INDEX or CREATE TRIGGER, by name. */
   readonly objects: Map<string, TableObject>;
   readonly parents: Parent[];
 }
@@ -40,7 +40,7 @@ export class SchemaModel {
     }
   }
 
-  /** Returns a table, and adds it if it is unknown. Without a definition it must have existed before the list. */
+  /** Returns a table, and adds it if unknown. A table without a definition predates the listed migrations. */
   table(name: string, definition: readonly Word[] = []): Table {
     let table = this.tables.get(name);
     table ??= { definition, objects: new Map(), parents: parentsIn(definition) };
@@ -49,8 +49,8 @@ export class SchemaModel {
   }
 
   /**
-   * Returns the tables that refer to a table. With `acting`, only those whose rows are deleted or changed with its
-   * rows.
+   * Returns the tables whose foreign keys refer to `parent`. With `acting`, only those whose rows are deleted or
+   * updated when a parent row is deleted.
    */
   childrenOf(parent: string, acting: boolean): string[] {
     const refers = ({ table, acts }: Parent): boolean => table === parent && (acts || !acting);
@@ -70,7 +70,7 @@ export class SchemaModel {
   }
 }
 
-/** Whether a table lacks an index that another table had, although it has the columns and no key that does the same. */
+/** Whether a rebuilt table lacks an old trigger, or an old index whose columns remain and that no key replaces. */
 export function lacks(
   { definition, objects }: Table,
   { object, name, columns }: TableObject,

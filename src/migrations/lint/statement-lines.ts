@@ -9,10 +9,7 @@ export function placedStatements(text: string, file = text): readonly FoundState
   return all.map(({ sql, line }) => ({ sql, line: (inFile[line] ?? line) + 1 }));
 }
 
-/**
- * Returns the line in the file for each line of the text. Lines of the file may be missing in the text, and the other
- * way round.
- */
+/** Maps each line of the migration's text to its line in the file. Either may have lines that the other lacks. */
 function linesIn(sql: string, file: string): readonly number[] {
   if (sql === file) return [];
   const there = file.split('\n');

@@ -2,7 +2,7 @@ import { RESERVED_PREFIX, refusalIn } from '../../common/migration-rules/index.t
 import { find, isAt, pragmaRefusal, type Word } from '../../common/sql/index.ts';
 import type { LintFinding } from './finding.ts';
 
-/** A problem of one statement, whatever its context. */
+/** A problem that can be seen in one statement alone. */
 export type Remark = Pick<LintFinding, 'code' | 'level' | 'text' | 'fix'>;
 
 const CATALOGUES = new Set(['sqlite_schema', 'sqlite_master']);
@@ -18,7 +18,7 @@ function transactionRemarks(words: readonly Word[]): Remark[] {
     return [{ code: 'S5', level: 'error', text: 'VACUUM rewrites the whole database', fix }];
   }
   const at = isAt(words, 2, '.') ? 3 : 1;
-  // `= value` or `(value)`.
+  // A pragma's argument is written as `= value` or `(value)`.
   const argument = words[at + 2]?.text.replaceAll("'", '');
   const refusal =
     first === 'pragma'
@@ -44,7 +44,7 @@ function nameRemarks(words: readonly Word[]): Remark[] {
     const fix = 'write down what is to be done: what it finds may be different in another database';
     remarks.push({ code: 'N2', level: 'warn', text: `it looks at ${catalogue.text}`, fix });
   }
-  // Only a text that could be the name of a column is reported, so no times or paths.
+  // Report a double-quoted string only if it could be a column name, which rules out times and paths.
   const quoted = words.find(
     (word, at) => word.doubleQuoted && /^\w+$/.test(word.text) && isText(words, at),
   );
@@ -55,7 +55,7 @@ function nameRemarks(words: readonly Word[]): Remark[] {
   return remarks;
 }
 
-/** Whether only a text makes sense in this place. */
+/** Whether only a string literal, and no name, makes sense at this position. */
 function isText(words: readonly Word[], at: number): boolean {
   for (const before of ['default', 'like', 'glob']) if (isAt(words, at - 1, before)) return true;
   if (!isAt(words, at - 1, '(') && !isAt(words, at - 1, ',')) return false;
@@ -69,8 +69,8 @@ function isText(words: readonly Word[], at: number): boolean {
 }
 
 /**
- * Without an order, the rows that a LIMIT selects are not certain. A query for the only row of a table may have a
- * LIMIT.
+ * Warns of a write that uses LIMIT without ORDER BY, because the selected rows are then not deterministic. This is no
+ * error: LIMIT is harmless in a query for a table's only row.
  */
 function valueRemarks(words: readonly Word[]): Remark[] {
   const changes = ['insert', 'replace', 'update', 'delete', 'with'].some((w) => isAt(words, 0, w));

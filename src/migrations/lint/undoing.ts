@@ -1,9 +1,7 @@
 import { quoteIdentifier, splitStatements, type Word, wordsOf } from '../../common/sql/index.ts';
 import { asWritten, changeOf } from './change.ts';
 
-/**
- * Returns statements that undo a migration, and its statements that cannot be undone, because the dropped data is gone.
- */
+/** Returns the statements that undo a migration. `lost` has its schema changes that cannot be undone, such as DROP. */
 export function undoingOf(sql: string): {
   readonly undoing: readonly string[];
   readonly lost: readonly string[];
@@ -19,7 +17,7 @@ export function undoingOf(sql: string): {
   return { undoing, lost };
 }
 
-/** Statements that change the schema. Changed rows stay as they are. */
+/** Statements that change the schema. Only these are undone; changes to rows are not. */
 const DEFINING = new Set(['create', 'alter', 'drop']);
 
 function undoOf(words: readonly Word[]): string | undefined {

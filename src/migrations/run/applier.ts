@@ -28,9 +28,9 @@ interface Applied {
   readonly done: number;
 }
 
-/** Extra time of a request, for its place in the queue of writers. */
+/** Added to a request's timeout, for the time that the request waits in the queue of writers. */
 const QUEUE_MS = 20_000;
-/** Time limit for telling the leader why code failed. Only other programs profit from that. */
+/** Timeout for reporting to the leader why a migration in code failed. Short, since only other programs benefit. */
 const TELL_MS = 2_000;
 const HEX = 16;
 
@@ -70,7 +70,7 @@ export async function applyMigration(
   return result.outcome !== 'already';
 }
 
-/** Lets the leader run a text, or one batch after another until the backfill is complete or the program closes. */
+/** Sends an SQL migration to the leader, or a backfill's batches until it is complete or the program closes. */
 async function send(
   { client, clock, onEvent, sleep, isClosed }: Applier,
   step: Exclude<Step, CodeStep>,
@@ -114,7 +114,7 @@ async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim):
   } catch (error) {
     open.close();
     const failure = codeFailure(name, error);
-    // The leader saw only the statements, not what failed in the code around them.
+    // Report the failure to the leader, which saw only the statements and not the code around them.
     if (!isElsewhere(failure) && !applier.isClosed()) {
       const reason = failure.message.slice(0, REASON_MAX);
       const isLate = failure.code === 'MIGRATION_STALL';
@@ -143,7 +143,7 @@ function runId(random: Random): string {
   return Array.from({ length: HEX }, () => Math.floor(random.float() * HEX).toString(HEX)).join('');
 }
 
-/** A call gets more time than the migration itself, whose own error says more than a timeout. */
+/** The call's timeout exceeds the migration's own limit, because the migration's error says more than a timeout. */
 function callFor(step: Step): { readonly timeoutMs: number } {
   return { timeoutMs: stallLimit(step) + QUEUE_MS };
 }

@@ -2,7 +2,7 @@ import type { SchemaEvent, SchemaHook } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { Program } from './reconciliation.ts';
 
-/** The event that reports the end of a function, to which its error is added. */
+/** The event that reports the end of a hook or task. If that failed, the error is added to the event. */
 export type JobEvent = Extract<SchemaEvent, { readonly kind: 'hook' | 'task' }>;
 
 /** Background functions of the program. Each is repeated until it has succeeded once. */
@@ -26,8 +26,8 @@ export class BackgroundJobs {
   }
 
   /**
-   * Runs a function unless it runs or has succeeded, and reports its success and each new failure. `isAwaited`: a
-   * migration may wait for it.
+   * Runs a function unless it is already running or has succeeded, and reports its success and each new failure.
+   * `isAwaited`: a migration may be waiting for the function, so its success wakes the coordinator.
    */
   async start(key: string, run: SchemaHook, event: JobEvent, isAwaited: boolean): Promise<void> {
     const before = this.#states.get(key);

@@ -34,7 +34,7 @@ const POLICY: OptionRules<SchemaPolicy> = {
   undeclaredSessions: oneWord('allow', 'read-only', 'refuse'),
 };
 const OPTIONS: OptionRules<SchemaOptions> = {
-  // Checked elsewhere, with advice.
+  // `openSchema` checks this option itself, with a more helpful error message.
   migrations: ANYTHING,
   mode: oneWord('coordinate', 'wait', 'require'),
   release: ['a text', (value) => typeof value === 'string'],
@@ -44,8 +44,8 @@ const OPTIONS: OptionRules<SchemaOptions> = {
 };
 
 /**
- * Refuses options that the database would not understand: a program without type checks might wait for them forever.
- * Throws INVALID_ARGUMENT. `warn` is called with unknown names, which have no effect.
+ * Throws INVALID_ARGUMENT for invalid option values, which could make a program without type checks wait forever.
+ * `warn` is called for unknown option names, which have no effect.
  */
 export function checkSchemaOptions(
   options: SchemaOptions,

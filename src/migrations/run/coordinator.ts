@@ -21,7 +21,7 @@ import type { MigrationError, MigrationName } from './reconciliation.ts';
 
 /** How a program takes part in migrations. */
 export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> {
-  /** Clock for pauses between looks that must not keep the process alive; default `clock`. */
+  /** Clock for the loop's pauses, whose timers must not keep the process alive; default `clock`. */
   readonly pauses?: Pick<Clock, 'after'> | undefined;
   /**
    * Lists of migrations, shared by all parts of the program. The coordinator replaces each by the version that the
@@ -43,19 +43,19 @@ export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> 
 }
 
 /**
- * Average pause between two looks, while the program waits and while it serves. Each pause is drawn from 50 % to 150 %
- * of it.
+ * Average pause between two iterations of the coordinator's loop, while the program waits and while it serves. Each
+ * pause is random, between 50 % and 150 % of this average.
  */
 const WAITING_MS = 1_000;
 const SERVING_MS = 5_000;
-/** Pause between two reads of the nearest node's token. They cost the leader nothing. */
+/** Interval for polling the nearest node's fence token, which shows schema changes at no cost to the leader. */
 const WATCH_MS = 150;
 /** Pause after a temporary error. */
 const RETRY_MS = 250;
 const CALL = { timeoutMs: 30_000 };
-/** Longer than any wait for a look. */
+/** Delay of the timer that keeps the process alive in `looked`. It is longer than any real wait. */
 const AWAKE_MS = 2 ** 31;
-/** How long closing waits for the answer to a registration, and again for the answer to leaving. */
+/** Timeout of each of the two waits in `close`: for a running registration, and for the request to leave. */
 const LEAVE_MS = 2_000;
 
 /** Errors that waiting does not solve: they need other code or an operator. */
@@ -65,10 +65,10 @@ const FINAL = new Set([
   'SCHEMA_EPOCH_GAP',
   'BAD_MIGRATIONS',
   'PARTICIPANT_CONFLICT',
-  // From a registration: something was inserted into the middle of the list.
+  // At registration this code means that a migration was inserted into the middle of the list.
   'MIGRATION_OUT_OF_ORDER',
 ]);
-/** Obstacles of a migration that may disappear. */
+/** Errors for a migration that is blocked for now, and may succeed later. */
 const PASSING = new Set([
   'MIGRATION_BLOCKED',
   'MIGRATION_HELD',
@@ -78,7 +78,7 @@ const PASSING = new Set([
   'UNSAFE_MIGRATION',
 ]);
 
-/** Errors of a migration itself. After any other error its outcome may be unknown, so the coordinator looks again. */
+/** Errors that mean a migration has failed. Any other error may leave the outcome unknown, so the loop retries. */
 const FAILED = new Set([
   ...MIGRATION_FAILURES,
   'MIGRATION_INVALID',
@@ -88,10 +88,10 @@ const FAILED = new Set([
   'CHECKSUM_MISMATCH',
 ]);
 
-/** Name in events for triggers, views and the like, which have no name of their own as migrations. */
+/** The name that events use for the repeatable SQL (triggers, views), which has no migration name. */
 const REPEATABLE = 'repeatable';
 
-/** Errors for a list that may describe the applied migrations in other words than the database does. */
+/** Registration errors that may only mean that the database recorded a migration with another kind or checksum. */
 const OTHERWISE = new Set(['SCHEMA_DIVERGED', 'SCHEMA_TOO_NEW', 'MIGRATION_OUT_OF_ORDER']);
 
 const OLD_LEADER = new QuorateError(
@@ -106,40 +106,40 @@ type Verdict =
   | { readonly kind: 'serving'; readonly error?: undefined }
   | { readonly kind: 'waiting' | 'refused'; readonly error: QuorateError };
 
-/** Several namespaces may have migrations of the same name. */
+/** Returns a migration's key in maps. It includes the namespace, because names are unique only within one. */
 function keyOf(namespace: string, name: string): string {
   return `${namespace} ${name}`;
 }
 
 /**
- * Takes part in the migrations of a database: registers the program, applies what may be applied, and repeats that.
- * Each look starts from the present state of the database and trusts nothing that it said earlier, so a lost message, a
- * race or an unknown outcome only costs another look (ML1, ML2, ML3).
+ * Runs a program's migration loop. Each iteration, called a "look", registers the program and applies the migrations
+ * that may be applied. An iteration relies only on the database's current state, so a lost message, a race or an
+ * unknown outcome costs only another iteration (ML1, ML2, ML3).
  */
 export class Coordinator {
   readonly #options: CoordinatorOptions;
   readonly #applier: Applier;
-  /** Callers that wait for the next verdict. */
+  /** Callers that wait for the loop's next verdict: serving, waiting or refused. */
   readonly #waiters = new Set<() => void>();
   /** Permanent errors, by `keyOf`. */
   readonly #stuck = new Map<string, QuorateError>();
   /**
-   * True if an operator allowed another attempt during this look. Failures found in the rest of the look may be older
-   * than that.
+   * True if an operator allowed another attempt during the current iteration. Failures found in the rest of the
+   * iteration may predate that decision, so they are ignored.
    */
   #isOutdated = false;
   /** Migrations that this program may apply although its mode leaves them to others, by `keyOf`. */
   readonly #granted = new Set<string>();
-  /** Migrations that the present look found blocked. */
+  /** Migrations that the loop's current iteration found blocked. */
   #blocked: MigrationError[] = [];
-  /** Applied migrations that the hooks have not been told about, since a look may end early. */
+  /** Applied migrations not yet reported to the hooks. Kept across iterations, since an iteration may end early. */
   readonly #applied: MigrationName[] = [];
   #verdict: Verdict | undefined;
   #readiness: Readiness = NOT_LOOKED;
   #reports: readonly NamespaceReport[] = [];
   /**
-   * Whether triggers, views and the like must be made: 'first' = for the first time by this program; 'again' = the
-   * schema may have changed; undefined = no.
+   * Whether the repeatable SQL (triggers, views) must run: 'first' = this program has not run it yet; 'again' = the
+   * schema may have changed since; undefined = no.
    */
   #mustRepeat: 'first' | 'again' | undefined = 'first';
   #closed = false;
@@ -172,12 +172,12 @@ export class Coordinator {
     return this.#reports.find((each) => each.namespace === namespace);
   }
 
-  /** Whether the program is ready to replace an older copy. */
+  /** Whether this copy of the program is ready to replace an older copy. */
   get readiness(): Readiness {
     return this.#readiness;
   }
 
-  /** Error that waiting does not solve. */
+  /** The error for which the program is refused, if waiting cannot fix it. */
   get refusal(): QuorateError | undefined {
     return this.#verdict?.kind === 'refused' ? this.#verdict.error : undefined;
   }
@@ -203,11 +203,11 @@ export class Coordinator {
   forgive(namespace: string, name: string): void {
     this.#stuck.delete(keyOf(namespace, name));
     this.#isOutdated = true;
-    // The next look finds any other obstacle.
+    // Clear the refusal. If there is another reason for it, the loop's next iteration finds that.
     if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
   }
 
-  /** Returns the first error of these migrations, which are not applied yet. */
+  /** Returns the first permanent error recorded for these pending migrations. */
   failure(namespace: string, names: Iterable<string>): QuorateError | undefined {
     return Array.from(names, (name) => this.#stuck.get(keyOf(namespace, name))).find(Boolean);
   }
@@ -225,7 +225,7 @@ export class Coordinator {
     };
     refuse();
     const { clock, pauses } = this.#options;
-    // Pauses need not keep a process alive, but somebody waits for the next look here, so this timer does.
+    // The loop's own timers do not keep the process alive, so this one does while a caller waits.
     const awake = pauses && clock.after(AWAKE_MS, () => undefined);
     const next = withResolvers<void>();
     this.#waiters.add(next.resolve);
@@ -259,7 +259,7 @@ export class Coordinator {
     this.poke();
     for (const wake of this.#waiters) wake();
     const { client, participant, clock } = this.#options;
-    // Without a leader, a registration would delay the end of the program by its whole time limit.
+    // Abort a running registration after a while. Without a leader it would delay closing by its whole timeout.
     const late = clock.after(LEAVE_MS, () => this.#abandon.abort());
     await this.#running;
     late.cancel();
@@ -269,7 +269,7 @@ export class Coordinator {
   async #run(): Promise<void> {
     while (!this.#closed) {
       let waitMs = RETRY_MS;
-      // The token is read before the look, because the look may miss changes that happen during it.
+      // Read the fence token first, so that a change during this iteration, which may miss it, ends the next pause.
       const isWaiting = this.#verdict?.kind === 'waiting';
       const token = isWaiting ? await this.#options.history.token() : undefined;
       try {
@@ -283,7 +283,7 @@ export class Coordinator {
           waitMs = SERVING_MS;
         } else {
           this.#settle({ kind: 'waiting', error });
-          // The leader may be unreachable for a moment only, so an earlier, more precise finding stays.
+          // The leader may be only briefly unreachable, so keep a readiness of 'serving' or 'waiting'.
           if (this.#readiness.state === 'not-ready') this.#show(notReady(error.message));
         }
       }
@@ -291,23 +291,21 @@ export class Coordinator {
     }
   }
 
-  /**
-   * Finds out how the program's start will go on. `waiting` is the reason why it does not serve. Throws QuorateError.
-   */
+  /** Returns the readiness of a program that cannot serve yet, for the reason `waiting`. Throws QuorateError. */
   async #outlook(waiting: QuorateError): Promise<Readiness> {
-    // Only the end of the older node helps.
+    // The program can continue only once the node with the older release stops leading.
     if (waiting === OLD_LEADER) return { state: 'waiting', reason: waiting.message };
     const { migrations, outlook } = this.#options;
     return this.#behind() ? await outlook.look(migrations) : notReady(waiting.message);
   }
 
   /**
-   * Pauses between two looks. A change of the database ends the pause early, since writers may be waiting for the next
-   * migration.
+   * Pauses between two iterations of the loop. A change of the migration tables ends the pause early, because writers
+   * may be waiting for the next migration.
    */
   async #pause(meanMs: number, token: string | undefined): Promise<void> {
     let isOver = false;
-    // After a failure, each change would otherwise cause another attempt at once.
+    // Do not watch after a migration has failed, or each change would trigger another attempt at once.
     if (this.#verdict?.kind === 'waiting' && this.#stuck.size === 0) {
       void this.#watch(token, () => isOver || this.#closed);
     }
@@ -338,7 +336,7 @@ export class Coordinator {
     });
   }
 
-  /** Does one look: registers the program and applies what it can. Returns the pause before the next look. */
+  /** Runs one iteration: registers the program and applies what it can. Returns the pause before the next, in ms. */
   async #look(): Promise<number> {
     this.#isOutdated = false;
     for (;;) {
@@ -365,7 +363,7 @@ export class Coordinator {
     return WAITING_MS;
   }
 
-  /** Takes the answer to a registration. */
+  /** Stores the response to a registration, and reports the namespaces whose state has changed. */
   #note({ declaration, namespaces }: Registered): void {
     const { client, onEvent } = this.#options;
     client.access.declare(declaration);
@@ -375,7 +373,7 @@ export class Coordinator {
       if (before[i]?.generation === generation && before[i]?.version === version) continue;
       // The state of the database has changed, so an earlier refusal may no longer hold.
       if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
-      // The program that changed the schema may have ended before it made triggers and views again.
+      // The program that changed the schema may have stopped before it recreated the triggers and views.
       this.#mustRepeat ??= 'again';
       onEvent({ kind: 'registered', namespace, version, generation });
     }
@@ -387,8 +385,8 @@ export class Coordinator {
   }
 
   /**
-   * Makes triggers, views and the like before the program serves. Older code leaves them to newer code. Returns the
-   * reason if the program may not serve.
+   * Runs the repeatable SQL (triggers, views) before the program serves. Code that is older than the database skips
+   * this and leaves it to newer code. Returns the reason if the program may not serve.
    */
   async #repeat(again: boolean): Promise<Verdict | undefined> {
     const { client, migrations, participant } = this.#options;
@@ -403,10 +401,10 @@ export class Coordinator {
         if (!(error instanceof QuorateError)) throw error;
         const isOldLeader = error.code === 'SCHEMA_BAD_REQUEST';
         if (error.code === 'DRIFT_DETECTED') {
-          // A person must look at this, but the program can serve meanwhile.
+          // An operator must resolve the schema drift, but the program can serve meanwhile.
           this.#noteFailure({ namespace, name: REPEATABLE, error });
         } else if (isOldLeader || PASSING.has(error.code)) {
-          // A program that already serves goes on.
+          // A program that is already serving continues to serve.
           if (this.#verdict?.kind !== 'serving') {
             return { kind: 'waiting', error: isOldLeader ? OLD_LEADER : error };
           }
@@ -451,7 +449,7 @@ export class Coordinator {
 
   /** Decides whether waiting helps a program that may not serve. */
   #judge({ code, reason, namespace, pending, stuck }: NamespaceReport): Verdict {
-    // A program that leaves migrations to others also learns why it waits.
+    // `stuck` comes from the database, so a program that applies no migrations itself also sees the failure.
     const failure =
       this.failure(namespace, pending) ?? (stuck && new QuorateError('MIGRATION_STUCK', stuck));
     if (failure && !this.#isOutdated) return { kind: 'refused', error: failure };
@@ -496,7 +494,7 @@ export class Coordinator {
         onEvent({ kind: 'blocked', namespace, name, error });
         return false;
       }
-      // The next registration shows the outcome.
+      // The outcome may be unknown. The next registration shows whether the migration was applied.
       if (!FAILED.has(error.code)) throw error;
       if (!this.#isOutdated) this.#noteFailure({ namespace, name, error });
       return false;

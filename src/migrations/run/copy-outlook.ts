@@ -16,7 +16,7 @@ import { readTables } from '../inspect/status.ts';
 import { claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
 
-/** The data changes, so a trial is valid only for this time, or for nine times its duration if that is longer. */
+/** A trial's result expires, because data changes: after this time, or nine times its duration if that is longer. */
 const HOLDS_MS = 15_000;
 const HOLDS_TIMES = 9;
 const CALL = { timeoutMs: 10_000 };
@@ -24,12 +24,12 @@ const TRIAL_MS = 600_000;
 const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 
 /**
- * Finds out what a copy of the program waits for before it may serve. Meanwhile it tries the migrations on a copy of
- * the data, so that no older copy of the program is ended for a migration that would fail.
+ * Finds out what a copy of the program waits for before it may serve. Meanwhile this class tries the migrations on a
+ * copy of the data (a "trial"), so that no older copy of the program is stopped for a migration that would fail.
  */
 export class CopyOutlook {
   readonly #program: Program;
-  /** Results by digest of the program, for leaders too old to record them. */
+  /** Results of trials by digest of the program, for leaders too old to record them. */
   readonly #trials = new Map<string, Trial>();
   readonly #abort = new AbortController();
   #isTrying = false;
@@ -38,7 +38,7 @@ export class CopyOutlook {
     this.#program = program;
   }
 
-  /** Returns what the copy waits for. Throws QuorateError. */
+  /** Returns the readiness of this copy of the program, and starts a trial if one is due. Throws QuorateError. */
   async look(migrations: readonly Migrations[]): Promise<Readiness> {
     const { observer, clock } = this.#program;
     const sight = await readTables(observer, { ...CALL, signal: this.#abort.signal });
@@ -107,7 +107,7 @@ function outageIn({ migrations }: DryRunReport, declared: Migrations): number {
   return Math.ceil(times.reduce((sum, each) => sum + each, 0));
 }
 
-/** Returns what would keep the program from serving. Migrations of kind `contract` never do. */
+/** Returns a trial's outcome from its dry run. Contracts are ignored: they never keep a program from serving. */
 function foundIn({ migrations }: DryRunReport): Found {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
   for (const { name, outcome, message, stallMs, stallLimitMs } of needed) {
@@ -125,8 +125,8 @@ function foundIn({ migrations }: DryRunReport): Found {
 }
 
 /**
- * Result if the trial itself was impossible: the data may be too large, or the trial too slow. Temporary errors are
- * thrown instead, and the next look tries again.
+ * Returns the outcome of a trial that could not run, for example because the data is too large or the trial too slow.
+ * Temporary errors are rethrown instead, and the next call of `look` tries again.
  */
 function notTried(error: unknown): Found {
   if (!(error instanceof QuorateError)) throw error;

@@ -1,7 +1,7 @@
 import type { SchemaEvent } from '../../client/index.ts';
 import { onAbort, QuorateError } from '../../common/base/index.ts';
 
-/** Events kept for a slow reader. */
+/** Maximum number of events buffered for a slow reader of `watch`. */
 const KEPT = 1000;
 /** Maximum number of different listener errors that are reported to the process. */
 const WARNINGS_MAX = 100;
@@ -48,7 +48,7 @@ export class EventHub {
   }
 
   #failed(event: SchemaEvent, error: unknown): void {
-    // If a listener fails at the event about a failed listener, no further event follows.
+    // Avoid a loop: a listener's failure while it handles another listener failure is not reported.
     if (event.kind === 'hook' && event.hook === 'listener') return;
     const cause = error instanceof Error ? error.message : String(error);
     const text = `listener of ${event.kind}: ${cause}`;

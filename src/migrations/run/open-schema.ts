@@ -34,9 +34,9 @@ export interface SchemaPlatform {
 }
 
 /**
- * Starts taking part in the migrations of a database, in the background. After the registration, sessions of the
- * database declare what the code knows. Before it they are refused with SCHEMA_UNREGISTERED or SCHEMA_TOO_OLD, so wait
- * for `ready` first. A node takes part as long as it is a member of the cluster; a client, as long as it is heard from.
+ * Starts taking part in the migrations of a database, in the background. Once the program is registered, its sessions
+ * declare which migrations it knows. Until then they are refused with SCHEMA_UNREGISTERED or SCHEMA_TOO_OLD, so wait
+ * for `ready` first. A node takes part while it is a cluster member, a client while it keeps contacting the leader.
  */
 export function openSchema(
   database: Database,
@@ -51,8 +51,8 @@ export function openSchema(
   const migrations = [options.migrations].flat().map(defined);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
-  // Declared before the first answer, so that a program that does not wait for `ready` is not mistaken for one without
-  // a declaration.
+  // Declare the migrations before the registration is answered. Otherwise a program that does not wait for `ready`
+  // would be mistaken for one that declares nothing.
   const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
   access.declare(declarationOf(Object.fromEntries(digests)).id);
   const observer = access.observer();

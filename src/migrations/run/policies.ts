@@ -13,7 +13,7 @@ import type { Program, Reconciliation } from './reconciliation.ts';
 export class Policies {
   readonly #program: Program;
   readonly #policy: SchemaPolicy;
-  /** Participants with older code in the way of a migration: since when, and which events were reported. */
+  /** Participants whose older code blocks a migration: since when, and which events were reported. */
   readonly #obstacles = new Map<string, Obstacle>();
   #isSet = false;
 

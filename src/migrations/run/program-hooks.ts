@@ -17,7 +17,7 @@ export class ProgramHooks {
   readonly #jobs: BackgroundJobs;
   readonly #work: RecordedWork;
   readonly #policies: Policies;
-  /** Number of looks in which this program applied a migration. `afterAll` runs after the latest one. */
+  /** Number of coordinator iterations in which this program applied a migration. `afterAll` runs after the latest. */
   #series = 0;
 
   constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions) {
@@ -28,7 +28,7 @@ export class ProgramHooks {
     this.#policies = new Policies(program, policy);
   }
 
-  /** Returns whether an attempt may start; false while a hook prepares it. Throws other reasons against it. */
+  /** Returns whether a migration may start; false until its `before` hooks succeed. Throws for other obstacles. */
   async prepare(migrations: Migrations, step: Step): Promise<boolean> {
     await this.#policies.set();
     await this.#policies.refuseWhileSoaking(migrations, step);
@@ -42,7 +42,7 @@ export class ProgramHooks {
     return this.#hasRun(key, step.hooks?.before, 'before', name);
   }
 
-  /** Returns an error that keeps a waiting program from starting. */
+  /** Runs due hooks, tasks and policies. Returns an error if a policy refuses the start of a waiting program. */
   async afterReconciliation(look: Reconciliation): Promise<QuorateError | undefined> {
     const { onReady, afterAll } = this.#hooks;
     if (look.serving) this.#hasRun('onReady', onReady, 'onReady');

@@ -15,7 +15,7 @@ export interface Program {
   /** Handle that may read the database even while `database` has to wait. */
   readonly observer: Database;
   onEvent(event: SchemaEvent): void;
-  /** Called when something has ended that a migration may have waited for. */
+  /** Wakes the coordinator. Call this after finishing work that a migration may be waiting for. */
   poke(): void;
 }
 
@@ -26,7 +26,7 @@ export interface MigrationName {
 
 export type MigrationError = MigrationName & { readonly error: QuorateError };
 
-/** Findings and results of one look of the coordinator. */
+/** Results of one iteration of the coordinator's loop. */
 export interface Reconciliation {
   readonly reports: readonly NamespaceReport[];
   readonly serving: boolean;

@@ -5,14 +5,14 @@ import { hasApplied } from '../inspect/goal.ts';
 import type { BackgroundJobs, JobEvent } from './background-jobs.ts';
 import type { Program, Reconciliation } from './reconciliation.ts';
 
-/** How long other programs leave work for the whole cluster to the program that applied the migrations before it. */
+/** How long a cluster-wide task or hook is reserved for the program that applied the migrations before it. */
 const GRACE_MS = 15_000;
 
 interface Work {
   readonly namespace: string;
-  /** Name in the record of finished work. */
+  /** Name under which the finished work is recorded in the database. */
   readonly name: string;
-  /** Participant that must do it, or the whole cluster. */
+  /** Id of the participant that must do the work, or WHOLE_CLUSTER. */
   readonly node: string;
   /** Migrations that must be applied first. */
   readonly after: readonly string[];

@@ -14,7 +14,7 @@ import type { Program } from './reconciliation.ts';
 
 /** The schema of a database, as a running program uses it. */
 export interface RunningSchema extends Schema {
-  /** Error that waiting does not solve; undefined while waiting may help. */
+  /** The error for which the program is refused for good; undefined while waiting may help. */
   readonly refusal: QuorateError | undefined;
 }
 
@@ -73,7 +73,7 @@ export function runningSchema(
     [Symbol.asyncDispose]: close,
 
     async plan() {
-      // Nothing is known before the first look.
+      // The coordinator has no reports until its first iteration has finished.
       if (coordinator.reports.length === 0) await coordinator.looked();
       const { waits } = await lookAt(observer);
       return migrations.map((each): SchemaPlan => {
@@ -129,7 +129,7 @@ async function reached(
 ): Promise<void> {
   const goal = { to: wanted.to, phase: 'all' } as const;
   for (;;) {
-    // Read again each time, because a look may have replaced the lists by what the database has recorded.
+    // Read the lists each time, because the coordinator may have replaced them by the database's recorded form.
     const missing = listsWith(migrations, wanted).filter((each) => {
       const report = coordinator.report(each.namespace);
       return report === undefined || !goalState(each, goal, report).reached;
