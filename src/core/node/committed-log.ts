@@ -4,27 +4,27 @@ import type { NodeContext } from './context.ts';
 import type { LogPiece } from './contract.ts';
 import type { Replica } from './replica.ts';
 
-/** Length of a piece, in bytes of data. A single entry may be longer. */
+/** Size limit of a `LogPiece`, in bytes of entry data. A single entry may be larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-/** Minimum distance between two marks, in ms. A restore can choose its moment this precisely. */
+/** Minimum time between two `LogMark`s, in ms. This is the precision of a point-in-time restore. */
 const APART_MS = 1_000;
 /** Enough for an hour of writing without a pause. */
 const MARKS_MAX = 3_600;
 
-/** At this moment, everything up to this entry had been committed. */
+/** States that all entries up to index `last` were committed by `time`. */
 interface LogMark {
   readonly last: number;
   readonly time: number;
 }
 
-/** Records how long the log was at which time. Entries contain no time, and are often read much later. */
+/** Records how far the log was committed at which time. Entries have no timestamp, and are often read much later. */
 export class LogMarks {
   #marks: LogMark[] = [];
 
   note(last: number, time: number): void {
     if (last === this.#marks.at(-1)?.last) return;
-    // The newest mark gives way if this one comes soon after the mark before it, too.
+    // Replace the newest mark if the new one is less than `APART_MS` after the second newest.
     const before = this.#marks.at(-2);
     if (before !== undefined && Math.abs(time - before.time) < APART_MS) this.#marks.pop();
     this.#marks.push({ last, time });
@@ -39,9 +39,9 @@ export class LogMarks {
 type MarkingNode = NodeContext & { readonly replica: Replica; readonly marks: LogMarks };
 
 /**
- * Reads the committed log for a copy beside a backup. Returns the first of the applied entries after `after`;
- * undefined = a snapshot has replaced them. Without `after`, returns an empty piece with which a log can begin: no
- * transaction is partly committed there, and later copies of databases are not older.
+ * Reads the committed log, to be archived beside a backup. Returns the next applied entries after index `after`;
+ * undefined = a snapshot has replaced them. Without `after`, returns an empty piece at which an archive can begin: no
+ * transaction is partly committed at that index, and any later backup of a database is at least as new.
  */
 export async function readCommittedLog(
   node: MarkingNode,

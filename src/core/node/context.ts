@@ -5,12 +5,12 @@ import type { LeaderHint, NodeEvent, NodeStatus } from './contract.ts';
 import type { MachineCalls } from './machine-calls.ts';
 import type { NodeOptions, Timers } from './options.ts';
 
-/** What the parts of a node share. Each part gets the node, and names the other parts that it needs. */
+/** State shared by the parts of a node. A part extends this interface with the other parts that it needs. */
 export interface NodeContext {
   readonly options: NodeOptions;
   readonly timers: Timers;
   readonly limits: Limits;
-  /** Logs each message once in a while only. */
+  /** A logger that limits how often the same message is repeated. */
   readonly notice: Notice;
   /** The counters of the status, except for those that the log keeps. */
   readonly counters: Record<
@@ -26,7 +26,7 @@ export interface NodeContext {
     step(event: RaftEvent): void;
   };
   readonly members: readonly Member[];
-  /** The leader as the core knows it. */
+  /** The current leader according to the Raft core. */
   readonly leader: LeaderHint | undefined;
   /** Whether this node leads, and does not hand leadership over. */
   readonly isLeader: boolean;

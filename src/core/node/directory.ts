@@ -19,17 +19,17 @@ import { SnapshotRestore } from './snapshots/restore.ts';
 const FOUNDING_INDEX = 1;
 
 export interface DirectoryFacts {
-  /** True if it has entries, a snapshot, or at least a term. */
+  /** True if the directory has entries, a snapshot, or at least a term. */
   readonly hasLog: boolean;
-  /** True if it has entries or a snapshot. A member that was asked for its vote has a term even without them. */
+  /** True if the directory has entries or a snapshot. A vote request can leave a member with a term but neither. */
   readonly hasEntries: boolean;
   readonly members: readonly Member[];
-  /** Only the founding configuration is known. In its own directory, the founder has always been alone. */
+  /** True if the founding configuration is the newest. If this node is the founder, it has always been alone. */
   readonly isFounding: boolean;
   readonly isRestored: boolean;
 }
 
-/** A directory that was read but not changed. Its snapshot is on the way into the machine for `Node.start`. */
+/** A data directory that was read but not changed. Its snapshot is already being loaded for `Node.start`. */
 export class FoundDirectory {
   readonly calls: MachineCalls;
   readonly restore: SnapshotRestore;
@@ -43,9 +43,7 @@ export class FoundDirectory {
     this.restore = new SnapshotRestore(this.calls, 'loading the databases', tracker);
   }
 
-  /**
-   * Throws like `findLog`, and FORMAT_UNSUPPORTED for newer entries. The directory must be locked until `Node.start`.
-   */
+  /** The directory must stay locked until `Node.start`. Throws like `findLog`; FORMAT_UNSUPPORTED for newer entries. */
   static async read(
     disk: Disk,
     machine: Port<ToMachine, FromMachine>,
@@ -72,19 +70,19 @@ export class FoundDirectory {
     };
   }
 
-  /** Call this before a directory without its log gets a new id. The promises of the old id no longer apply. */
+  /** Call this before a directory that lost its log gets a new node id. Erases what was recorded under the old id. */
   async forget(): Promise<void> {
     await forgetNode(this.#disk);
     this.log = undefined;
   }
 }
 
-/** A node that cannot apply its log would stop as soon as it learned which entries are committed. */
+/** Refuses a log with unknown commands now. Otherwise the node would stop once it learns that they are committed. */
 function requireReadable({ path }: Disk, { entries, firstIndex, state }: Recovered): void {
   const applied = (state?.index ?? 0) - firstIndex + 1;
   try {
     for (const { type, data } of entries.slice(Math.max(0, applied))) {
-      // Commands without data have already been checked by the start, and their data left on the disk.
+      // A command without data was already checked while the log was loaded, and its data was left on disk.
       if (type === 'command' && data.length > 0) requireKnownCommand(data);
     }
   } catch (cause) {

@@ -8,8 +8,8 @@ import {
 import { openLog } from '../log/index.ts';
 
 /**
- * The time of a restore in ms since 1970 is the first index of its cluster, above those of any earlier one. No log gets
- * there by itself: 10,000 entries a second would take five years.
+ * Lower bound for the log indexes of a restored cluster, which starts at the time of the restore in ms since 1970,
+ * above all indexes of earlier clusters. No log grows this far: 10,000 entries a second would take five years.
  */
 export const FIRST_RESTORED_INDEX = Date.UTC(2020);
 
@@ -26,8 +26,8 @@ export interface Foundation {
 }
 
 /**
- * Turns an empty data directory into that of a cluster with one node and these databases. Until its snapshot is
- * complete, it counts as empty. Throws DIRECTORY_LOCKED, DISK_FULL, DISK_FAILED.
+ * Initialises an empty data directory as a one-node cluster with these databases. The directory counts as empty until
+ * its snapshot is complete. Throws DIRECTORY_LOCKED, DISK_FULL, DISK_FAILED.
  */
 export async function foundWithDatabases(disk: Disk, foundation: Foundation): Promise<void> {
   const { log, recovered } = await openLog(disk);

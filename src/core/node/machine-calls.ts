@@ -16,7 +16,7 @@ type ReplyOf<K> = Extract<Reply, { readonly kind: K }>;
 /** A pinned state of all databases, or of one. Read it to the end or release it. */
 export type Cut = ReplyOf<'cut'>;
 
-/** Questions to the SQL thread with one answer each. */
+/** Request-response calls to the SQL thread. */
 export class MachineCalls {
   readonly #port: Port<ToMachine, FromMachine>;
   readonly #waiting = new IdTable<{ resolve(reply: Reply): void; reject(error: Error): void }>();
@@ -35,7 +35,7 @@ export class MachineCalls {
     });
   }
 
-  /** `handler` now receives the messages of the port, first the earlier ones, and passes answers to `reply`. */
+  /** Hands the port's messages to `handler`, starting with the buffered ones. It must pass answers to `reply`. */
   attach(handler: (message: FromMachine) => void): void {
     this.#port.onMessage(handler);
     for (const message of this.#early.splice(0)) handler(message);
@@ -64,7 +64,7 @@ export class MachineCalls {
     this.#port.post(message, transfer);
   }
 
-  /** Returns the answer of this kind. It comes after all earlier messages were handled. */
+  /** Sends a question and returns its answer, which comes after the SQL thread has handled all earlier messages. */
   async ask<K extends Reply['kind']>(
     kind: K,
     question: Question,
@@ -86,20 +86,20 @@ export class MachineCalls {
     return (await this.ask('statistics', question)).statistics;
   }
 
-  /** `id` comes from `nextId`, so that the cut can be released before its answer, which then says `missing`. */
+  /** Pins all databases. The caller picks `id` (`nextId`) so it can release early; the answer then says `missing`. */
   cut(id: number): Promise<Cut> {
     return this.ask('cut', { kind: 'cut', id });
   }
 
-  /** `stored` = the page file now has the whole cut, with the missing parts at these places. */
+  /** Unpins a cut. Pass `stored` if the page file now holds the whole cut: it says where the new pages were written. */
   releaseCut(id: number, stored?: readonly StoredPages[]): void {
     this.post({ kind: 'release-cut', id, stored });
   }
 
   /**
-   * Returns the next pages after `last`, whose memory is used again; none = that was all. `read-cut`: pages of a cut.
-   * `read-changes`: those that the page file lacks. `restore-surplus`: restored pages without room. Throws
-   * SNAPSHOT_TOO_OLD if the pages could not be kept any longer.
+   * Returns the next batch of pages, reusing the memory of the batch `last`; empty = no more pages. `read-cut` reads
+   * all pages of a cut (a pinned state), `read-changes` those that the page file lacks, `restore-surplus` restored
+   * pages that do not fit in memory. Throws SNAPSHOT_TOO_OLD if the pages could not be kept any longer.
    */
   async nextPages(
     kind: 'read-cut' | 'read-changes' | 'restore-surplus',

@@ -1,6 +1,6 @@
 import { assert, type LogIndex, type Term } from '../../common/base/index.ts';
 
-/** Outcome of a version, and of the write that made it (M1). */
+/** Outcome of a write and of the database version that it produced (M1). */
 export type Fate =
   | { readonly state: 'published'; readonly index: LogIndex }
   | { readonly state: 'dropped' }
@@ -9,7 +9,7 @@ export type Fate =
 export const DROPPED: Fate = { state: 'dropped' };
 export const UNKNOWN: Fate = { state: 'unknown' };
 
-/** The question for the outcome of the entry (index, term). It is answered at most once, for all who ask. */
+/** A pending query for the outcome of the entry (index, term). It settles at most once, for all callers of `ask`. */
 export class OutcomeQuery {
   readonly index: LogIndex;
   readonly term: Term;
@@ -39,7 +39,7 @@ export class OutcomeQuery {
     this.#seen = fate;
   }
 
-  /** The recorded commits can be trusted now. Returns true if that answers the question. */
+  /** Settles the query with the outcome that `see` recorded, which is now reliable. False if there is none. */
   trust(): boolean {
     if (this.#seen === undefined) return false;
     this.settle(this.#seen);
@@ -54,8 +54,8 @@ export class OutcomeQuery {
 }
 
 /**
- * Entries proposed here whose leadership ended before they were committed. Only the commit index tells their outcome,
- * not a truncation of the local log (M1, N5).
+ * Tracks entries that this node proposed but that were not committed when its leadership ended. Only the commit index
+ * decides their outcome; a truncation of the local log does not (M1, N5).
  */
 export class OutcomeTracker {
   #watches: OutcomeQuery[] = [];
@@ -88,13 +88,13 @@ export class OutcomeTracker {
     });
   }
 
-  /** Nothing more can be learned, for example because the node stops. */
+  /** Settles all open queries as unknown, for example because the node stops. */
   abandon(): void {
     for (const query of this.#watches.splice(0)) query.settle(UNKNOWN);
   }
 }
 
-/** Terms never fall along the log, and equal (index, term) means an equal prefix. */
+/** Infers an outcome from the snapshot's term: terms never fall along a log, and equal entries have equal prefixes. */
 function outcomeBySnapshot(query: OutcomeQuery, snapshotTerm: Term): Fate {
   if (snapshotTerm === query.term) return { state: 'published', index: query.index };
   return snapshotTerm < query.term ? DROPPED : UNKNOWN;

@@ -56,9 +56,9 @@ interface ChangingNode extends NodeContext {
 export class PendingChanges {
   readonly #node: ChangingNode;
   readonly #pending = new IdTable<{ resolve(): void; reject(error: QuorateError): void }>();
-  /** True during all of `transfer`. */
+  /** True for the whole of `transfer`, including the wait for open transactions. */
   #isHandingOver = false;
-  /** True while the core hands leadership over. */
+  /** True only while the Raft core transfers leadership, after open transactions have ended. */
   isTransferring = false;
 
   constructor(node: ChangingNode) {

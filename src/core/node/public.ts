@@ -1,4 +1,4 @@
-// The part of this room that the package exports.
+// The types of this folder that the package exports.
 import type {
   BackupReport,
   LogIndex,
@@ -15,7 +15,7 @@ export interface LeaderHint {
   readonly address: string;
 }
 
-/** Facts that a node's program tells it, only for the status. */
+/** Facts that the application reports to its node. They are only shown in the status. */
 export interface ProgramReport {
   /** Undefined if the node makes no backups. */
   readonly backup?: BackupReport | undefined;
@@ -47,7 +47,7 @@ export interface NodeStatus extends ProgramReport {
     readonly syncs: number;
     readonly entriesWritten: number;
     readonly readRounds: number;
-    /** Reads of the level `lease` that needed no round. */
+    /** Reads with consistency `lease` that needed no heartbeat round. */
     readonly leasedReads: number;
     readonly snapshotsTaken: number;
     readonly snapshotsInstalled: number;
@@ -63,6 +63,6 @@ export interface NodeStatus extends ProgramReport {
     readonly state: string;
     readonly lag: number;
   }[];
-  /** The node's program and machine; undefined = unknown. */
+  /** The node's software and computer; undefined = unknown. */
   readonly profile?: ProfileReport | undefined;
 }

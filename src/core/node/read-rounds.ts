@@ -1,18 +1,18 @@
 import { IdTable, type LogIndex } from '../../common/base/index.ts';
 import type { NodeContext } from './context.ts';
 
-/** Gets the index up to which everything acknowledged before the question is committed; undefined = no answer. */
+/** Receives a read index, which covers every write acknowledged before it was requested; undefined = failed. */
 export type IndexAsker = (index: LogIndex | undefined) => void;
 
 /** Maximum number of rounds at the same time. Further reads wait and share the next one. */
 const ROUNDS = 2;
 /**
- * Time after which a second round may begin beside the first, in ms. If peers are near, the first has ended by then,
- * and reads collect for the next one. If peers are far away, no read waits for a whole round before its own.
+ * Time after which a second round may overlap the first, in ms. With nearby peers the first has ended by then, and
+ * reads are batched for the next. With distant peers, no read waits for a whole round before its own starts.
  */
 const APART_MS = 1;
 
-/** Collects reads into rounds. A round serves every read that arrived before it began (M6). */
+/** Batches reads into heartbeat rounds that confirm leadership. A round serves the reads that preceded it (M6). */
 export class ReadRounds {
   readonly #node: NodeContext;
   readonly #running = new IdTable<readonly IndexAsker[]>();
@@ -32,7 +32,7 @@ export class ReadRounds {
   /** The round is over. `index` undefined = leadership was not confirmed. */
   ended(tag: number, index: LogIndex | undefined): void {
     const askers = this.#running.take(tag) ?? [];
-    // Clients that get an answer now usually ask again at once. Their requests share the round of those that wait.
+    // Clients answered now usually read again at once. Wait a little, so that those reads join the next round.
     if (this.#waiting.length > 0) this.#gather(2);
     for (const asker of askers) asker(index);
   }

@@ -54,13 +54,13 @@ export class IndexWaiters {
   }
 }
 
-/** Age of a replica's state, from the content and the time of the leader's messages. */
+/** Tracks how old a replica's data is, from the commit indexes in the leader's messages and their times. */
 class Freshness {
   #freshAt = Number.NEGATIVE_INFINITY;
-  /** The leader's oldest message whose entries were not applied at the last look. */
+  /** The oldest reported commit index that was not yet applied when last checked, and its time. */
   #pending: { readonly commit: LogIndex; readonly at: number } | undefined;
 
-  /** Everything committed at the time `at` is at or below `commit`. */
+  /** Records that everything committed by the time `at` is at or below the index `commit`. */
   heard(commit: LogIndex, applied: LogIndex, at: number): void {
     const freshAt = this.at(applied);
     if (applied >= commit) {
@@ -69,7 +69,7 @@ class Freshness {
     } else this.#pending ??= { commit, at };
   }
 
-  /** Returns the latest time on the node's clock whose committed entries are all applied now; −Infinity = none. */
+  /** Returns the latest local time at which nothing was committed beyond `applied`; −Infinity = none known. */
   at(applied: LogIndex): number {
     if (this.#pending !== undefined && applied >= this.#pending.commit) {
       this.#freshAt = Math.max(this.#freshAt, this.#pending.at);
@@ -89,9 +89,9 @@ export class Replica {
   readonly outcomes = new OutcomeTracker();
   readonly applyQueue: ApplyQueue;
   readonly applied: IndexWaiters;
-  /** Age of the data, from the commit indexes that the leader sends without a question. */
+  /** Age of the data, also counting the commit indexes that the leader sends unasked. */
   readonly #freshness = new Freshness();
-  /** Age of the data, only from answers to this node's questions, or from read rounds. */
+  /** Age of the data, counting only the leader's answers to this node, and this node's own read rounds. */
   readonly #proof = new Freshness();
   readonly #node: ApplyingNode;
   /** Highest commit index that a leader has sent. */
@@ -99,7 +99,7 @@ export class Replica {
   /** Progress of a replica that is far behind its cluster, after a start or an absence. */
   #catchUp: Work | undefined;
 
-  /** `state` is the machine's first state. */
+  /** `state` is the snapshot from which the state machine starts, if any. */
   constructor(node: ApplyingNode, state: SnapshotInfo | undefined) {
     const index = state?.index ?? logIndex(0);
     this.applyQueue = new ApplyQueue(node, index);
@@ -113,14 +113,14 @@ export class Replica {
     this.applyQueue.push(index, entry, published);
   }
 
-  /** Called when the leader has sent its commit index. `isCurrent` = nothing else was committed before. */
+  /** Called when the leader has sent its commit index. `isCurrent` = no higher index was committed at that time. */
   heard(commit: LogIndex, isCurrent: boolean): void {
     if (commit > this.#leaderCommit) this.#leaderCommit = commit;
     if (isCurrent)
       this.#freshness.heard(commit, this.applied.index, this.#node.options.clock.now());
   }
 
-  /** The leader, perhaps this node, was asked at `at`. Everything committed then is at or below its answer `index`. */
+  /** Records that the leader (perhaps this node), asked at time `at`, confirmed `index` as covering all commits. */
   proven(index: LogIndex, at: number): void {
     if (index > this.#leaderCommit) this.#leaderCommit = index;
     this.#freshness.heard(index, this.applied.index, at);
@@ -138,7 +138,7 @@ export class Replica {
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     if (committed - index < BEHIND) return;
     const { work } = this.#node.options.recorder;
-    // Entries that are committed later do not count, since they never end.
+    // The total leaves out entries committed later, or the progress would never reach its end.
     this.#catchUp ??= work.begin('applying the log', 'entries', committed - index);
   }
 
@@ -150,8 +150,8 @@ export class Replica {
   }
 
   /**
-   * Infinity before this node has heard a leader. A leader proves its leadership by read rounds, so its data grows old
-   * like any other when it is cut off.
+   * `ageMs` is Infinity before the first contact with a leader. A leader's own data counts as fresh only through read
+   * rounds, so it ages like a follower's when the leader is partitioned.
    */
   staleness(): Staleness {
     const applied = this.applied.index;
@@ -160,9 +160,7 @@ export class Replica {
     return { applied, ageMs, lag: Math.max(0, committed - applied) };
   }
 
-  /**
-   * Maximum age in ms by answers to this node's questions. The leader's own messages may have been delayed for long.
-   */
+  /** Maximum age of the data in ms, from answers to this node only. Unrequested messages may have been long delayed. */
   provenAgeMs(): number {
     return this.#node.options.clock.now() - this.#proof.at(this.applied.index);
   }

@@ -34,7 +34,7 @@ export function adjustRoles(
   const lostVoters = having('voter', false);
   const lostStandBys = having('stand-by', false);
   if (members.length < 3) {
-    // go-dqlite makes them spares. A stand-by keeps receiving the log, so that the data is never on one disk only.
+    // go-dqlite makes these members spares. Stand-bys keep receiving the log, so the data is never on one disk only.
     const others = [...voters, ...lostVoters].filter((member) => member.id !== leader);
     return change('stand-by', [...others, ...spares]);
   }

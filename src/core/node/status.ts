@@ -21,7 +21,7 @@ export function nodeStatus(
     role: raft.role,
     memberRole: parts.isSpare ? 'spare' : role,
     term: raft.term,
-    // Stand-bys name the leader to our own clients too; in plain dqlite only voters do.
+    // Stand-bys also report the leader to Quorate clients; in plain dqlite only voters do.
     leader: parts.changes.isTransferring ? undefined : parts.leader,
     members,
     lastIndex: raft.log.lastIndex,

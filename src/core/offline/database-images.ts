@@ -37,7 +37,7 @@ export async function* databaseImages(
         yield { database, first, images };
       }
     }
-    // The snapshot is checked at its end.
+    // Read the snapshot to its end, where its integrity is checked.
     await snapshot.next();
   } finally {
     await snapshot.return(undefined);
@@ -57,7 +57,7 @@ async function readChanged(
     else if (place !== undefined) {
       // Pages that were written together are adjacent, so one call reads them all.
       while (i + run < pages && follows(place, database.place(first + i + run), run)) run++;
-      // The picture keeps its files open, so this costs nothing.
+      // `DirectoryPicture` keeps its files open, so opening one again costs nothing.
       const file = await picture.open(must(files[place.file], 'a file without a name'), 'read');
       await file.read(
         place.offset,
@@ -73,8 +73,8 @@ function follows(first: LogPlace, next: PagePlace | undefined, pages: number): b
 }
 
 /**
- * Returns the first `snapshotPages` images of each database, some at a time. The databases are in the snapshot's order.
- * The content of its WAL part is already known.
+ * Yields the first `snapshotPages` page images of each database, in batches. `databases` must be in the snapshot's
+ * order. Pages in the snapshot's WAL part are skipped, since `Replay` already holds them.
  */
 async function* snapshotImages(
   picture: DirectoryPicture,

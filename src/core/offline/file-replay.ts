@@ -4,11 +4,11 @@ import type { LogRun } from '../log/index.ts';
 import { sizeAfterUpdate } from '../pages/index.ts';
 import { TransactionParts } from './replay.ts';
 
-// These names cannot belong to a database of a backup, whose file ends with `.sqlite`.
+// Names of working files. They cannot clash with a backup's database files, which end in `.sqlite`.
 
-/** Pages of unfinished transactions, which may be larger than the memory. */
+/** File for the pages of unfinished transactions, which may not fit in memory. */
 const WAITING = 'unfinished-transaction';
-/** Databases that the log has created, by number. */
+/** Prefix of the numbered files for databases that the log creates. */
 const CREATED = 'created-database-';
 
 interface Replayed {
@@ -17,12 +17,12 @@ interface Replayed {
   pages: number;
 }
 
-/** A page image in the entry itself, or its position among the waiting ones. */
+/** A page image in the entry itself, or its position in the `WAITING` file. */
 type Image = Uint8Array | number;
 
 /**
- * Databases as files, to which committed entries are applied in place (fsm.md §4). Entries that the files contain may
- * be applied again: they have whole pages, so the last of them restores the later state.
+ * Applies committed entries in place to database files (fsm.md §4). Reapplying entries that the files already contain
+ * is safe: entries hold whole pages, so the last of them restores the newer state.
  */
 export class FileReplay {
   readonly #disk: Disk;
@@ -35,7 +35,7 @@ export class FileReplay {
   #waitingPages = 0;
   #made = 0;
 
-  /** `isLeftOut`: databases that nobody needs. */
+  /** `isLeftOut` selects databases whose entries are skipped. */
   constructor(disk: Disk, isLeftOut: (name: string) => boolean) {
     this.#disk = disk;
     this.#isLeftOut = isLeftOut;

@@ -10,15 +10,15 @@ export interface DirectoryContent {
   readonly committed: number;
 }
 
-/** The content before the damage of the log. */
+/** What could be read of a directory, up to the damage in its log. */
 export interface DamagedContent {
   readonly damage: QuorateError;
   readonly replay: Replay;
 }
 
 /**
- * Changes nothing. `id`: the owner. `end`: later entries stay out of the databases. Throws like `findLog`, except for
- * damage.
+ * Reads a directory without changing it. `id` is the node that owns it; entries after `end` are not applied. Throws
+ * like `findLog`, except that damage is returned as `DamagedContent`.
  */
 export async function readDirectory(
   disk: Disk,
@@ -37,8 +37,8 @@ export async function readDirectory(
 }
 
 /**
- * Returns the last entry that a majority certainly had. The stored commit index is old. But a snapshot has only
- * committed entries, a change of members begins after the last one is committed (CFG), and an only voter needs nobody.
+ * Returns the last entry that a majority certainly had. The stored commit index lags, but a snapshot holds only
+ * committed entries, a membership change proves the previous one committed (CFG), and a sole voter commits alone.
  */
 function lastCommitted(
   id: NodeId | undefined,

@@ -20,16 +20,16 @@ export interface Refoundation {
   readonly member: Omit<Member, 'role'>;
   readonly lastTerm: number;
   readonly lastIndex: number;
-  /** Index of the new beginning. At least that of the next entry is used. */
+  /** Log index at which the new cluster starts. Raised to `lastIndex + 1` if it is lower. */
   readonly index: number;
   /** Receives the number of written pages. If it throws, the work ends and nothing has changed. */
   readonly progress: (donePages: number, totalPages: number) => void;
 }
 
 /**
- * Turns a member's directory into that of a new cluster with only this member and everything in its log. A snapshot
- * replaces the log at once, so an interruption leaves the old directory or the new one. The cluster gets another name
- * at its next start, so that the former members are never heard again (M20). The directory must be locked. Throws
+ * Turns a member's directory into that of a new one-member cluster that keeps everything in the log. A snapshot
+ * replaces the log atomically, so an interruption leaves the old directory or the new one. The cluster gets a new name
+ * at its next start, so that it ignores the former members (M20). The directory must be locked. Throws
  * RECOVERY_REFUSED, LOG_DAMAGED, DISK_FULL, DISK_FAILED.
  */
 export async function refoundDirectory(disk: Disk, refoundation: Refoundation): Promise<void> {
@@ -50,7 +50,7 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
       const info = {
         index,
         term: newTerm,
-        // Newer than any that the former members know (M20).
+        // This makes the configuration newer than any that the former members know (M20).
         configurationIndex: index,
         configuration: { members: [{ ...member, role: 'voter' }] },
       } as const;

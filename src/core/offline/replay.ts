@@ -19,10 +19,10 @@ export interface LogPlace {
 /** Place of a page image in the log, or the image itself. */
 export type PagePlace = LogPlace | Uint8Array;
 
-/** Offsets in a segment are smaller. */
+/** Packs a file number and an offset into one number. Every offset in a segment is smaller than this. */
 const FILE_FACTOR = 2 ** 33;
 
-/** A database by snapshot and log: its size, and the place of each changed page. No images are kept. */
+/** A database as snapshot and log define it: its size and where each changed page is. Log pages stay on disk. */
 export class StoredDatabase {
   readonly name: string;
   pages = 0;
@@ -36,7 +36,7 @@ export class StoredDatabase {
     this.name = name;
   }
 
-  /** The image follows those of the snapshot and replaces one of them. */
+  /** Records a page from the snapshot's WAL part, which overrides the page in its main part. */
   replace(pageNumber: number, image: Uint8Array): void {
     this.#images.set(pageNumber, image);
   }
@@ -45,7 +45,7 @@ export class StoredDatabase {
     this.#places.set(pageNumber, file * FILE_FACTOR + offset);
   }
 
-  /** Pages beyond the end are gone, even if the database grows again. */
+  /** Sets the size. Pages beyond the new end are discarded, and do not come back if the database grows again. */
   resize(pages: number): void {
     if (pages < this.pages) {
       this.snapshotPages = Math.min(this.snapshotPages, pages);
@@ -56,7 +56,7 @@ export class StoredDatabase {
     this.pages = pages;
   }
 
-  /** undefined = as in the snapshot. A page that the snapshot lacks is empty. */
+  /** Returns where a page's newest image is; undefined = in the snapshot, or empty if the snapshot lacks the page. */
   place(pageNumber: number): PagePlace | undefined {
     const place = this.#places.get(pageNumber);
     if (place === undefined) return this.#images.get(pageNumber);
@@ -64,7 +64,7 @@ export class StoredDatabase {
   }
 }
 
-/** Combines the entries of transactions that take several (fsm.md §2.3). `Page`: the place of a page. */
+/** Collects the pages of transactions that span several entries (fsm.md §2.3). `Page` says where a page is. */
 export class TransactionParts<Page> {
   #database: string | undefined;
   #pages: Page[] = [];
@@ -75,7 +75,7 @@ export class TransactionParts<Page> {
     this.#pages = [];
   }
 
-  /** Returns all pages of a transaction with its last entry. Throws DecodeError if an earlier entry is missing. */
+  /** Adds an entry. Returns the transaction's pages at its last entry. Throws DecodeError if an entry is missing. */
   add(command: FramesCommand, pages: readonly Page[]): readonly Page[] | undefined {
     const { database, before, isLast } = command;
     if (before === 0 && (!isLast || this.#database === database)) this.drop();
@@ -106,10 +106,10 @@ export class Replay implements SnapshotSink {
   readonly #end: number;
   #databases = new Map<string, StoredDatabase>();
   #decoder: SnapshotDecoder | undefined;
-  /** Index of the last entry that counts. */
+  /** Index of the last entry that is reflected in `databases`. */
   applied = 0;
   readonly #parts = new TransactionParts<LogPlace & { readonly number: number }>();
-  /** Whether the snapshot is to replace the log of another history, after an interrupted installation (S14). */
+  /** True if the log conflicts with the snapshot and is ignored: an interrupted installation left it behind (S14). */
   #isReplaced = false;
 
   constructor(end: number = Number.POSITIVE_INFINITY) {

@@ -43,13 +43,13 @@ export interface DirectoryReport {
   readonly lastTerm: number;
   /** The last entry that a majority certainly had. */
   readonly committed: number;
-  /** Last entry in the page file, if a start begins with that; 0 = a start reads the snapshot. */
+  /** Last entry in the page file, if a node would start from that file; 0 = it would load the snapshot. */
   readonly checkpointIndex: number;
   readonly segments: readonly ExaminedFile[];
   readonly snapshots: readonly ExaminedFile[];
   readonly members: readonly Member[];
   readonly databases: readonly { readonly name: string; readonly pages: number }[];
-  /** Problems, each with its cure. */
+  /** Problems, each with advice on how to fix it. */
   readonly problems: readonly string[];
   /** Unusual facts that need no action. */
   readonly notes: readonly string[];

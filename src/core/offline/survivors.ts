@@ -7,18 +7,18 @@ type LogReport = Pick<
   'cluster' | 'lastTerm' | 'lastIndex' | 'members' | 'ok' | 'isDamaged'
 >;
 
-/** The remains of a member: a directory here, or information about one on another computer. */
+/** A surviving member: its directory on this computer, or a report about its directory on another one. */
 export interface Survivor extends LogReport {
   /** Name that the operator has given. */
   readonly name: string;
-  /** undefined = it is on another computer. */
+  /** undefined = the directory is on another computer. */
   readonly dir: string | undefined;
   readonly id: NodeId | undefined;
 }
 
 /**
- * Returns the survivor with the newest log, whose directory must be here. Throws RECOVERY_REFUSED if there is nothing
- * to recover, or going on would lose what another one has.
+ * Returns the survivor with the newest log, whose directory must be on this computer. Throws RECOVERY_REFUSED if there
+ * is nothing to recover, or if recovery would lose entries that another survivor has.
  */
 export function newestSurvivor(
   survivors: readonly Survivor[],
@@ -35,7 +35,7 @@ export function newestSurvivor(
     throw refused(`${name} has the newest log: run this on that machine, with its directory`);
   }
   const able = survivors.filter(({ id, ok }) => ok && id !== undefined && voters.includes(id));
-  // For these only the end of the log is known.
+  // Remote survivors of which only the last term and index are known. They are assumed to be voters.
   const told = survivors.filter((each) => each.id === undefined && each.dir === undefined);
   const majority = Math.floor(voters.length / 2) + 1;
   const left = able.length + told.length;
@@ -63,7 +63,7 @@ function votersOf({ members }: Survivor): readonly NodeId[] {
 function isNewer(one: Survivor, other: Survivor): boolean {
   if (one.lastTerm !== other.lastTerm) return one.lastTerm > other.lastTerm;
   if (one.lastIndex !== other.lastIndex) return one.lastIndex > other.lastIndex;
-  // Of two equal ones, prefers the one on this machine.
+  // Of two equal logs, prefer the one on this computer.
   return one.dir !== undefined && other.dir === undefined;
 }
 

@@ -101,7 +101,7 @@ export class ConfigurationHistory {
     this.#refresh();
   }
 
-  /** The log was cut before `from`. Returns whether another configuration is in force now. */
+  /** Called when the log is truncated from index `from` on. Returns whether that changed the current configuration. */
   truncate(from: LogIndex): boolean {
     if (this.index < from) return false;
     this.#known = this.#known.filter(({ index }) => index < from);

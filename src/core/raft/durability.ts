@@ -1,6 +1,6 @@
 import { assert, type LogIndex } from '../../common/base/index.ts';
 
-/** A `persist` that was handed out and is not finished. */
+/** A batch of `persist` operations that was issued and has not finished. */
 interface Batch {
   readonly ticket: number;
   /** The log is durable up to here when this batch is finished; 0 = it appends nothing. A truncation lowers this. */
@@ -8,22 +8,22 @@ interface Batch {
 }
 
 /**
- * The part of this node's state that is durable, and the part that is being written. A truncation lowers the ends of
- * the batches in flight, so they do not count for the entries that replace theirs. Invariant: stored ≤ handedOut ≤ last
- * index of the log.
+ * Tracks which part of this node's state is durable and which is being written. A truncation lowers the end of each
+ * batch in flight, so that an old write does not count for the entries that replace the truncated ones. Invariant:
+ * stored ≤ handedOut ≤ last index of the log.
  */
 export class Durability {
   /** Highest durable index. Only this class changes this field and the next one. */
   stored: LogIndex;
-  /** Highest index that is durable or on its way. */
+  /** Highest index that is durable or being written. */
   handedOut: LogIndex;
   #ticket = 0;
   #inFlight: Batch[] = [];
   /** Ticket of the newest write of term and vote; 0 = it is durable or lost. */
   #metadataTicket = 0;
-  /** Term or vote has changed and was not handed out yet. */
+  /** True if the term or vote has changed and no write has been issued for it yet. */
   metadataDirty = false;
-  /** Smallest index from which entries that were handed out have been truncated; undefined = none to report. */
+  /** Index from which the next write must first truncate the log on disk; undefined = no truncation is needed. */
   truncateFrom: LogIndex | undefined;
 
   constructor(stored: LogIndex) {
@@ -66,7 +66,7 @@ export class Durability {
     return this.stored > before;
   }
 
-  /** The batch `ticket` and all later ones are lost. They must be handed out again or dropped. */
+  /** The batch `ticket` and all later ones have failed. Their entries must be written again or dropped. */
   failed(ticket: number): void {
     const kept = this.#inFlight.filter((batch) => batch.ticket < ticket);
     if (kept.length === this.#inFlight.length) return;
@@ -76,11 +76,11 @@ export class Durability {
     }
     this.#inFlight = kept;
     this.handedOut = Math.max(this.stored, ...kept.map(({ end }) => end)) as LogIndex;
-    // A failed operation may have been carried out in part. The next write replaces the rest of it.
+    // The failed write may have been carried out in part, so the next write first truncates what it left.
     this.truncateFrom = (this.handedOut + 1) as LogIndex;
   }
 
-  /** The log in memory was cut before `from` (R5). */
+  /** Called when the log in memory is truncated from index `from` on (R5). */
   truncate(from: LogIndex): void {
     const end = (from - 1) as LogIndex;
     if (end >= this.handedOut) return;

@@ -10,7 +10,7 @@ import type { Peer } from './contract.ts';
 import { becomeFollower, becomeLeader } from './leadership.ts';
 import { type Candidacy, NOBODY, type RaftState } from './state.ts';
 
-/** A node waits while it writes its log or installs a snapshot: its disk is slow, or its log about to change. */
+/** A node does not campaign during a log write or snapshot install: its disk is slow, or its log about to change. */
 export function mayCampaign(raft: RaftState): boolean {
   return (
     raft.configurations.mayStand(raft.id) &&
@@ -73,7 +73,7 @@ function countVotes(raft: RaftState, candidacy: Candidacy): void {
   } else if (candidacy.granted.has(raft.id)) becomeLeader(raft);
 }
 
-/** Something became durable. That may include this node's own vote, which counts from then on (R1). */
+/** Counts this node's own vote once it is durable (R1). Called after each finished write. */
 export function countOwnVote(raft: RaftState, candidacy: Candidacy): void {
   if (candidacy.phase !== 'vote') return;
   if (candidacy.granted.has(raft.id) || !raft.durability.metadataDurable) return;
@@ -82,8 +82,8 @@ export function countOwnVote(raft: RaftState, candidacy: Candidacy): void {
 }
 
 /**
- * Whether a leader may be alive, so that nobody else should be elected (thesis §4.2.3). What counts is when it was last
- * heard: a late message with a higher term ends the following, but not the leader's lease (M7).
+ * Whether a leader may be alive, so that no other node should be elected (thesis §4.2.3). Uses the time of the last
+ * contact: a delayed message with a higher term makes this node forget its leader, whose lease may still hold (M7).
  */
 function leaderIsAlive(raft: RaftState): boolean {
   if (raft.role === 'leader') return true;
@@ -94,12 +94,12 @@ function leaderIsAlive(raft: RaftState): boolean {
 /** The vote rule (thesis §3.4, §3.6.1). Called after all reasons to ignore the request were ruled out. */
 function deservesVote(raft: RaftState, request: RequestVote): boolean {
   if (request.term < raft.term) return false;
-  // This node may have voted in this term and forgotten it. The candidate that has that vote must not get a second one.
+  // Up to `debt.term`, this node may have cast a vote and forgotten it, so it must not vote in those terms again.
   const isForgone = request.term <= raft.debt.term;
   const votedForOther = isForgone || (raft.vote !== 0n && raft.vote !== request.candidate);
   if (!request.preVote && (votedForOther || raft.role === 'leader')) return false;
-  // This node need not be a voter of its own configuration. The candidate's may be newer, and it counts only voters of
-  // its own configuration (thesis §4.1). With this node's configuration it might never find a majority.
+  // This node votes even if its own configuration does not make it a voter (thesis §4.1). The candidate counts by its
+  // own configuration, which may be newer, and might otherwise never find a majority.
   const { lastIndex } = raft.log;
   // A node becomes a voter only after it has caught up. An empty voter has lost its log, and perhaps entries that it
   // had acknowledged (M15).
@@ -115,8 +115,8 @@ function hasOwnLog(raft: RaftState, request: RequestVote): boolean {
 }
 
 /**
- * Nobody listens at the address of this peer, so its process has ended. If it was the leader, this node soon stands for
- * election, but respects the lease of a leader that is alive after all (M7).
+ * Called when a peer's address refuses connections, so its process has ended. If the peer was the leader, this node
+ * stands for election early, but only after the lease has expired, in case the leader is alive after all (M7).
  */
 export function onGone(raft: RaftState, peer: NodeId): void {
   if (raft.role !== 'follower' || raft.leader !== peer) return;
@@ -126,12 +126,12 @@ export function onGone(raft: RaftState, peer: NodeId): void {
 
 export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote): void {
   let granted = false;
-  // A leader orders a transfer only to a voter, and only a member is believed that it has got such an order.
+  // `disrupt` claims that the leader ordered a transfer. Only voters get that order, so ignore it from non-members.
   const ordered = request.disrupt && raft.configurations.isMember(from.id);
   if (!raft.quarantined && (ordered || !leaderIsAlive(raft))) {
     if (!request.preVote && request.term > raft.term) becomeFollower(raft, request.term);
     granted = raft.installation === undefined && deservesVote(raft, request);
-    // The sender cannot get the vote of this node, but this node might win instead.
+    // The candidate's log is behind this node's, so this node campaigns soon: it might win instead.
     if (request.preVote && raft.role === 'follower' && !hasOwnLog(raft, request))
       raft.hurryElection();
   }
@@ -162,7 +162,7 @@ export function onRequestVoteResult(
     return;
   }
   if (result.term < expected) return;
-  // Old senders do not say which request they answer. So in the real election only their second answer counts.
+  // Old nodes do not say whether they answer the pre-vote or the vote, so only their second answer counts as a vote.
   const second = candidacy.disrupt || candidacy.answeredPreVote.has(from);
   const matches = result.preVote === undefined ? inPreVote || second : result.preVote === inPreVote;
   if (inPreVote || result.preVote !== false) candidacy.answeredPreVote.add(from);

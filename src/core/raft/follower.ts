@@ -10,16 +10,14 @@ import type { Peer, PlainMessage, RaftEvent } from './contract.ts';
 import { NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
 import type { RaftState } from './state.ts';
 
-/** Why this node stops when a leader has another entry where this node has a committed one. */
+/** Reason given when this node stops because the leader's log conflicts with an entry committed here. */
 export const WRITES_LOST =
   'the cluster has gone on without writes that were committed, and this directory may hold the only copy of them';
 
-/** Higher terms are not believed: a forged one close to the largest number could end all elections. */
+/** Terms from here on are rejected: a forged term near the largest safe integer could prevent all future elections. */
 export const TERM_END: number = Number.MAX_SAFE_INTEGER - 2 ** 32;
 
-/**
- * Throws DecodeError for a term that is not believed, terms that fall or exceed the leader's, or a bad configuration.
- */
+/** Throws DecodeError for an oversized term, entry terms that fall or exceed the leader's, or a bad configuration. */
 export function checkMessage(message: PlainMessage): void {
   if (message.term >= TERM_END) throw new DecodeError(`term ${message.term} is too large`);
   if (message.type !== 'append-entries') return;
@@ -35,8 +33,8 @@ export function checkMessage(message: PlainMessage): void {
 }
 
 /**
- * Answers AppendEntries: refuses the entries behind the index `rejected`, or accepts them (0). `lastIndex` is the end of
- * what is accepted, or where the leader should try next (M15).
+ * Answers AppendEntries. `rejected` is the previous index of a refused message, or 0 to accept. `lastIndex` is the last
+ * accepted index, or a hint where the leader should try next (M15).
  */
 export function respond(
   raft: RaftState,
@@ -52,7 +50,7 @@ export function respond(
   });
 }
 
-/** Tells the leader how much of its log is durable here, as far as it was compared with the leader's (R4). */
+/** Acknowledges the entries that are both durable here and known to match the leader's log (R4). */
 export function accept(raft: RaftState, to: Peer): void {
   // Entries may have been on their way to the disk when the quarantine began.
   if (!raft.quarantined) respond(raft, to, 0, Math.min(raft.durability.stored, raft.verified));
@@ -98,9 +96,9 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
 }
 
 /**
- * A part of a long message of the leader has arrived. Its heartbeats wait behind that message, so the part counts as
- * one and is answered like one. The answer refuses the first entry, which every leader knows to be here, so it answers
- * nothing else, except a message that could itself be refused for that entry.
+ * Called when part of a long AppendEntries has arrived. Heartbeats queue behind that message, so the part counts as one
+ * and is answered. The answer rejects index 1, which leaders know this node has and so ignore. It is not sent if the
+ * arriving message's previous index is 1, since it would look like a rejection of that message.
  */
 export function onArriving(raft: RaftState, input: Extract<RaftEvent, { kind: 'arriving' }>): void {
   const { from, term, previousIndex } = input;
@@ -111,7 +109,7 @@ export function onArriving(raft: RaftState, input: Extract<RaftEvent, { kind: 'a
   if (previousIndex !== 1) respond(raft, from, 1);
 }
 
-/** Cuts what contradicts these entries, and appends those that are new. Returns whether there were any. */
+/** Truncates conflicting entries and appends the new ones. Returns whether any were appended. */
 function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): boolean {
   let position = 0;
   for (; position < entries.length; position++) {
@@ -131,7 +129,7 @@ function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): 
   return position < entries.length;
 }
 
-/** A client of this node has learned the leader's commit index earlier than this node. */
+/** Adopts a commit index that a client of this node got from the leader before this node did. */
 export function onTold(
   raft: RaftState,
   { term, commit }: Extract<RaftEvent, { kind: 'told' }>,
@@ -148,7 +146,7 @@ export function followCommit(raft: RaftState): void {
   if (index > raft.commit) raft.commitTo(index);
 }
 
-/** Entries became durable. Tells the leader of this term about those that are its own. */
+/** Called when entries became durable. Acknowledges those that are known to match the current leader's log. */
 export function onStored(raft: RaftState): void {
   if (raft.role !== 'follower' || raft.leader === 0n || raft.verified === 0) return;
   followCommit(raft);

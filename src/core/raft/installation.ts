@@ -33,7 +33,7 @@ export function considerInstall(raft: RaftState, from: Peer, message: InstallSna
   raft.effect({ kind: 'install', snapshot, contentBytes: message.dataLength });
 }
 
-/** The reception has ended. With `ok` the snapshot has replaced the log and the state machine. */
+/** Called when receiving a snapshot has ended. If `ok`, it has replaced the log and the state machine's data. */
 export function onInstallFinished(raft: RaftState, ok: boolean): void {
   const { installation } = raft;
   if (installation === undefined) return;
@@ -65,7 +65,7 @@ function adopt(raft: RaftState, snapshot: SnapshotInfo): void {
 export function onSnapshotTaken(raft: RaftState, snapshot: SnapshotInfo, trailing: number): void {
   const { index } = snapshot;
   assert(index <= raft.commit && index <= raft.durability.stored, 'a snapshot too new');
-  // The same snapshot may come again, to keep less of the log before it.
+  // The same snapshot may be reported again with a smaller `trailing`, so only older ones are ignored.
   if (raft.snapshot !== undefined && index < raft.snapshot.index) return;
   raft.snapshot = snapshot;
   raft.configurations.forgetBefore(index);

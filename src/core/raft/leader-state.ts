@@ -8,12 +8,12 @@ export interface Leadership {
   followers: readonly Progress[];
   /** Index of this term's barrier. Counting replicas commits nothing below it (thesis §3.6.2). */
   readonly firstIndex: LogIndex;
-  /** Time since which this node has heard every live member: it began to lead, or its process went on after a pause. */
+  /** Since when this leader has been listening without a break: its election, or the end of a process pause. */
   listensSince: number;
   /** When this node last checked that it still reaches a majority, and when it does so again. */
   checkedAt: number;
   checkAt: number;
-  /** When idle followers are told the commit index at the latest. Infinite if they know it or entries tell it. */
+  /** Deadline for sending the commit index to idle followers. Infinity if they have it, or get it with entries. */
   noticeAt: number;
   readonly reads: ReadRounds;
   /** Nobody else can lead before `until`, as long as the configuration stays the same. */
@@ -21,11 +21,11 @@ export interface Leadership {
   /** Tag of the membership change whose configuration is not committed yet. */
   changeTag: number | undefined;
   promotion: Promotion | undefined;
-  /** For each target of a TimeoutNow that may be on its way: the end of its log with which it would campaign (M7). */
+  /** For each target of a TimeoutNow that may be in flight: the last index with which it would campaign (M7). */
   readonly timeoutNow: Map<NodeId, LogIndex>;
 }
 
-/** A question to the voters whether this node still leads. Its answer serves all reads that waited then. */
+/** A read round: asks the voters whether this node still leads. It serves all reads waiting when it was sent. */
 export interface Round {
   readonly number: number;
   /** The reads of this round must see this index or later. */
@@ -48,7 +48,7 @@ export interface ReadRounds {
   /** Number and time of the newest round that was sent to every voter. */
   sentToAll: number;
   sentToAllAt: number;
-  /** Voters that answered that round first; together a quorum. */
+  /** The voters that answered round `sentToAll` first. Together with the leader they are a quorum. */
   quick: ReadonlySet<NodeId>;
 }
 

@@ -49,8 +49,8 @@ export class LogTail {
   #assertTerms(): void {
     let previous = 0;
     for (const [i, entry] of this.#entries.entries()) {
-      // The type of an entry whose data never was in memory is unknown. An entry of term 1 may be a configuration with
-      // new members.
+      // The type of an entry whose data was never loaded is unknown. With term 1 it may be a configuration written by
+      // dqlite's recovery tool, the one case in which terms may fall (see `mayFollow`).
       const isNamed = this.firstIndex + i < this.hotIndex && entry.term === 1;
       assert((isNamed || mayFollow(entry, previous)) && entry.term > 0, 'terms fall along the log');
       previous = entry.term;

@@ -13,7 +13,7 @@ import type { RaftState } from './state.ts';
 
 const ROUNDS_MAX = 100;
 const ROUND_MS_MAX = 50_000;
-/** A member that was silent for so many election timeouts may be down. Other changes do not wait for it. */
+/** A promotion whose member is silent for this many election timeouts no longer blocks other changes. */
 const SILENT_TIMEOUTS = 4;
 
 function finish(raft: RaftState, tag: number, error: ChangeError | undefined): void {
@@ -46,15 +46,15 @@ export function startChange(raft: RaftState, change: MembershipChange, tag: numb
   } else if (hasLivingMajority(raft, leadership, next)) {
     appendConfiguration(raft, leadership, next, tag);
   } else {
-    // This leader may not have heard all live members yet. Callers repeat the change by themselves.
+    // A new leader may not have heard from all live members yet, so return an error that callers retry.
     const isEarly = raft.now - leadership.listensSince <= raft.patienceMs;
     finish(raft, tag, isEarly ? 'cannot-change' : 'no-majority');
   }
 }
 
 /**
- * Whether a majority of these voters was heard since a time. A configuration without one would still be in force, and
- * nobody could lead to take it back, as when the wrong one of three voters is removed while another is down.
+ * Whether a majority of the configuration's voters has responded since `since`. A configuration without a live majority
+ * would take effect, and no leader could undo it (say, removing a live voter of three while one is down).
  */
 export function hasLivingMajority(
   raft: RaftState,
@@ -132,7 +132,7 @@ export function promotionProgressed(
   if (promotion.round > ROUNDS_MAX) abandonPromotion(raft, leadership);
 }
 
-/** When a promotion is given up unless something happens before. The member may be about to start. */
+/** Time at which a promotion without progress is abandoned. It is generous, since the member may be about to start. */
 export function promotionDeadline({ promotion }: Leadership): number {
   return promotion === undefined
     ? Number.POSITIVE_INFINITY

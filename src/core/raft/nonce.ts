@@ -1,21 +1,21 @@
 import type { Term } from '../../common/base/index.ts';
 
 /**
- * From here on, the previous index of an AppendEntries is a question: no log reaches that far. A follower of any
- * version resets its election timeout and refuses the message, with this index as `rejected` and no other effect (M6).
+ * A previous index from here on marks an AppendEntries as a ping, since no log is that long. A follower of any version
+ * resets its election timeout and refuses the message, echoing this index as `rejected`, with no other effect (M6).
  */
 export const NONCE_BASE = 2 ** 48;
 
 /** Previous index of messages that only ask whether a follower is alive, and keep it from campaigning. */
 export const KEEPALIVE_INDEX = NONCE_BASE + 2 ** 47;
 
-/** How many read rounds one process can number, so that another process of the same node uses other numbers. */
+/** Size of the range of read-round numbers for one process, so that a restarted node uses different numbers. */
 const ROUNDS_PER_PROCESS = 2 ** 32;
 const PROCESSES = 2 ** 14;
 
 /**
- * First number of the read rounds of a process that starts in this term. Its next process leads in higher terms and
- * uses other numbers: C followers answer late messages in their current term, which must not confirm a new round.
+ * Base for the read-round numbers of a process that starts in `term`. After a restart the node leads in higher terms
+ * and uses other numbers: C followers answer delayed messages in their current term, which must not confirm a round.
  */
 export function roundsBefore(term: Term): number {
   return (Math.max(0, term - 1) % PROCESSES) * ROUNDS_PER_PROCESS;

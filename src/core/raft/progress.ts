@@ -1,7 +1,7 @@
 import { assert, LIMITS, type LogIndex, type NodeId } from '../../common/base/index.ts';
 import type { Follower } from './contract.ts';
 
-/** Messages with entries in flight to one follower. More would only delay when entries are combined. */
+/** Maximum number of messages with entries in flight to one follower. More would only delay the batching of entries. */
 const MESSAGES_IN_FLIGHT_MAX = 256;
 
 /**
@@ -21,25 +21,25 @@ export class Progress implements Follower {
   state: Follower['state'] = 'probe';
   /** When the member was last heard in this leadership. */
   heardAt: number | undefined;
-  /** When something was last sent to it. */
+  /** When a message was last sent to the member. */
   sentAt = Number.NEGATIVE_INFINITY;
-  /** When a message was last sent that names the log entry before it. */
+  /** When the member was last sent a message with a real previous index, which checks its log, and not just a ping. */
   comparedAt = Number.NEGATIVE_INFINITY;
   waiting = false;
-  /** Last index in that probe. */
+  /** Last index in the newest probe. */
   probeEnd = 0 as LogIndex;
-  /** When that probe was sent; −∞ = it may be repeated at once. */
+  /** When the newest probe was sent; −∞ = it may be repeated at once. */
   probeSentAt = Number.NEGATIVE_INFINITY;
-  /** The follower has accepted a message up to the first entry of this term, so its log contradicts nothing. */
+  /** True once the follower accepted a message reaching this term's first entry, so its log has no conflicts. */
   clean = false;
   /**
-   * While not `clean`: last indexes of the probes that the follower may still answer, ascending. None is
-   * forgotten, or its answer would count for a later one. Few are repeated: one for each election timeout or connection.
+   * While not `clean`: last indexes of the probes that may still be answered, ascending. None is dropped, or its answer
+   * would count for a later probe. The list grows slowly: one repeat per election timeout or connection.
    */
   readonly #probes: number[] = [];
   /** Newest read round that the member has answered. */
   round = 0;
-  /** Newest read round that the member was asked, and its match index when it was first asked. */
+  /** Newest read round sent to the member, and the member's match index when that round was first sent. */
   #asked = { round: 0, match: 0 };
   /** Commit index in the newest message to the member. */
   commitSent = 0 as LogIndex;
@@ -73,20 +73,20 @@ export class Progress implements Follower {
     return this.#inFlight.length === 0;
   }
 
-  /** The member is asked whether this node still leads. */
+  /** Records that a read round is sent to the member. */
   asks(round: number): void {
     if (round > this.#asked.round) this.#asked = { round, match: this.match };
   }
 
   /**
-   * Whether a log that ends at `lastIndex` by the answer to that round lacks what was acknowledged before the round.
+   * Whether the member has lost entries: its answer to `round` shows a `lastIndex` below what it acknowledged earlier.
    */
   isCutAt(lastIndex: LogIndex, round: number): boolean {
     const { round: asked, match } = this.#asked;
     return round === asked && lastIndex < match && this.state !== 'snapshot';
   }
 
-  /** A probe with entries up to `last` was sent, perhaps without any, to find out where the logs part. */
+  /** Records a probe, which finds out where the logs diverge. It has entries up to `last`, possibly none. */
   probed(last: LogIndex, now: number): void {
     this.probeEnd = last;
     this.probeSentAt = now;
@@ -96,9 +96,9 @@ export class Progress implements Follower {
   }
 
   /**
-   * While not `clean`: a success was reported up to `reported`. Returns how far the log was certainly compared; 0 = not
-   * at all. An answer does not say which message it answers, and a message may be answered twice, so each answer counts
-   * for the message with the lowest end.
+   * Handles a success up to `reported` while not `clean`. Returns the index up to which the logs were certainly
+   * compared; 0 = none. An answer does not identify its message, and a message may be answered twice, so each answer
+   * counts for the outstanding probe with the lowest last index.
    */
   answered(reported: LogIndex): LogIndex {
     if (this.state === 'snapshot') return this.snapshotIndex;

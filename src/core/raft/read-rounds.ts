@@ -6,13 +6,13 @@ import type { Progress } from './progress.ts';
 import { pushCommit, sendQuestion } from './replication.ts';
 import type { RaftState } from './state.ts';
 
-/** If only a quorum was asked and does not answer, the others are asked after a heartbeat divided by this. */
+/** If a round sent to just a quorum is unanswered after `heartbeatMs / SOONER`, it goes to the other voters too. */
 const SOONER = 10;
 
 /** Maximum number of rounds in flight. A third one waits, so that more reads can share it. */
 const ROUNDS_IN_FLIGHT_MAX = 2;
 
-/** Numbers continue from one leadership to the next, so an answer to an old question never confirms a new round. */
+/** Round numbers continue across leaderships, so that an answer to an old round never confirms a new one. */
 export function newReadRounds(raft: RaftState): ReadRounds {
   return {
     waiting: [],
@@ -60,8 +60,8 @@ function ask(raft: RaftState, leadership: Leadership, again: boolean): void {
 }
 
 /**
- * Starts rounds once an entry of this term is committed: for waiting reads, and after a heartbeat without one. So it is
- * always known when this node last led for certain (M6).
+ * Starts a read round for waiting reads, or after a heartbeat interval without one, so that the time of the last
+ * confirmed leadership is always known (M6). Requires a committed entry of this term.
  */
 export function startRounds(raft: RaftState, leadership: Leadership): void {
   const { reads } = leadership;
@@ -85,7 +85,7 @@ export function startRounds(raft: RaftState, leadership: Leadership): void {
   });
   if (raft.isOnlyVoter) finishRounds(raft, leadership);
   else ask(raft, leadership, false);
-  // The read of another node waits until that node knows this commit index.
+  // Send the commit index now, since a read on a follower waits until the follower knows it.
   pushCommit(raft, leadership, false);
 }
 

@@ -60,7 +60,7 @@ export function onInstallOffered(raft: RaftState, event: Received<'install-offer
 
 function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntriesResult): void {
   if (result.term > raft.term) {
-    // The message that this result answers was sent only to members.
+    // AppendEntries goes only to members, so a non-member's result must not raise the term.
     if (raft.configurations.isMember(from)) becomeFollower(raft, result.term);
     return;
   }

@@ -45,7 +45,7 @@ export interface Transfer {
 
 const NONE: readonly never[] = [];
 export const NOBODY: Peer = { id: 0n, address: '' };
-/** The barrier that C nodes write. */
+/** Data of a barrier entry without a cluster name, as C nodes write it. */
 export const PLAIN_BARRIER: Uint8Array = new Uint8Array(8);
 /** Minimum of `hurriedMs`, in heartbeats. */
 const HURRIED_HEARTBEATS = 2;
@@ -89,9 +89,9 @@ export class RaftState {
   /** Time from which the election timeout is counted. */
   electionClock: number;
   electionTimeout: number;
-  /** Replaces the election timeout when probably no leader is alive. Longer than a lease may still hold (M7). */
+  /** Shorter election timeout for when the leader is probably dead. Longer than any remaining lease (M7). */
   readonly hurriedMs: number;
-  /** This node grants no vote before this time, because a leader's lease may still rest on it (M7). */
+  /** No vote is granted before this time, since this node may have confirmed a lease before it restarted (M7). */
   readonly noVoteUntil: number;
 
   /** Content of this node's barriers; see the input `barrier`. */
@@ -104,7 +104,7 @@ export class RaftState {
 
   /** On a follower: up to this index the log is known to equal the leader's. */
   verified = 0 as LogIndex;
-  /** On a follower: highest commit index that the leader of this term has told. */
+  /** On a follower: highest commit index received from the leader of this term. */
   leaderCommit = 0 as LogIndex;
   /** Number of the newest read round, counted over all leaderships of this process. */
   roundsSent: number;
@@ -151,8 +151,8 @@ export class RaftState {
       start.electionTimeoutMs,
       Math.max(HURRIED_HEARTBEATS * start.heartbeatMs, HURRIED_LEASES * start.leaseMs),
     );
-    // All members may have started at once. If a leader is alive, it reaches this node before the timeout, or the
-    // others refuse the vote.
+    // The first timeout is short, since all members may have started at once. If a leader is alive, it reaches this
+    // node before the timeout, or the other nodes refuse the vote.
     this.electionClock = start.now;
     this.electionTimeout = this.hurriedMs * (1 + this.random.float());
     const mayHaveAnswered = this.log.lastIndex > 0 && !this.isOnlyVoter;
@@ -161,14 +161,14 @@ export class RaftState {
     this.forgoVote(this.debt.term);
   }
 
-  /** This node may have voted in this term and forgotten it. A vote that it has given since stays on disk. */
+  /** Uses up the vote in `term`, where this node may have voted and forgotten it. A vote already stored is kept. */
   forgoVote(term: Term): void {
     if (term > this.term || (term === this.term && term > 0 && this.vote === 0n)) {
       this.setTerm(term, this.id);
     }
   }
 
-  /** Whether a log with this end has everything that this node had acknowledged before it forgot (M19). */
+  /** Whether a log with this last entry contains all that this node acknowledged before it lost data (M19). */
   settlesDebt(lastTerm: Term, lastIndex: LogIndex): boolean {
     const { debt } = this;
     return lastTerm === debt.lastTerm ? lastIndex >= debt.lastIndex : lastTerm > debt.lastTerm;
@@ -203,8 +203,8 @@ export class RaftState {
   }
 
   /**
-   * Election timeout, also for the beginning of a leadership. It doubles with each further term in which nobody commits
-   * anything, since nobody would ever lead where nodes answer late. Without a majority no terms begin, so it stays.
+   * The current election timeout, also a new leader's time to reach a majority. Doubles with each further term without
+   * a commit, or slow nodes would never elect a leader. Without a majority no terms begin, so it does not grow.
    */
   get patienceMs(): number {
     // The last term in which a leader committed something, as far as this process knows.
@@ -222,7 +222,7 @@ export class RaftState {
     this.electionTimeout = this.#drawElectionTimeout();
   }
 
-  /** There is a leader, or another node may become one: the election timeout starts again in full length. */
+  /** Restarts the election timeout at full length, because there is a leader or another node may become one. */
   calmElection(): void {
     this.electionClock = this.now;
     this.leaderCountsMs = this.electionTimeoutMs;
@@ -249,7 +249,7 @@ export class RaftState {
     this.effect({ kind: 'fatal', message });
   }
 
-  /** Sends a message that promises nothing about the disk. */
+  /** Sends a message that need not wait for any disk write. */
   post({ id: to, address }: Peer, message: PlainMessage): void {
     this.#send.push({ to, address, message });
   }
@@ -279,7 +279,7 @@ export class RaftState {
     this.effect({ kind: 'leader', id, address });
   }
 
-  /** The end of the step hands the entry to the disk. */
+  /** Appends an entry in memory. Its disk write is issued at the end of the step. */
   append(entry: Entry): LogIndex {
     const index = this.log.append(entry);
     if (entry.type === 'configuration') {
@@ -289,7 +289,7 @@ export class RaftState {
     return index;
   }
 
-  /** Cuts the log in memory before `from`, which must be above the commit index (R2). */
+  /** Truncates the log in memory from index `from` on, which must be above the commit index (R2). */
   truncate(from: LogIndex): void {
     assert(from > this.commit, () => `truncation at ${from}, commit is ${this.commit}`);
     assert(this.role !== 'leader', 'a leader truncates its log');
@@ -320,8 +320,8 @@ export class RaftState {
     const { durability, log } = this;
     // While a snapshot is being installed, the log on disk is about to be replaced.
     const appends = log.lastIndex > durability.handedOut && this.installation === undefined;
-    // If the metadata that this answer needs is already being written, it is not written again. On a slow disk
-    // heartbeats would otherwise queue writes faster than they end, and no answer would ever leave.
+    // Write term and vote only if they changed, not for each answer that waits for them. Otherwise heartbeats would
+    // queue writes faster than a slow disk finishes them, and no answer would ever be sent.
     const metadata = durability.metadataDirty;
     if (metadata) operations.push({ kind: 'metadata', term: this.term, vote: this.vote });
     if (appends) {
@@ -335,8 +335,8 @@ export class RaftState {
   }
 
   /**
-   * Frees the data of committed entries, which only followers that lag need. It can be read again from the disk. Without
-   * such followers little of it stays, for the time after the next election.
+   * Frees the data of committed entries, which only lagging followers need and which can be reread from disk. If no
+   * follower lags, only a small amount is kept, for use after the next election.
    */
   #coolLog(): void {
     const index = Math.min(this.commit, this.durability.stored);

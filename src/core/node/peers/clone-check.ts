@@ -13,9 +13,9 @@ import { probePeer } from './probe.ts';
 const ASK_MS = 2_000;
 
 /**
- * Checks a member that starts at another address than its cluster knows. Its machine may have been cloned. Both copies
- * would vote, and a majority that depends on one of them be lost with it. Throws DIRECTORY_OF_ANOTHER_NODE if the
- * member runs at its old address, and DISK_FAILED.
+ * Checks a member that starts at an address other than its listed one, since its computer may have been cloned. Both
+ * clones would vote, and a majority that depends on one clone would be lost with it. Throws DIRECTORY_OF_ANOTHER_NODE
+ * if the member still runs at its old address, and DISK_FAILED.
  */
 export async function checkNotCloned(
   disk: Disk,
@@ -30,8 +30,8 @@ export async function checkNotCloned(
   const asked = { network, clock, address, dialMs: ASK_MS, answerMs: ASK_MS };
   const answer = await probePeer(asked, { id, address, start: undefined });
   if (answer.kind !== 'quorate' || answer.id !== id) return;
-  // Another cluster may now have the old address, with a node that has the same id, as founders of C clusters do. Its
-  // directory has another origin, however.
+  // The old address may now belong to a node of another cluster with the same id (founders of C clusters all share one
+  // id). That node is no clone, which its directory's different `birth` shows.
   const start = await loadStarts(disk, id);
   const other = answer.who?.start;
   if (start !== undefined && other !== undefined && start.birth !== other.birth) return;

@@ -5,7 +5,7 @@ import type { NodeContext } from '../context.ts';
 import type { LeaderHint } from '../contract.ts';
 import type { OtherMembers } from './other-members.ts';
 
-/** Length of a barrier without a name, as C writes it. */
+/** Length of a barrier entry without a cluster name, as C dqlite writes it. */
 const PLAIN_BYTES = 8;
 const PLAIN = new Uint8Array(PLAIN_BYTES);
 const NAMED_BYTES = PLAIN_BYTES + 16;
@@ -15,13 +15,13 @@ interface NamedNode extends NodeContext {
 }
 
 /**
- * The name by which nodes of different clusters recognise each other. It comes from the first committed barrier with
- * one. Without a name, a leader begins with such a barrier once all members are known to understand it. No snapshot
- * covers this barrier before the name is in a file, so no leader ever creates a second (M20).
+ * The name that tells clusters apart, taken from the first committed barrier entry that has one. If there is no name
+ * yet, a new leader puts one in its barrier, provided all members support that. The name is stored in a file before a
+ * snapshot covers that barrier, so no leader ever creates a second name (M20).
  */
 export class ClusterName {
   readonly #node: NamedNode;
-  /** 32 hexadecimal digits; '' = none is known, which proves nothing. */
+  /** 32 hexadecimal digits; '' = this node knows no name, although the cluster may have one. */
   name: string;
   #isStored: boolean;
   #storing: Promise<void> | undefined;
@@ -47,20 +47,20 @@ export class ClusterName {
     if (barrier.length === NAMED_BYTES) this.learn(hexadecimal(barrier.subarray(PLAIN_BYTES)));
   }
 
-  /** Only the first name counts. */
+  /** Adopts a cluster name, unless one is already known. */
   learn(name: string): void {
     if (this.name !== '' || name === '') return;
     this.name = name;
     this.offer();
   }
 
-  /** Throws if a Quorate leader does not answer, since the name may be in the log that its snapshot covers. */
+  /** Asks the leader for the name, which its snapshot may have compacted away. Throws if a Quorate leader is silent. */
   async ask(leader: LeaderHint): Promise<void> {
     if (this.name !== '') return;
     const { otherMembers, members } = this.#node;
     const answer = await otherMembers.ask(leader.address);
-    // A joining node does not know yet what program its leader runs, so silence is allowed. The node has no old
-    // information either: it creates no name before all members have said that they have none.
+    // A joining node does not know yet whether its leader is a C node, so it accepts silence. That is safe: the node
+    // has no stale answers from members, and creates no name until all members have said that they have none.
     const mayBeSilent = members.length === 0 || otherMembers.isC(leader.id);
     if (answer.kind === 'unreachable' || (answer.kind === 'silent' && !mayBeSilent)) {
       throw new Error('the leader does not tell the name of the cluster');
@@ -71,8 +71,8 @@ export class ClusterName {
   /** Resolves when a known name is durable. Throws DISK_FULL, DISK_FAILED. */
   async store(): Promise<void> {
     if (this.#isStored || this.name === '') return;
-    // A snapshot may arrive while another one is taken. With two writes at the same time, one would miss its temporary
-    // file.
+    // Callers share one write, since a snapshot may arrive while another is taken. Of two concurrent writes, one would
+    // find its temporary file gone.
     this.#storing ??= storeClusterName(this.#node.options.disk, this.name).finally(() => {
       this.#storing = undefined;
     });

@@ -15,7 +15,7 @@ export interface DiallingNode extends AskingNode {
  */
 export class PeerDialler {
   readonly #node: DiallingNode;
-  /** Peers that have said who they are, with the addresses that they give themselves. */
+  /** Peers that have identified themselves, each with the address that it reported. */
   readonly greeted = new Map<NodeId, string>();
 
   constructor(node: DiallingNode) {
@@ -23,8 +23,8 @@ export class PeerDialler {
   }
 
   /**
-   * Opens a connection to the node `id`. If another node has its address, those of the other members are tried, since
-   * two may have been exchanged. Rejects if the node is not found (M20).
+   * Opens a connection to the node `id`. If another node answers at its address, tries the other members' addresses,
+   * since two members may have swapped addresses. Rejects if the node is not found (M20).
    */
   async open(id: NodeId, address: string): Promise<Connection> {
     const { found, connection } = await this.#greet(id, address);
@@ -36,14 +36,14 @@ export class PeerDialler {
     const isMember = this.#node.isMember(id);
     const elsewhere = isMember ? await this.#search(id, address) : undefined;
     if (elsewhere === undefined && isMember && this.#warn(id, address, found)) {
-      // The node there asks who considers it a member, and also warns.
+      // Connect anyway, so that the node there finds out who takes it for a member and logs a warning too.
       this.#introduce(connection).end();
     } else connection.destroy();
     if (elsewhere !== undefined) return elsewhere;
     throw new Error(`node ${found} answers at ${address}, not ${id}`);
   }
 
-  /** Asks who answers at an address; undefined = the node does not say, or not in time. */
+  /** Connects and asks for the node's id. `found` is undefined if the node does not give its id in time. */
   async #greet(
     id: NodeId,
     address: string,
@@ -55,7 +55,7 @@ export class PeerDialler {
     const { answer, connection } = await greet({ ...asked, answerMs }, oldCopyCheck.question);
     const isOlder = otherMembers.met(address, answer);
     const who = answer.kind === 'quorate' ? answer.who : undefined;
-    // A node with another id gets a warning that a member is expected at its address.
+    // Only a node with the expected id is rejected here. `open` handles other ids, with a warning.
     const isForeign = who?.id === id && cluster.differs(who.cluster);
     if (isOlder || isForeign) {
       connection.destroy();
@@ -91,7 +91,7 @@ export class PeerDialler {
     return connection;
   }
 
-  /** C nodes do not send their ids, and may not continue a connection after an unknown question. */
+  /** Connects without asking for an id. C nodes do not send one, and may drop a connection after an unknown request. */
   async #openUnasked(to: string): Promise<Connection> {
     const { options, timers } = this.#node;
     const { network, id, address } = options;

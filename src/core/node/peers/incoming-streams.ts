@@ -22,16 +22,16 @@ const AMNESIA =
   'this node is quarantined: it is a voter of its cluster and has no log, so it has lost what it acknowledged, and neither votes nor ' +
   `acknowledges under this id. ${REPLACEMENT_ADVICE}`;
 
-/** Streams of a peer: one, another while it sends a snapshot, and remains that a broken network has left. */
+/** Maximum streams per peer: the usual one, one for a snapshot, and stale ones left over from network failures. */
 const STREAMS_PER_PEER = 4;
 /** Maximum total number of streams from non-members, such as a leader that this node does not know yet. */
 const NON_MEMBERS = 32;
 const ARRIVING_PER_TIMEOUT = 4;
-/** Size of the pieces passed on. A connection delivers smaller ones, and the disk is faster with larger ones. */
+/** Snapshot data is collected into chunks of this size. Sockets deliver less, and large disk writes are faster. */
 const CHUNK_BYTES = 256 * 1024;
 
 export interface SnapshotReceiver {
-  /** Takes the payload, and owns the whole buffer of each piece. */
+  /** Receives the snapshot's content, and takes ownership of each chunk's whole buffer. */
   readonly content: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>>;
   /** Whether this node now has the snapshot. Never rejects. */
   readonly isInstalled: Promise<boolean>;
@@ -61,7 +61,7 @@ export class IncomingStreams {
     stream.start(alreadyRead);
   }
 
-  /** Limits the number of streams, whatever ids are claimed: the oldest one ends for that of `id`, which is new. */
+  /** Limits the number of streams, whatever ids peers claim: closes the oldest to make room for `id`'s new one. */
   #endSurplus(id: NodeId): void {
     const own = this.#of(id);
     const nonMembers = [...this.#streams].filter(({ from }) => !this.#node.isMember(from.id));
@@ -94,9 +94,9 @@ export class IncomingStreams {
 /**
  * One raft stream that a peer opened to this node. The peer only sends (raft-rpc.md §1).
  *
- * This node's address may have belonged to a member of another cluster, whose nodes still send to it. So a sender that
- * is neither the leader nor a member is first asked for its members. A rightful leader whose configuration has not
- * arrived here lists this node.
+ * This node's address may once have belonged to a member of another cluster, whose nodes still send to it. So a sender
+ * that is neither the leader nor a member is first asked for its member list. A legitimate leader lists this node, even
+ * if its configuration has not arrived here yet.
  */
 class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   readonly from: Peer;
@@ -114,7 +114,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   /** Time when a part of a long message last counted as a sign of life. */
   #arrivingAt = 0;
   #receiver: SnapshotReceiver | undefined;
-  /** Content not passed on yet, and its length. */
+  /** Snapshot data not yet passed to the receiver, and its length. */
   #chunk: Uint8Array<ArrayBuffer> | undefined;
   #chunkBytes = 0;
   #writing = 0;
@@ -138,7 +138,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     if (!isKnown) void this.#ask();
   }
 
-  // — whether the peer is heard —
+  // — whether to accept the peer's messages —
 
   #isKnown(): boolean {
     const { raft, transport, cluster } = this.#node;
@@ -146,19 +146,19 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     return !cluster.isForeign(id) && (raft.knows(id, address) || transport.mayBeAt(id, address));
   }
 
-  /** Asks whether to listen to a non-member. The answer yes is valid for the connection, no for an election timeout. */
+  /** Checks whether to accept a non-member. A yes lasts for the connection, a no for one election timeout. */
   async #ask(): Promise<void> {
     const { raft, options, timers, consensus } = this.#node;
     const role = await askRole(this.#node, this.from);
     if (role === 'none') {
       this.#warn();
-      // The sender connects again, and is asked again.
+      // Close the stream later. The sender will reconnect and be checked again.
       options.clock.after(timers.electionTimeoutMs, () => this.destroy());
     } else if (role === undefined) this.destroy();
     else {
-      // A member becomes a voter only after it has caught up. So a voter without a log has lost it, together with
-      // acknowledged entries and its votes (M15). The options of the start do not show that, since `--start wait` is
-      // the same for a new directory and a wiped one.
+      // A member becomes a voter only after it has caught up. So a voter without a log has lost its log, including
+      // acknowledged entries and its votes (M15). The startup options cannot show that, since `--start wait` is the
+      // same for a new directory and a wiped one.
       if (role === 'voter' && raft.log.lastIndex === 0 && !raft.quarantined) {
         options.logger('error', AMNESIA, { id: raft.id });
         consensus.step({ kind: 'quarantine' });
@@ -171,25 +171,25 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     }
   }
 
-  /** Messages of members reach raft, those of others only if their cluster has this node as a member (M20). */
+  /** Whether to pass the sender's messages to Raft: it is a member, or its cluster lists this node (M20). */
   #isHeard(): boolean {
     if (this.#isKnown()) return true;
     if (this.#node.raft.knowsAllLeaders) {
       this.#warn();
       return false;
     }
-    // The sender was known when it connected. It is asked when it connects again.
+    // The sender was known when it connected, so it was never checked. Disconnect, to check it on reconnection.
     if (!this.#isVouched) this.destroy();
     return this.#isVouched;
   }
 
   #warn(): void {
-    // A node that waits to join also gets messages for the member that had its address before. They must not stop it.
+    // No warning while waiting to join: messages meant for the previous member at this address must not stop the node.
     if (!this.#node.isMember(this.#node.options.id)) return;
     this.#node.notice.say(NOT_HEARD, { peer: this.from.id, address: this.from.address });
   }
 
-  // — what arrives —
+  // — incoming data —
 
   data(bytes: Uint8Array): void {
     if (this.#closed || bytes.length === 0) return;
@@ -227,16 +227,16 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     if (message.type === 'append-entries') this.#heardCommit(message);
   }
 
-  /** Tells the replica how old it is. */
+  /** Updates the replica's staleness from the leader's commit index. */
   #heardCommit(message: AppendEntries): void {
     const { raft, replica } = this.#node;
-    // If a leader does not know this node's log, the commit index in its message is at most the message's last entry.
-    // The real one may be higher.
+    // A leader that does not know this node's log caps the commit index in its message at the message's last entry. The
+    // real commit index may be higher, so ignore such a message.
     const { previousIndex, entries, commit } = message;
     if (entries.length > 0 && commit === previousIndex + entries.length) return;
     if (raft.leader === this.from.id && message.term === raft.term) {
-      // A leader knows all committed entries once an entry of its own term is committed. More of them may be on their
-      // way to this node.
+      // The leader's commit index is up to date once an entry of its own term is committed. Some of the committed
+      // entries may not have reached this node yet.
       const known = commit < raft.log.lastIndex ? commit : raft.log.lastIndex;
       const isCurrent = raft.log.termOf(known) === message.term || this.#isIdleC(message);
       replica.heard(commit, isCurrent);
@@ -244,14 +244,14 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     this.#node.pulse();
   }
 
-  /** A C leader may append no entry of its own. It then knows all committed entries once its whole log is committed. */
+  /** A C leader may never append in its term. Its commit index is then up to date once it covers its whole log. */
   #isIdleC({ term, previousIndex, entries, commit }: AppendEntries): boolean {
     const { raft, otherMembers } = this.#node;
     const hasAppended = entries.length > 0 || raft.log.termOf(raft.log.lastIndex) === term;
     return otherMembers.isC(this.from.id) && !hasAppended && commit === previousIndex;
   }
 
-  /** Heartbeats wait behind a long AppendEntries, so its parts count as heartbeats, as often as those would come. */
+  /** Heartbeats queue behind a long AppendEntries, so its arriving parts count as heartbeats, at a similar rate. */
   #arriving({ term, previousIndex }: AppendEntries): void {
     const { consensus, options, transport, timers } = this.#node;
     const now = options.clock.now();
@@ -265,7 +265,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   payload(bytes: Uint8Array, last: boolean): void {
     const receiver = this.#receiver;
     if (receiver === undefined || this.#closed) return;
-    // The data is copied, because the connection uses its memory again.
+    // The data is copied, because the connection reuses its buffer.
     for (let at = 0; at < bytes.length; ) {
       this.#chunk ??= new Uint8Array(CHUNK_BYTES);
       const chunk = this.#chunk;
@@ -278,7 +278,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     }
   }
 
-  /** Passes a piece on, and reads no more until the receiver is ready. After the last one, that is when it is done. */
+  /** Writes a snapshot chunk and pauses reading until it is taken, or after the last one until the install ends. */
   async #handOn(
     { content, isInstalled }: SnapshotReceiver,
     memory: Uint8Array<ArrayBuffer>,
@@ -299,7 +299,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     if (--this.#writing === 0 && !this.#closed) this.#connection.resume();
   }
 
-  // — the end —
+  // — closing —
 
   destroy(): void {
     this.#end();

@@ -17,8 +17,8 @@ import type { IndexAsker } from '../read-rounds.ts';
 import { converse } from './probe.ts';
 
 /**
- * Fetches read indexes from the leader over one connection (docs/spec/protocol-extension.md, Read index). A question
- * serves every read that arrived before it; one is under way at a time.
+ * Fetches read indexes from the leader over one connection (docs/spec/protocol-extension.md, Read index). One request
+ * is in flight at a time, and it serves every read that arrived before it was sent.
  */
 export class LeaderLink {
   readonly #node: NodeContext;
@@ -87,7 +87,7 @@ export class LeaderLink {
     this.#next();
   }
 
-  /** Ends the connection. All waiting reads learn that there is no answer. */
+  /** Closes the connection and answers all waiting reads with undefined. */
   fail(): void {
     this.#timer?.cancel();
     this.#connection?.then(
@@ -101,7 +101,7 @@ export class LeaderLink {
 
   /** Accepts an answer only from the leader itself, since another node may have its address now (M20). */
   #message({ type, body }: WireMessage): void {
-    // A C node does not know the question.
+    // A standard dqlite response means a C node, which does not support read-index requests.
     if (type < EXTENSION_RESPONSE.hello) {
       this.fail();
       return;

@@ -4,14 +4,14 @@ import { type KnownNode, storeMembers } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 
 /**
- * Facts about other members that survive a restart of this node: their abilities, starts and acknowledgements. They
- * reveal a member on an old copy of its directory. Nothing waits for the file (M19).
+ * Facts about other members that survive a restart of this node: their abilities, starts and acknowledgements. These
+ * reveal a member that runs on an old copy of its directory. The file is written in the background (M19).
  */
 export class MemberMemory {
   readonly #node: NodeContext;
   readonly #remembered: Map<NodeId, KnownNode>;
   #written: Promise<void> = Promise.resolve();
-  /** Acknowledgements have come that are not in the file. */
+  /** True if some acknowledgements have not been written to the file yet. */
   #grown = false;
   #stopped = false;
 
@@ -24,7 +24,7 @@ export class MemberMemory {
     return this.#remembered.get(id);
   }
 
-  /** Called when a member was found at its address. A start older than the known one runs on an old copy: ignored. */
+  /** Records a member's start and abilities. A lower start count than known means an old directory: ignored. */
   found({ id, start, abilities }: Pick<WhoAnswer, 'id' | 'start' | 'abilities'>): void {
     if (start === undefined) return;
     const known = this.#remembered.get(id);
@@ -33,13 +33,13 @@ export class MemberMemory {
     } else {
       const isNewer = start.starts > known.start.starts;
       if (start.starts < known.start.starts || (!isNewer && abilities === known.abilities)) return;
-      // An old copy of the directory may have been started equally often, so the known start stays.
+      // Keep the known start if the counts are equal: an old copy of the directory may have reached the same count.
       this.#remembered.set(id, { ...known, start: isNewer ? start : known.start, abilities });
     }
     this.#write(true);
   }
 
-  /** A silent member may be a C node now. Its acknowledgements may still show that its directory is old. */
+  /** Clears a silent member's abilities, as it may be a C node now. Keeps what could reveal an old directory. */
   doubt(id: NodeId): void {
     const known = this.#remembered.get(id);
     if (known === undefined || known.abilities === 0n) return;
@@ -65,7 +65,7 @@ export class MemberMemory {
     for (const { id, match } of followers) this.acknowledged(id, match < commit ? match : commit);
   }
 
-  /** Call this when the configuration is committed. The promises of nodes outside it do not matter. */
+  /** Forgets former members, whose acknowledgements no longer matter. Call this once a configuration is committed. */
   forgetRemoved(): void {
     const gone = [...this.#remembered.keys()].filter((id) => !this.#node.isMember(id));
     for (const id of gone) this.#remembered.delete(id);

@@ -11,9 +11,9 @@ import { FIRST_RESTORED_INDEX } from '../founded-directory.ts';
 import type { DiallingNode } from './dialler.ts';
 import type { OwnStarts } from './own-starts.ts';
 
-/** Interval at which a node in doubt asks the others, and logs whom it waits for, in ms. */
+/** While its directory is suspect, a node queries the others and logs whom it waits for at this interval, in ms. */
 const ASK_MS = 1_000;
-/** More than any cluster has members. */
+/** Size limit of `#askers`: more than any cluster has members. */
 const ASKERS = 1_000;
 
 const JOIN_ANEW =
@@ -31,24 +31,24 @@ interface CheckedNode extends DiallingNode {
 }
 
 /**
- * Detects that this node runs on an old copy of its directory, since members remember each other's starts and
- * acknowledgements. A node that hears more about itself than it knows waits until all others have told what they have
- * (M19).
+ * Detects that this node runs on an old copy of its directory, using the starts and acknowledgements that other members
+ * remember of it. If they remember more than the directory holds, the node is "in doubt": it stays quarantined until
+ * all others have reported their term and log (M19).
  */
 export class OldCopyCheck {
   readonly #node: CheckedNode;
   readonly #starts: OwnStarts;
-  /** Marks of the processes that members run now, as far as they are known. */
+  /** For each member, the mark (a random id chosen at startup) of its current process, if known. */
   readonly #marks = new Map<NodeId, bigint>();
   /**
-   * Nodes that have asked this process who it is, with the marks of their starts. For them, the member's address leads
-   * here and not to another copy. This node's log may be too old to have them as members.
+   * Nodes that have asked this process who it is, each with the random mark of its start. These nodes reach this
+   * process, not a clone, at the member's address. This node's log may be too old to list them as members.
    */
   readonly #askers = new Map<NodeId, bigint | undefined>();
-  /** New starts of members that do not know yet what is remembered of earlier ones. Until then those are kept. */
+  /** Restarted members that have not yet been sent our record of their earlier start. That record is kept for now. */
   readonly #untold = new Map<NodeId, WhoAnswer>();
   #isInDoubt = false;
-  /** Answers of other nodes since the doubt began. */
+  /** Answers from other nodes since this node began to suspect that its directory is old. */
   readonly #answers = new Map<NodeId, WhoAnswer>();
   /** Log message about a new cluster in which a member continues without this node; undefined = there is none. */
   #leftOutside: string | undefined;
@@ -71,7 +71,7 @@ export class OldCopyCheck {
     if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#enterDoubt();
   }
 
-  /** Whether a node has asked this process who it is. Only then would it notice an older copy of this directory. */
+  /** Whether node `id` has asked this process who it is. Only then could `id` later spot an old copy of this node. */
   wasAskedBy(id: NodeId): boolean {
     return this.#askers.has(id);
   }
@@ -152,7 +152,7 @@ export class OldCopyCheck {
     // A sender can claim any id, so the number of entries is limited, and the oldest is dropped.
     const [oldest = id] = this.#askers.keys();
     if (this.#askers.size > ASKERS) this.#askers.delete(oldest);
-    // The sender may have claimed this id, so the node at the member's address is asked.
+    // The member seems to have restarted. Any sender can claim its id, so verify that at the member's address.
     if (member !== undefined && start !== undefined && start.mark !== this.#marks.get(id)) {
       this.#node.otherMembers.look(member.address);
     }
@@ -174,7 +174,7 @@ export class OldCopyCheck {
     consensus.step({ kind: 'restarted', peer: id });
   }
 
-  /** A member's start is remembered after it was told of earlier ones, which may show that its directory is old. */
+  /** Records a member's new start only after it was sent the previous one, which may show that its directory is old. */
   #remember(answer: WhoAnswer): void {
     const { id, start } = answer;
     if (this.#askers.get(id) !== start?.mark) {
@@ -189,7 +189,7 @@ export class OldCopyCheck {
     for (const { address } of this.#others) this.#node.otherMembers.look(address);
   }
 
-  /** Members of the newest configuration in the log and in the answers: a node in doubt may have forgotten it. */
+  /** Members of the newest configuration in the log or in others' answers, since this node's log may be outdated. */
   get #members(): readonly Member[] {
     const { current, index } = this.#node.raft.configurations;
     let newest = { configuration: current, configurationIndex: index };
@@ -207,7 +207,7 @@ export class OldCopyCheck {
     const { options, notice } = this.#node;
     const { id, address, logger } = options;
     this.#answers.set(witness.id, witness);
-    // Nobody else can lead, so an only voter goes on. Non-voters may have entries that it has replaced.
+    // A sole voter continues, since no other node can lead. Non-voters may hold entries that it has overwritten.
     if (this.#others.every(({ role }) => role !== 'voter')) {
       this.#answers.clear();
       notice.say(
@@ -230,14 +230,14 @@ export class OldCopyCheck {
   #quarantineFor(witness: WhoAnswer): void {
     const { consensus, transport } = this.#node;
     consensus.step({ kind: 'quarantine' });
-    // Promises that have not left yet must not be heard.
+    // Drop the connections, so that queued votes and acknowledgements are never sent.
     transport.drop();
     this.#starts.doubt(witness.id).catch((error: unknown) => this.#node.fatal(error));
     this.#enterDoubt();
     this.#answers.set(witness.id, witness);
   }
 
-  /** Asks all others now and at intervals, until the doubt is settled. */
+  /** Queries all other members now and at intervals, until the quarantine for an old directory ends. */
   #enterDoubt(): void {
     this.#isInDoubt = true;
     this.#askAll();
@@ -248,12 +248,12 @@ export class OldCopyCheck {
     });
   }
 
-  /** Returns the members that have not said what they have, or have not found this node at its address. */
+  /** Members that have not reported their term and log yet, or have not yet reached this node at its address. */
   get #missing(): readonly Member[] {
     return this.#others.filter(({ id }) => !this.#answers.has(id) || !this.#askers.has(id));
   }
 
-  /** Address where the others look for this node, if it is elsewhere: the original may run there, and a copy here. */
+  /** This node's listed address, if not its actual one. The original may run there, and this node be a clone. */
   get #otherAddress(): string | undefined {
     const { id, address } = this.#node.options;
     const own = this.#members.find((member) => member.id === id);
@@ -268,7 +268,7 @@ export class OldCopyCheck {
       notice.say(this.#leftOutside, { id }, 'error');
       return;
     }
-    // A removed member has nothing to wait for. It is told so elsewhere.
+    // A removed member has nothing to wait for. Its removal is reported elsewhere.
     if (!this.#members.some((member) => member.id === id)) return;
     const names = this.#missing.map(({ address }) => address);
     const listed = this.#otherAddress;
@@ -279,12 +279,12 @@ export class OldCopyCheck {
     notice.say(raft.isOnlyVoter ? ALONE : text, { id });
   }
 
-  /** Ends the doubt once all others have answered. The debt is the highest term, and the newest log of a voter. */
+  /** Ends the quarantine once all others have answered. `debt` is their highest term and the newest voter's log. */
   #settle(): void {
     const others = this.#others;
     const { options, raft, consensus } = this.#node;
     const { id, logger } = options;
-    // Entries that an only voter has committed alone contradict the others', perhaps at the same index and term.
+    // A sole voter stays quarantined: what it committed alone may conflict with others' entries, even in one term.
     if (this.#settling || raft.isOnlyVoter || this.#missing.length > 0) return;
     if (this.#otherAddress !== undefined) return;
     const told = others.flatMap((member) => this.#answers.get(member.id) ?? []);
@@ -305,7 +305,7 @@ export class OldCopyCheck {
       this.#timer?.cancel();
       logger('info', 'all members have reported their logs: this node takes part again', { id });
       consensus.step({ kind: 'readmit', debt });
-      // The other members do not know this start yet.
+      // Settling recorded a new start, which the other members do not know yet.
       this.#askers.clear();
       this.#askAll();
     });

@@ -11,21 +11,21 @@ import type { NodeContext } from '../context.ts';
 import type { MemberMemory } from './member-memory.ts';
 import { askedAt, type PeerAnswer, probePeer } from './probe.ts';
 
-/** A C leader sends a heartbeat every 500 ms. With a shorter timeout than this, a voter would not follow it (S16). */
+/** Minimum election timeout with which a voter can follow a C leader, whose heartbeats come every 500 ms (S16). */
 const PATIENCE_WITH_C_MS = 1500;
-/** A known member is asked again after this time, since another program may have replaced it. */
+/** A known member is asked who it is again after this time, since it may run different software by then. */
 const ASK_AGAIN_MS = 60_000;
 const LONGEST_PAUSE_MS = 10_000;
-/** A node that was silent this often is probably an old C node. */
+/** A node that left this many questions unanswered is probably an old C node. */
 const SILENCES_OF_C = 3;
 
 interface KnownMember {
-  /** 'silent' = it accepts connections and never answers, as C nodes before 1.12 do, and counts as a C node. */
+  /** 'silent' = accepts connections but never answers, like C nodes before 1.12. It is treated as a C node. */
   readonly make: MemberProgram['make'];
   readonly abilities: bigint;
-  /** Its complete last answer to this process. */
+  /** The member's last complete answer to this process. */
   readonly who: WhoAnswer | undefined;
-  /** True if it need not be asked again soon. */
+  /** True if the member need not be asked again soon. */
   readonly isCertain: boolean;
   readonly silences: number;
 }
@@ -50,10 +50,10 @@ interface OtherMember {
 }
 
 /**
- * Knowledge about the other members, from their own answers. A starting node asks all members until they have asked
- * back, twice before its first vote, since others may have started at the same time. Later, a leader asks the members
- * that it does not know, and a follower its leader. Others are asked seldom, in case this node becomes leader while one
- * of them is off.
+ * Tracks which software the other members run, by asking them who they are. A starting node asks each member until that
+ * member has asked back, and twice before its first vote, since others may have started at the same time. Later, a
+ * leader asks the members that it does not know, and a follower asks its leader. The remaining members are asked
+ * occasionally, in case this node becomes leader while one of them is down.
  */
 export class OtherMembers {
   readonly #node: AskingNode;
@@ -78,7 +78,7 @@ export class OtherMembers {
     return this.#others.every(({ known }) => known.make === 'quorate');
   }
 
-  /** Whether all other members, of any role, have said that they have this ability. Only a leader knows it. */
+  /** Whether all other members, of any role, have reported this ability. Reliable only on a leader. */
   allCan(ability: bigint): boolean {
     return this.#others.every(({ member }) => this.can(member.id, ability));
   }
@@ -92,7 +92,7 @@ export class OtherMembers {
     return (this.last(id)?.make ?? 'unknown') !== 'unknown';
   }
 
-  /** Whether it is a C node, or was silent when it was asked. */
+  /** Whether the member is a C node, or did not answer when asked who it is. */
   isC(id: NodeId): boolean {
     return ['c', 'silent'].includes(this.last(id)?.make ?? 'unknown');
   }
@@ -147,22 +147,22 @@ export class OtherMembers {
     return answer;
   }
 
-  /** Does the same, unless such a question is in progress. */
+  /** Like `ask`, but in the background, and only if no question to this address is in progress. */
   look(address: string): void {
     if (!this.#node.stopping && !this.#underWay.has(address)) void this.ask(address);
   }
 
   /**
-   * A connection to `address` has begun with this answer. Returns true if a restarted member can do less than before,
-   * so that it may be unable to read the waiting messages.
+   * Records the answer that opened a connection to `address`. Returns true if the member has restarted with fewer
+   * abilities, so that it may be unable to read the queued messages.
    */
   met(address: string, answer: PeerAnswer): boolean {
     const before = this.#at(address)?.known;
-    // A node that is silent for the short time limit of a connection may only be slow.
+    // Ignore silence here: the time limit for opening a connection is short, so the node may only be slow.
     if (answer.kind !== 'silent') this.#heard(address, answer);
     const after = this.#at(address)?.known.abilities ?? 0n;
     const isLess = before !== undefined && (before.abilities & after) !== before.abilities;
-    // Only a part of the answer may have come in time, or there may be an old C node now.
+    // Ask again if abilities seem lost: the answer may have been incomplete, or an old C node may run there now.
     const isNewlySilent = answer.kind === 'silent' && before?.make === 'quorate';
     if (isLess || (isNewlySilent && before.silences === 0)) this.look(address);
     return isLess;
@@ -176,7 +176,7 @@ export class OtherMembers {
     return this.#others.find(({ member }) => member.address === address);
   }
 
-  /** A leader needs all other members, a follower needs its leader. */
+  /** Whether this node must know what the member runs: a leader needs all members, a follower only its leader. */
   #isNeeded({ id }: Member): boolean {
     return this.#leader === this.#node.options.id || this.#leader === id;
   }
@@ -214,7 +214,7 @@ export class OtherMembers {
     if (answer.kind === 'quorate' && answer.who) this.#node.answered(answer.who, address);
   }
 
-  /** Plans the next question. A node that may only hang gets more time before it counts as a C node. */
+  /** Schedules the next question. A Quorate node that may just be hanging gets longer before it counts as a C node. */
   #plan(other: OtherMember): void {
     const { options, timers, oldCopyCheck } = this.#node;
     const { isCertain, make, silences } = other.known;
@@ -257,8 +257,8 @@ export class OtherMembers {
 }
 
 /**
- * `abilities` are from before a restart. 0 = it was silent later, or an older release wrote this, which did not
- * recognise C nodes.
+ * Builds a member's record from `abilities` stored before this node restarted. 0 = the member later stopped answering,
+ * or the value was stored by an older release that did not recognise C nodes.
  */
 function rememberedMember(abilities: bigint): KnownMember {
   const make = abilities === 0n ? 'unknown' : 'quorate';
@@ -267,7 +267,7 @@ function rememberedMember(abilities: bigint): KnownMember {
 
 function afterAnswer(before: KnownMember, id: NodeId, answer: PeerAnswer): KnownMember {
   const { make, silences } = before;
-  // Another node may have its address. If a member cannot be reached, its entry stays the same.
+  // Keep the record if the member is unreachable, or if another node now answers at its address.
   if (answer.kind === 'unreachable' || (answer.kind === 'quorate' && answer.id !== id)) {
     return before;
   }

@@ -8,13 +8,13 @@ type StartingNode = Pick<NodeContext['options'], 'disk' | 'id' | 'random'>;
 
 const NO_DEBT = { term: 0, lastTerm: 0, lastIndex: 0 } as Debt;
 
-/** The starts of a node on its directory, and what others may know better: a copy cannot tell that it is one. */
+/** This node's start history. A directory cannot tell that it is an old copy, so others' records are checked too. */
 export class OwnStarts {
   readonly #node: StartingNode;
   #history: StartHistory;
-  /** Only a stored start may be told to others, since the next start would otherwise contradict it. */
+  /** Whether this start is on disk. If not, peers must not learn of it, or the next start would contradict them. */
   #isStored: boolean;
-  /** Settles when the last write has ended. On a slow disk the next write could overtake it. */
+  /** Settles when the last write has ended. Writes are chained, or on a slow disk one could overtake another. */
   #written: Promise<boolean> = Promise.resolve(true);
 
   private constructor(node: StartingNode, history: StartHistory, isStored: boolean) {
@@ -24,8 +24,8 @@ export class OwnStarts {
   }
 
   /**
-   * Counts this start. A copy of another member's directory lacks what its new owner had acknowledged and voted, so
-   * that other member counts as having said so. `isAlone` = the directory knows no other voter. Throws DISK_FAILED.
+   * Records this start. A directory copied from another member lacks this node's votes and acknowledgements, so it is
+   * marked as contradicted by that member. `isAlone` = the directory knows no other voter. Throws DISK_FAILED.
    */
   static async begin(node: StartingNode, isAlone: boolean): Promise<OwnStarts> {
     const { disk, id, random } = node;
@@ -45,14 +45,14 @@ export class OwnStarts {
     return new OwnStarts(node, isStored ? history : before, isStored);
   }
 
-  /** The record that others get; undefined = the disk was full. */
+  /** The record of this start that is sent to peers; undefined = it could not be stored because the disk was full. */
   get record(): StartRecord | undefined {
     const { birth, starts, marks } = this.#history;
     const mark = marks.at(-1);
     return this.#isStored && mark !== undefined ? { birth, starts, mark } : undefined;
   }
 
-  /** Id of the member that knows more of this directory than the directory contains; 0 = none. */
+  /** Id of the member whose records show that this directory is out of date; 0 = none. */
   get contradictedBy(): NodeId {
     return this.#history.contradictedBy;
   }
@@ -64,7 +64,7 @@ export class OwnStarts {
   /** Returns why another member's memory contradicts this directory; undefined = it does not (M19). */
   contradiction({ start, acknowledged }: Remembered, lastIndex: LogIndex): string | undefined {
     const { birth, starts, marks, forgiven } = this.#history;
-    // This belongs to another directory of a member with the same id, which says nothing about this one's promises.
+    // The record is of another directory with the same node id, so it says nothing about this directory.
     if (start.birth !== birth) return undefined;
     if (start.starts > starts) {
       return `it was started ${start.starts} times, and this directory knows of ${starts}`;
@@ -79,15 +79,13 @@ export class OwnStarts {
     return undefined;
   }
 
-  /** The doubt is stored, so that the next start does not depend on hearing it again. */
+  /** Stores that a member has shown this directory to be out of date, so that a restart does not forget it. */
   async doubt(contradictedBy: NodeId): Promise<void> {
     this.#history = { ...this.#history, contradictedBy };
     await this.#store(this.#history);
   }
 
-  /**
-   * Continues with a start above all that others remember, so that their memories no longer count. False = disk full.
-   */
+  /** Records a start numbered above all that peers remember, which supersedes their records. False = disk full. */
   async settle(told: readonly Remembered[], debt: Debt): Promise<boolean> {
     const { birth, starts, forgiven } = this.#history;
     const own = told.filter(({ start }) => start.birth === birth);

@@ -19,7 +19,7 @@ import {
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 
-/** A node's answer about itself is small, however many members there are. */
+/** Size limit for an answer. A node's description of itself is small, however many members there are. */
 const ANSWER_BYTES = 1024 * 1024;
 
 /** The node to ask, and the time limits for connecting and for the answer, in ms. */
@@ -38,8 +38,8 @@ export function askedAt({ options, timers }: NodeContext, address: string): Aske
 }
 
 /**
- * Begins the client protocol on a connection, and passes the answers to `read`. Calls `ended` when the connection has
- * ended. It ends too if an answer makes no sense, or `read` throws.
+ * Starts the client protocol on a connection, sends `requests`, and passes the answers to `read`. Calls `ended` when
+ * the connection has closed. A malformed answer, or an exception from `read`, closes the connection.
  */
 export function converse(
   connection: Connection,
@@ -62,8 +62,8 @@ export function converse(
 }
 
 /**
- * Asks on a new connection, which stays open for further use. `read` gets the messages and returns the answer once it
- * is complete; undefined = it was not in time. Rejects if there is no connection, or it ends first.
+ * Sends requests on a new connection, which stays open. `read` gets each message and returns the answer once it is
+ * complete. `answer` is undefined after a timeout. Rejects if the connection fails or closes before the answer.
  */
 export async function askNode<T>(
   { network, clock, address, dialMs, answerMs }: Asked,
@@ -99,7 +99,7 @@ export async function greet(
   asked: Asked,
   question: WhoQuestion,
 ): Promise<{ readonly answer: PeerAnswer; readonly connection: Connection }> {
-  /** What is known if nothing more comes. */
+  /** The result to return if no further message arrives in time. */
   let known: PeerAnswer = { kind: 'silent' };
   const { answer, connection } = await askNode<PeerAnswer>(
     asked,
@@ -122,7 +122,7 @@ export async function greet(
   return { answer: answer ?? known, connection };
 }
 
-/** Never rejects. */
+/** Asks a node who it is, and closes the connection. Never rejects. */
 export async function probePeer(asked: Asked, question: WhoQuestion): Promise<PeerAnswer> {
   try {
     const { answer, connection } = await greet(asked, question);

@@ -5,27 +5,27 @@ import type { DiallingNode } from './dialler.ts';
 import { type Asked, askedAt, askNode } from './probe.ts';
 
 /**
- * Asks the node `whom` for the role of this node in its cluster. 'none' = it has none, another node answers, or one that
- * cannot be the rightful leader; undefined = no answer. Never rejects (M20).
+ * Asks the node `whom` for this node's role in its cluster. 'none' = this node is no member there, a different node
+ * answered, or `whom` cannot be the legitimate leader; undefined = no answer. Never rejects (M20).
  */
 export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'none' | undefined> {
   const { otherMembers, cluster, raft, options } = node;
   const answer = await otherMembers.ask(whom.address);
   if (answer.kind === 'unreachable') return undefined;
-  // C nodes and older releases at least list their members.
+  // C nodes and older releases do not answer Who, but they can list their members.
   if (answer.kind !== 'quorate' || answer.who === undefined) {
     const members = await askMembers(askedAt(node, whom.address));
     // A C node does not send its id. If another node has its address now, only the list of members shows that.
     return isTaken(members, whom) ? 'none' : roleAmong(members, options);
   }
   const { who } = answer;
-  // The intended node was there before.
+  // The address now belongs to a different node, or to a node of another cluster.
   if (answer.id !== whom.id || cluster.differs(who.cluster)) return 'none';
   if (who.configurationIndex < raft.configurations.committedIndex) return 'none';
   return roleAmong(who.configuration.members, options);
 }
 
-/** Returns the members that the node lists; none = it lists none, or did not answer. Never rejects. */
+/** Returns the members that the node lists; empty = it lists none, or did not answer. Never rejects. */
 async function askMembers(asked: Asked): Promise<readonly Member[]> {
   try {
     const request = encodeClientRequest({ type: 'cluster', format: 1n });
@@ -40,7 +40,7 @@ async function askMembers(asked: Asked): Promise<readonly Member[]> {
   }
 }
 
-/** Returns undefined for an empty list: no leader has contacted that node yet. */
+/** Finds the role of `own`. Returns undefined for an empty list: no leader has contacted the list's sender yet. */
 function roleAmong(members: readonly Member[], own: Peer): Role | 'none' | undefined {
   if (members.length === 0) return undefined;
   if (isTaken(members, own)) return 'none';

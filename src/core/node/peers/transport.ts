@@ -23,17 +23,17 @@ const BUFFER_BYTES = 16 * 1024 * 1024;
 const BUFFER_MESSAGES = 4096;
 /** Shorter messages, such as heartbeats and votes, are always sent. A blocked connection is replaced. */
 const SHORT_BYTES = 1024;
-/** A backlog smaller than this is sent sooner than another connection could be opened. */
+/** A smaller backlog is sent faster than a new connection could be opened, so `shed` keeps the connection. */
 const BACKLOG_BYTES = 1024 * 1024;
 /** Number of messages without any sign of life before a connection may count as dead. */
 const SILENT_MESSAGES = 3;
-/** A peer may be slower. So each new connection that is silent again is kept twice as long, up to this factor. */
+/** A silent peer may only be slow, so each replacement connection is kept twice as long, up to this factor. */
 const SILENCE_GROWTH_MAX = 8;
-/** A connection on which a peer is silent for so many election timeouts may be from before a partition. */
+/** A connection is replaced after this many election timeouts of silence, since it may predate a partition. */
 const SILENT_TIMEOUTS = 3;
 /** Maximum number of connections to non-members, whose messages are also answered. */
 const NON_MEMBERS = 16;
-/** Pauses before the leader's address is tried after a broken connection, in ms. Its port closes a little later. */
+/** Pauses before probing the leader after a broken connection, in ms. A dying process closes its port a bit later. */
 const GONE_PAUSES_MS = [5, 45, 150];
 
 export interface SendingNode extends DiallingNode {
@@ -47,7 +47,7 @@ export class Transport {
   readonly #node: SendingNode;
   /** Peers in the order in which they were first needed. */
   readonly peers = new Map<NodeId, Peer>();
-  /** The leader whose address is being tried. */
+  /** The leader that is being probed to see whether its process has ended. */
   #suspect: NodeId | undefined;
 
   constructor(node: SendingNode) {
@@ -83,8 +83,8 @@ export class Transport {
   }
 
   /**
-   * Whether a member may give itself another address than in the list of members, such as another name of its machine:
-   * it was found at its listed address, or is a C node, which does not send its address.
+   * Whether to accept a member that reports an address other than its listed one, such as another host name. True if
+   * the member was reached at its listed address and reported `address` there, or is a C node, which reports none.
    */
   mayBeAt(id: NodeId, address: string): boolean {
     if (!this.#node.isMember(id) || this.peers.get(id)?.connected !== true) return false;
@@ -92,7 +92,7 @@ export class Transport {
     return named === undefined || sameAddress(named, address);
   }
 
-  /** Closes connections to former members. The leader may be missing in a snapshot that it has sent, and stays. */
+  /** Closes connections to former members, except the leader, which a snapshot that it sent may not list yet. */
   configured(): void {
     const { leader } = this.#node;
     for (const [id, peer] of this.peers) {
@@ -133,8 +133,8 @@ export class Transport {
 }
 
 /**
- * Keeps entries of large transactions from members that cannot read them: C nodes and older releases would stop at such
- * an entry, at each start again. Such a member may be added after the transaction was written (M18).
+ * False if the message has part of a multi-entry transaction that its receiver cannot read. C nodes and older releases
+ * would stop at such an entry on every start. They may join after the transaction was written (M18).
  */
 export function isReadable(node: SendingNode, { to, message }: Envelope): boolean {
   if (message.type !== 'append-entries' || message.entries.length === 0) return true;
@@ -145,7 +145,7 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
     ({ type, data }) => type === 'command' && isPartOfTransaction(data),
   );
   if (last < 0) return true;
-  // A member may not have been asked yet if this node has just become leader. It can most likely read them.
+  // No snapshot for a member that a new leader has not asked yet: it can most likely read the entries.
   if (otherMembers.isKnown(to)) snapshots.replaceEntries(logIndex(previousIndex + 1 + last));
   // The core tries again later.
   consensus.step({ kind: 'unreachable', peer: to });
@@ -153,8 +153,8 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
 }
 
 /**
- * Whether the leader's process has ended, so that its followers need not wait for an election timeout. A machine that
- * is slow or cut off does not refuse the connection.
+ * Whether the leader's process has ended, so that its followers need not wait for an election timeout. Only a refused
+ * connection counts: a computer that is slow or partitioned does not refuse connections.
  */
 async function isLeaderGone(node: SendingNode, peer: NodeId): Promise<boolean> {
   const { clock, network } = node.options;
@@ -180,9 +180,9 @@ export class Peer {
   #dialling = false;
   #backoffMs = 0;
   readonly address: string;
-  /** Messages sent since the peer was last heard on any connection. The code that hears it sets this to 0. */
+  /** Messages sent since anything last arrived from the peer, on any connection. `Transport.heard` resets it. */
   unheard = 0;
-  /** Time when the first of them was sent. */
+  /** Time when the first of the `unheard` messages was sent. */
   #unheardSince = 0;
   #silenceGrowth = 1;
   #timer: Timer | undefined;
@@ -217,20 +217,20 @@ export class Peer {
     else this.#connect();
   }
 
-  /** Call this when this node no longer leads. Its votes must not wait behind entries, which are useless now. */
+  /** Drops a large backlog when leadership ends, so that votes do not queue behind entries that are now useless. */
   shed(): void {
     if ((this.#connection?.bufferedBytes ?? 0) >= BACKLOG_BYTES) this.#hangUp();
   }
 
   /**
-   * After a partition, TCP may take minutes to use an old connection again, so a new one is better. But a slow peer
-   * must greet each new connection first, and would never get to the messages if they were given up too soon.
+   * Replaces the connection to a silent peer, since TCP may take minutes to recover after a partition. The wait grows
+   * each time: a slow peer must finish a handshake on each connection, and would otherwise never get to the messages.
    */
   #checkSilence(): void {
     const now = this.#node.options.clock.now();
     const silenceMs = SILENT_TIMEOUTS * this.#node.timers.electionTimeoutMs;
     if (now - this.#unheardSince < silenceMs * this.#silenceGrowth) return;
-    // The message that is being sent counts as the first of the next ones.
+    // Restart the count with the message that is being sent now.
     this.unheard = 1;
     this.#unheardSince = now;
     if (this.#connection === undefined) return;

@@ -13,8 +13,8 @@ interface LeadingNode extends NodeContext {
 }
 
 /**
- * Hands leadership over if a database is UTF-16, which C can write and this SQLite cannot open. A voter that is a C
- * node gets it, if there is one, once in each leadership (S12).
+ * Transfers leadership if a database is UTF-16, which C dqlite can write and this SQLite build cannot open. The target
+ * is a voter that is a C node, if there is one. Tried once per term (S12).
  */
 export class Utf16Handover {
   readonly #node: LeadingNode;
@@ -32,7 +32,7 @@ export class Utf16Handover {
     this.look();
   }
 
-  /** Call this when this node has become leader, or knows more about the others. */
+  /** Transfers leadership if needed. Call this when this node becomes leader, or learns more about the members. */
   look(): void {
     if (this.#unreadable.size === 0) return;
     const { isLeader, epochs, raft, members, databases, otherMembers, options } = this.#node;

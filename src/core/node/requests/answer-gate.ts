@@ -16,25 +16,25 @@ export abstract class GatedRequest {
   /** True if leadership is known to have lasted until after the request's arrival, or if that does not matter. */
   confirmed = false;
   asked = false;
-  /** True if the data that its answers saw will not be published in that form. */
+  /** True if the data that the request's answers saw will not be published as they saw it. */
   isLost = false;
 
   /** Sets `confirmed`, because this node still led after the request had arrived. */
   abstract prove(): void;
-  /** An answer may be sent. `index` is the index that it saw, or its own in the log. */
+  /** Sends an answer. `index` is the log index of the data that the answer saw, or of the request's own write. */
   abstract release(answer: Answer, index: LogIndex): void;
-  /** The answers need a proof that leadership lasted until after the arrival. Ask for it, then call `Gate.confirm`. */
+  /** Must confirm that this node still led after the request arrived, and then call `Gate.confirm`. */
   abstract wantsConfirmation(): void;
   /**
-   * All answers have arrived, but their version was not committed in time. No other call follows. `written`: the
-   * outcome of the last answer that wrote; undefined = none did, and the request may be repeated.
+   * Final call: all answers have arrived, but the version that they saw was not committed in time. `written` is the
+   * outcome of the last answer that wrote; undefined = none wrote, and the request may be retried.
    */
   abstract lost(answers: readonly Answer[], written: Loss | undefined): void;
 }
 
 /**
- * The output gate (M5). An answer is sent, in its order, when the version that it saw is published, and leadership is
- * known to have lasted until after its request's arrival. Pure: the state depends only on the calls.
+ * The output gate (M5). Holds each answer until the version that it saw is published and this node is known to have led
+ * after the request arrived. A request's answers stay in order. Pure: the state depends only on the calls.
  */
 export class Gate {
   readonly #seals: SealTracker;
@@ -42,7 +42,7 @@ export class Gate {
   readonly #onFull: (full: boolean) => void;
   /** Requests whose next answer waits for a seal of the current epoch, by database and sequence. */
   readonly #waiting = new Map<string, IdTable<GatedRequest[]>>();
-  /** Requests whose next answer is published and waits for confirmation. */
+  /** Requests whose next answer saw published data, and only waits for leadership to be confirmed. */
   readonly #unconfirmed = new Set<GatedRequest>();
   /** Size of all held answers. Only this class changes it. */
   bytes = 0;
@@ -75,7 +75,7 @@ export class Gate {
     this.#advance(held);
   }
 
-  /** Entries of this leadership up to `index` are committed, and with that this seal is published. */
+  /** Called when this leader's entries up to `index` are committed. `seal` is the seal that this publishes, if any. */
   committed(index: LogIndex, seal?: Pick<LiveSeal, 'database' | 'sequence'>): void {
     assert(index >= this.#committed, 'the commit index went back');
     this.#committed = index;
@@ -88,7 +88,7 @@ export class Gate {
     for (const held of waiting) this.#advance(held);
   }
 
-  /** The epoch is over (call this after `SealTracker.end`). All waiting answers are lost or decided. */
+  /** Ends the epoch, so that every waiting answer is either decided or lost. Call this after `SealTracker.end`. */
   endEpoch(): void {
     const waiting = [...this.#waiting.values()].flatMap((table) => table.values().flat());
     this.#waiting.clear();
@@ -102,7 +102,7 @@ export class Gate {
     }
   }
 
-  /** The request's owner no longer needs it, so its answers are dropped. */
+  /** Drops the answers of a request whose caller no longer needs them. */
   forget(held: GatedRequest): void {
     this.#unconfirmed.delete(held);
     for (const answer of held.answers.splice(0)) this.#charge(answer, -1);
@@ -151,7 +151,7 @@ export class Gate {
     else waiting.push(held);
   }
 
-  /** Decides after the last answer has arrived. The machine answers every request, even after the end of an epoch. */
+  /** Reports a lost request once its last answer is here. The SQL thread always answers, even after an epoch ends. */
   #lose(held: GatedRequest): void {
     if (held.answers.at(-1)?.end === undefined) return;
     const answers = held.answers.slice();

@@ -44,7 +44,7 @@ export const SESSION_ENDED = failure(
   REPEATABLE,
 );
 
-/** Nothing was executed, because the transaction of this request has ended. Its outcome is not told here. */
+/** Nothing was executed, because the request's transaction has ended. This does not say whether it committed. */
 export const NO_TRANSACTION = failure(
   'TX_CLOSED',
   'the transaction that this statement belongs to has ended: it was not executed',
@@ -55,7 +55,7 @@ export const INTERRUPTED = failure('SQLITE_INTERRUPT', 'interrupted', {
   extendedCode: 'SQLITE_INTERRUPT',
 });
 
-/** Repeatable, since nothing of the write is in effect (S10). */
+/** Safe to retry, since the write had no effect (S10). */
 export const DISK_FULL = failure(
   'DISK_FULL',
   'the disk of the leader is full: free space there, or enlarge its volume',
@@ -90,8 +90,8 @@ export function sessionAhead(seen: LogIndex, committed: LogIndex): RequestFailur
 }
 
 /**
- * Failure of a script whose first `committed` statements are committed (S4). Clients repeat a request by themselves
- * after a loss of leadership (S3), but must not repeat this one, so its failure must not look like that.
+ * Adapts the failure of a script whose first `committed` statements are committed (S4). Clients retry automatically
+ * after a loss of leadership (S3) but must not retry this script, so the failure must not look like such a loss.
  */
 export function afterCommit(failed: RequestFailure, committed: number): RequestFailure {
   const { rawCode, code } = failed;
@@ -102,15 +102,15 @@ export function afterCommit(failed: RequestFailure, committed: number): RequestF
   return { ...failed, retryable: false, outcome };
 }
 
-/** Codes of dqlite's protocol (client-protocol.md §10). */
+/** The dqlite error codes for "not leader" and "leadership lost" (client-protocol.md §10). */
 const LOSS_OF_LEADERSHIP: ReadonlySet<number> = new Set([10250, 10506]);
 
-/** After these failures the client asks the leader. */
+/** Failures that include the leader's address, because the client turns to the leader next. */
 export const GOES_TO_LEADER: ReadonlySet<string> = new Set([
   'NOT_LEADER',
   'LEADERSHIP_LOST',
   'OUTCOME_UNKNOWN',
 ]);
 
-/** Failures that concern the transaction before the request, and not the request itself. */
+/** Failures that report an earlier end of the transaction, rather than a problem with the request itself. */
 export const OF_TRANSACTION: ReadonlySet<string> = new Set(['TX_ABORTED', 'TX_CLOSED']);

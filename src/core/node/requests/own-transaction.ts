@@ -15,7 +15,7 @@ import type { ShortReads } from './short-reads.ts';
 const READING: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
 const WRITING: SessionState = { ...READING, transaction: 'write' };
 
-/** An answer, or what the request needs first (`ForkAnswer`), or how it ends the transaction. 'lost' = that is gone. */
+/** An answer, a step needed first (see `ForkAnswer`), or the transaction's end. 'lost' = the transaction is gone. */
 type OwnAnswer =
   | { readonly rows: readonly Uint8Array[]; readonly end: RequestEnd }
   | 'move'
@@ -25,15 +25,15 @@ type OwnAnswer =
   | 'lost';
 
 /**
- * The open transaction of a session on the consensus thread, since a hop to the SQL thread costs more than most
- * statements. It takes its version with its first statement.
+ * A session's open transaction that runs on the consensus thread, since a hop to the SQL thread costs more than most
+ * statements. The transaction's first statement fixes the database version that it sees.
  */
 export class OwnTransaction {
   readonly #forks: Pick<Forks, 'read' | 'write'>;
   readonly #shortReads: ShortReads;
   readonly #epoch: number;
   fork: Fork | undefined;
-  /** Version that its answers have seen. */
+  /** The database version that the transaction's answers have seen. */
   observed: Observed | undefined;
 
   /** `epoch` is the one in which the transaction begins. */

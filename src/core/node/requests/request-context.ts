@@ -8,7 +8,7 @@ import type { Gate } from './answer-gate.ts';
 import type { SealTracker } from './seal-tracker.ts';
 import { Gathering, ShortReads } from './short-reads.ts';
 
-/** A thread that runs SQL: the one of the state machine, or a reader. */
+/** A thread that runs SQL: the state machine's thread, or a reader thread. */
 export interface SqlThread {
   readonly port: Pick<Port<SessionMessage, unknown>, 'post'>;
   readonly isReader: boolean;
@@ -41,7 +41,6 @@ export interface StartedRequest extends RunningRequest {
   abandon(): void;
 }
 
-/** What the requests of a node share. */
 export class RequestContext {
   readonly clock: Clock;
   readonly node: RequestNode;
@@ -74,7 +73,7 @@ export class RequestContext {
     return () => this.deadlines.remove(limit);
   }
 
-  /** The least busy reader. Of several the first one, so that no more threads are started than needed. */
+  /** Returns the least busy reader. The first wins a tie, so that no more threads are started than needed. */
   nextReader(): SqlThread {
     let best = this.#readers[0];
     for (const reader of this.#readers) if (reader.load < best.load) best = reader;

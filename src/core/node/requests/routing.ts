@@ -40,7 +40,7 @@ export type Route =
 const NOT_LEADER: Route = { place: 'refused', code: 'NOT_LEADER' };
 const REDIRECTED: Route = { place: 'refused', code: 'REDIRECTED' };
 
-/** The SQL text gives only a hint: a thread that cannot run the request answers `redirect`. */
+/** Chooses the thread for a request. The SQL text is only a hint: a thread that cannot run it answers `redirect`. */
 export function route({ request, session, leader, redirectedBy, reached }: RouteQuestion): Route {
   const { work, consistency } = request;
   const { transaction, aborted, ownConnection } = session?.state ?? FRESH;
@@ -62,7 +62,7 @@ export function route({ request, session, leader, redirectedBy, reached }: Route
   }
   if (place === 'reader') return { place, condition: readCondition(consistency, leader) };
   if (!leader) return NOT_LEADER;
-  // A leader that is cut off may lack what a session has written under the next one (M6).
+  // A partitioned leader may lack what the session wrote under a newer leader, so `session` needs `reached` (M6).
   const confirmed = consistency === 'local' || (consistency === 'session' && reached);
   return { place, confirmed };
 }
@@ -74,7 +74,7 @@ function readCondition(consistency: NodeRequest['consistency'], leader: boolean)
   return consistency === 'lease' ? 'lease' : 'read-round';
 }
 
-/** The threads guess from the text in the same way, and redirect statements that turn out to be different. */
+/** Guesses the thread from the SQL text, as the threads do too. They redirect a statement if the guess was wrong. */
 function firstPlace(work: NodeRequest['work'], leader: boolean): Place {
   switch (work.action) {
     case 'changes':

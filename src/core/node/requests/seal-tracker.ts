@@ -13,7 +13,7 @@ const REMEMBERED = 4096;
 /** Number of ended epochs that are remembered, since their answers may still be on the way from the SQL thread. */
 const EPOCHS = 4;
 
-/** Outcome after the end of the epoch. An appended entry may still be committed later. */
+/** Outcome of a write after its epoch has ended. 'undecided' = its entry was appended and may still be committed. */
 export type Loss = Fate | { readonly state: 'undecided'; readonly query: OutcomeQuery };
 
 /** What is known about the version that an answer saw. */
@@ -27,7 +27,7 @@ export interface LiveSeal {
   readonly sequence: number;
   readonly index: LogIndex;
   readonly term: Term;
-  /** False for an entry of a large seal before the last, which alone decides the outcome. */
+  /** False for all but the last entry of a multi-entry seal. Only the last entry decides the outcome. */
   readonly isLast: boolean;
 }
 
@@ -48,7 +48,7 @@ interface Epoch {
   readonly databases: Map<string, DatabaseSeals>;
 }
 
-/** Records which seals of which leadership were appended, published or dropped (M2). */
+/** Records which seals (batches of page changes) of each epoch were appended, published or dropped (M2). */
 export class SealTracker {
   readonly #outcomes: OutcomeTracker;
   readonly #epochs = new Map<number, Epoch>();
@@ -89,7 +89,7 @@ export class SealTracker {
     seals.indexes.push(index);
   }
 
-  /** Returns the live seal that is published with the entry at `index`, its last one. */
+  /** Returns this epoch's seal at the committed `index`, if any. Only a seal's last entry marks it as published. */
   commit(index: LogIndex, term: Term): LiveSeal | undefined {
     const seal = this.#live.get(index);
     if (seal === undefined) return undefined;
@@ -109,7 +109,7 @@ export class SealTracker {
     return seal;
   }
 
-  /** The epoch is over. Each unpublished seal becomes a question to the tracker of outcomes. */
+  /** Ends the epoch, and asks the `OutcomeTracker` to find the outcome of each unpublished seal. */
   end(): void {
     const current = this.#current;
     if (current === undefined) return;
@@ -131,8 +131,8 @@ export class SealTracker {
     if (sequence === 0) return { state: 'published', index: epoch.baseIndex };
     const seals = epoch.databases.get(database);
     if (seals !== undefined && sequence <= seals.published) {
-      // A forgotten index is replaced by the oldest known one. That is later, so a session may wait too long, but never
-      // too short.
+      // If the seal's index is no longer remembered, use the oldest known one. That index is higher, so a session may
+      // wait longer than needed, but never too little.
       return { state: 'published', index: seals.indexes[Math.max(0, sequence - seals.first)] };
     }
     if (epoch === this.#current) return PENDING;

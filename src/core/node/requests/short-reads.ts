@@ -4,17 +4,17 @@ import type { ShortAnswer, ShortReader, ShortWork } from '../../machine/index.ts
 import type { NodeRequest } from '../contract.ts';
 
 const TEXT_MAX = 4 * 1024;
-/** Longest value, in bytes or characters, that the thread of consensus copies into SQLite. */
+/** Longest value, in bytes or characters, that the consensus thread copies into SQLite. */
 const VALUE_MAX = 16 * 1024;
 
-/** After a read without company, so many reads run at once. The next one waits again, to see whether others come. */
+/** After a batch of just one read, this many reads run without waiting. The next one tries batching again. */
 const ALONE = 16;
 
-/** Answers short reads on the thread of consensus, since two messages between threads would cost more. */
+/** Answers short reads on the consensus thread, since a round trip to another thread would cost more. */
 export class ShortReads {
-  /** Gives up reads that take longer than expected. */
+  /** Runs the reads, and aborts those that take longer than expected. */
   readonly #reader: Pick<ShortReader, 'answer' | 'mayBegin'> | undefined;
-  /** Statements that the reader has recently given up. */
+  /** Statements that `#reader` recently aborted as too slow. */
   readonly #long = new SlowStatements();
 
   constructor(reader: Pick<ShortReader, 'answer' | 'mayBegin'> | undefined) {
@@ -48,8 +48,8 @@ export class ShortReads {
 }
 
 /**
- * Runs short reads that arrive together one after another: each then costs half as much as between events of sockets.
- * Reads of the next turn of the event loop join them.
+ * Batches short reads that arrive together. Run back to back, each costs half as much as between socket events. Reads
+ * from the next turn of the event loop join the batch.
  */
 export class Gathering {
   readonly #clock: Pick<Clock, 'after'>;

@@ -25,7 +25,7 @@ export function hasEffect({ end }: Answer): boolean {
   return results.some(({ columns, rowsAffected }) => columns.length === 0 || rowsAffected > 0);
 }
 
-/** Tells a client that runs its transaction itself which version was lent to it, and by whom. */
+/** Adds a row that tells a client running its own transaction which version it was lent, and by which leader. */
 export function withRow(answer: Answer, lent: LentVersion, { term, voters }: Lender): Answer {
   const told = { ...lent, term, voters: voters.map(String) };
   return { ...answer, rows: [jsonRow('extension', told)] };
@@ -37,7 +37,7 @@ export function textOf(work: NodeRequest['work']): string | undefined {
   return work.action === 'statement' || work.action === 'script' ? work.sql : undefined;
 }
 
-/** Counts how a request ended; `result` undefined = nobody waits for it any more. `ranMs`: since a thread got it. */
+/** Records a request's metrics. `result` undefined = the caller is gone. `ranMs` = time since a thread got it. */
 export function record(
   recorder: RequestRecorder,
   { database, work, consistency, minimumIndex }: NodeRequest,
@@ -45,7 +45,7 @@ export function record(
   wrote: boolean,
   { tookMs, ranMs }: { readonly tookMs: number; readonly ranMs: number },
 ): void {
-  // The time spent waiting for news says nothing about the speed of reads.
+  // Skip the latency of reads that deliberately wait for a future entry: it says nothing about read speed.
   const hasAwaitedNews = consistency === 'local' && minimumIndex > 0;
   if (result?.kind === 'failed') recorder.failed(result.failure.code);
   else if (hasAwaitedNews) return;

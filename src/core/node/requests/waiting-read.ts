@@ -5,14 +5,14 @@ import type { RequestContext, RequestNode } from './request-context.ts';
 import type { ReadCondition } from './routing.ts';
 
 /**
- * Time after which a read that waits for its session's index asks the leader whether that exists, in ms. It doubles
- * each time. The question also makes the leader tell everybody its commit index, and sooner from then on.
+ * Delay before a read that waits for its session's index asks the leader whether that index exists, in ms. Doubles on
+ * each retry. Asking also makes the leader broadcast its commit index at once, and sooner from then on.
  */
 const DOUBT_MS = 5;
-/** A replica that has lacked an entry for so long, in ms, may be removed or cut off. Another node can answer then. */
+/** After this many ms without the entry, a read fails so it can go elsewhere: the replica may be removed or cut off. */
 const BEHIND_MS = 1_000;
 
-/** A client that waits for news gets an answer after this time anyway, in ms, so it notices an isolated node. */
+/** A read waiting for a future entry is answered anyway after this many ms, so its client notices an isolated node. */
 const NEWS_MS = 5_000;
 
 /** A read that has no thread yet. */
@@ -27,7 +27,7 @@ export interface WaitingRead {
   cancelWait: (() => void) | undefined;
   /** Calls `then` with the commit index after a proof that this node still leads. Without proof the read fails. */
   confirm(then: (index: LogIndex) => void): void;
-  /** Runs the read once this copy has applied the log up to `index`. */
+  /** Runs the read once this replica has applied the log up to `index`. */
   whenApplied(index: LogIndex): void;
   goOn(): void;
   fail(reason: RequestFailure): void;
@@ -91,8 +91,8 @@ function awaitRound({ epochs, raft }: RequestNode, read: WaitingRead): void {
 }
 
 /**
- * Asks the leader whether the index that the session has seen exists. The session may come from another cluster with
- * the same addresses, or have seen writes that a recovery has lost. The read would wait forever (S15).
+ * After a delay, asks the leader whether the session's index exists. The session may come from another cluster with the
+ * same addresses, or have seen writes lost in a recovery. Without this check the read would wait forever (S15).
  */
 function doubtLater(context: RequestContext, read: WaitingRead, delayMs: number = DOUBT_MS): void {
   const { node, clock } = context;
@@ -119,12 +119,12 @@ function doubtLater(context: RequestContext, read: WaitingRead, delayMs: number 
   };
 }
 
-/** Lets a read go on when this copy has applied an entry that need not exist yet. */
+/** Long poll: runs the read once this replica has applied `minimumIndex`, which may not exist yet, or on timeout. */
 function awaitNews(context: RequestContext, read: WaitingRead): void {
   const { applied } = context.node.replica;
   const goOn = (): void => {
     read.cancelWait?.();
-    // The client learns how far this node is.
+    // The answer then tells the client this node's applied index.
     read.whenApplied(applied.index);
   };
   const cancelLimit = context.at(context.clock.now() + NEWS_MS, goOn);
@@ -138,8 +138,8 @@ function awaitNews(context: RequestContext, read: WaitingRead): void {
 }
 
 /**
- * Runs a read if this replica is not older than it allows. Otherwise, the index is asked for first: a leader learns its
- * age by confirming its leadership, other nodes by asking the leader.
+ * Runs a read if this replica is within the read's staleness limits. If the replica seems too old, first gets a read
+ * index: a leader by confirming its leadership, other nodes by asking the leader.
  */
 function checkStaleness({ options, reads, replica }: RequestNode, read: WaitingRead): void {
   const { maxStalenessMs = Infinity, maxStalenessEntries = Infinity } = read.request;
@@ -161,7 +161,7 @@ function checkStaleness({ options, reads, replica }: RequestNode, read: WaitingR
       return;
     }
     replica.proven(index, askedAt);
-    // This index is newer than any limit, however long the answer took.
+    // The index was obtained after the read arrived, so it meets any age limit, however long the answer took.
     if (read.isWaiting) read.cancelWait = replica.applied.when(index, () => decide(false));
   });
 }

@@ -3,7 +3,7 @@ import { isFull } from '../../log/index.ts';
 import type { Cut } from '../machine-calls.ts';
 import { CutTask, pause, reportFailure } from './cut-task.ts';
 
-/** A checkpoint without space has used that of the log. The next one waits for so many times as much log. */
+/** After a full disk, the next checkpoint waits this many intervals, since an attempt takes space from the log. */
 const FULL_FACTOR = 64;
 
 const FAILED = 'the page file could not be brought up to date';
@@ -13,12 +13,12 @@ export class Checkpointer extends CutTask {
   /** Value of `appliedBytes` when the last checkpoint began. The distance to the next one counts from there. */
   #last = 0;
 
-  /** Call this when all data has been replaced. Without a checkpoint the next start would do the same work again. */
+  /** Makes a checkpoint due. Call this after all data was replaced, or the next start would repeat that work. */
   hurry(): void {
     this.#last = Math.min(this.#last, this.appliedBytes - this.#dueBytes);
   }
 
-  /** A checkpoint of large databases is large itself, so there is as much log between two of them. */
+  /** Log bytes between checkpoints. At least the size of the page tables, which each checkpoint has to write. */
   get #dueBytes(): number {
     return Math.max(this.thresholds.checkpointBytes, this.node.log.pages.tableBytes);
   }
@@ -42,7 +42,7 @@ export class Checkpointer extends CutTask {
     try {
       cut = await this.cut();
       stored = await this.#store(cut);
-      // With this, the next entry makes another checkpoint due, from which a start can continue.
+      // A restart cannot use this checkpoint, so make another one due with the next entry.
       if (log.pages.isUnnamed) this.#last += 1 - this.#dueBytes;
     } catch (error) {
       if (isFull(error)) this.#last += FULL_FACTOR * this.thresholds.checkpointBytes;
@@ -59,7 +59,7 @@ export class Checkpointer extends CutTask {
     const names = databases.map(({ name }) => name);
     const { committed } = log;
     const state = raft.stateAt(index);
-    // The cut may be missing if the work was given up.
+    // The pinned state may be missing if the checkpoint was cancelled.
     if (this.isCancelled) return undefined;
     const stored: StoredPages[] = [];
     await log.pages.begin(retainedPlaces);
@@ -76,7 +76,7 @@ export class Checkpointer extends CutTask {
     for await (const moved of log.pages.move(names)) {
       stored.push(moved);
       if (this.isCancelled) return undefined;
-      // Writers wait for the memory that the end of the checkpoint frees. The next one moves the other pages.
+      // Stop early: writers wait for the memory that finishing frees. The next checkpoint moves the remaining pages.
       if (replica.applyQueue.isMemoryFull) break;
       await pause(clock, clock.now() - beganAt);
       beganAt = clock.now();
@@ -85,14 +85,14 @@ export class Checkpointer extends CutTask {
     if (this.isCancelled) return undefined;
     const stands = committed !== undefined && this.#stands(committed.index, index);
     if (stands && state !== undefined) await log.finishCheckpoint(state, committed, names);
-    // This frees memory in any case.
+    // Even if a restart cannot use this checkpoint, keeping its pages on disk frees memory.
     else await log.pages.keep(names);
     return stored;
   }
 
   /**
-   * Whether a start may rely on the state at `index`, with an entry that was committed by then. A member that catches
-   * up cannot be sure of commits yet (M1), or its disk lacks them. A log after a snapshot has no such entry at first.
+   * Whether a restart may rely on the state at `index`. That needs a `committed` entry at or after it on disk. A member
+   * catching up cannot trust commits yet (M1) or has not stored them, and a log just after a snapshot has none.
    */
   #stands(committed: number, index: LogIndex): boolean {
     const { log, raft } = this.node;

@@ -9,7 +9,7 @@ const REST_MS_MAX = 20;
 
 export interface CuttingNode extends NodeContext {
   readonly replica: Replica;
-  /** The cluster's name must be stored before a start no longer reads its entry. */
+  /** The cluster's name must be stored in its file before a restart can skip the log entry that contains it. */
   readonly cluster: ClusterName;
 }
 
@@ -20,7 +20,7 @@ export abstract class CutTask {
   protected running: Promise<void> | undefined;
   /** No work starts while this is true. */
   isCancelled = false;
-  /** The requested cut. Its answer may have to wait for the end of a large transaction. */
+  /** Id of the pending request to pin the databases. Its answer may have to wait for a large transaction to end. */
   protected asked: number | undefined;
 
   constructor(node: CuttingNode) {
@@ -41,23 +41,23 @@ export abstract class CutTask {
     }
   }
 
-  /** Gives up the present work. */
+  /** Cancels the running task and waits for it to end. */
   async cancel(): Promise<void> {
     this.isCancelled = true;
-    // While no entries are applied, the transaction for which the cut waits does not end.
+    // Withdraw the request: it may be waiting for a transaction that cannot end while applying is paused.
     if (this.asked !== undefined) this.node.calls.releaseCut(this.asked);
     await this.running;
   }
 }
 
-/** Logs that background work has failed, or stops the node if its disk has. */
+/** Logs a failure of background work, or stops the node if the disk has failed. */
 export function reportFailure(node: NodeContext, what: string, error: unknown): void {
   if (node.stopping) return;
   if (error instanceof QuorateError && error.code === 'DISK_FAILED') node.fatal(error);
   else node.notice.say(what, { reason: error instanceof Error ? error.message : String(error) });
 }
 
-/** Pauses for as long as a part of a long task took, but at most 20 ms, in which threads and disk are free. */
+/** Pauses as long as the last step of a task took, at most 20 ms, to leave threads and disk to other work. */
 export function pause(clock: Clock, tookMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(Math.min(tookMs, REST_MS_MAX), resolve));
 }

@@ -14,7 +14,7 @@ import type { MachineCalls } from '../machine-calls.ts';
 /** Maximum length of content waiting for the SQL thread. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
 
-/** Builds the state of a snapshot in the machine while the log reads and checks it. Nothing counts before `finish`. */
+/** Loads a snapshot into the state machine while it is being read and checked. Takes effect only with `finish`. */
 export class SnapshotRestore implements SnapshotSink {
   readonly #calls: MachineCalls;
   readonly #task: string;
@@ -63,7 +63,7 @@ export class SnapshotRestore implements SnapshotSink {
     await this.#makeRoom(this.#id);
   }
 
-  /** Waits until the machine has the content, and moves pages without room in its memory into the page file. */
+  /** Waits until the SQL thread has the content so far, and moves pages that do not fit in memory to the page file. */
   async #makeRoom(id: number): Promise<void> {
     let surplus: readonly ChangedPages[] = [];
     for (;;) {
@@ -95,7 +95,7 @@ export class SnapshotRestore implements SnapshotSink {
     if (error !== undefined) throw new QuorateError('RESTORE_FAILED', error);
   }
 
-  /** `sound` = the content that arrived last is that of the snapshot to start from. Throws RESTORE_FAILED. */
+  /** Adopts the content that arrived last if `sound`, and discards it otherwise. Throws RESTORE_FAILED. */
   async finish(sound: boolean): Promise<void> {
     try {
       assert(this.#id !== undefined || !sound, 'a snapshot of which nothing came');

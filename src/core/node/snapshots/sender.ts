@@ -15,7 +15,7 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
   const isC = otherMembers.isC(to);
   const info = log.snapshot;
   if (info === undefined) throw new QuorateError('SNAPSHOT_NOT_FOUND', 'there is no snapshot');
-  // The memory of sent chunks. With new memory for each, V8 would collect garbage several times a second.
+  // Buffers of sent chunks are reused. Allocating one per chunk would make V8 collect garbage several times a second.
   const free: ArrayBuffer[] = [];
   const content = await log.readSnapshot(info, (bytes) => {
     const index = free.findIndex(({ byteLength }) => byteLength >= bytes);
@@ -64,7 +64,7 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
   }
 }
 
-/** An old member would refuse a large database only after it had received all of it, again and again. */
+/** Throws if a database is too large for an older member, which would receive it whole and refuse it, repeatedly. */
 async function refuseLarge({ calls }: SendingNode): Promise<void> {
   const { databases } = await calls.statistics();
   const large = databases.find(({ pages }) => pages > LIMITS.smallDatabasePages);
@@ -75,7 +75,7 @@ async function refuseLarge({ calls }: SendingNode): Promise<void> {
   );
 }
 
-/** C nodes after 1.18.6 refuse a snapshot for its size, which shows only in that they close the connection. */
+/** Explains a closed connection: C nodes after 1.18.6 refuse an oversized snapshot by just disconnecting. */
 function blameSize(closed: Error, contentBytes: number): Error {
   if (contentBytes <= LIMITS.raftPayloadBytes) return closed;
   return new QuorateError(
@@ -86,8 +86,8 @@ function blameSize(closed: Error, contentBytes: number): Error {
 }
 
 /**
- * Returns a function that resolves when the operating system has everything that was written. Once the connection is
- * closed, it throws the error that `explain` makes of the reason.
+ * Returns a function that resolves once all written data has been handed to the operating system. If the connection has
+ * closed, that function throws `explain(reason)`.
  */
 function watchOutput(
   connection: Connection,

@@ -45,20 +45,20 @@ export class Snapshots {
     this.#checkpointer.check();
   }
 
-  /** Call this when the machine has a new state: at the start, or from the leader. `bytes`: size of the databases. */
+  /** Call this when the state was loaded, at startup or from the leader. `bytes` is the size of the databases. */
   restored(bytes: number, logBytes: number): void {
     if (this.#node.log.pages.isUnnamed) this.#checkpointer.hurry();
     this.#taker.restored(bytes, logBytes);
   }
 
-  /** The disk is full: frees the space that a snapshot can free. */
+  /** Called when the disk is full. Frees space by compacting the log with a snapshot. */
   relieve(): void {
     this.#taker.relieve();
   }
 
   /**
-   * A follower cannot read the entries up to `index`. The log then begins after a snapshot that covers them, which the
-   * core sends. If there is none, it is taken first, and the core asks again.
+   * Makes Raft send a snapshot to a follower that cannot read the entries up to `index`, by dropping the log before a
+   * snapshot that covers them. If no snapshot does, one is taken first, and Raft's next attempt calls this again.
    */
   replaceEntries(index: LogIndex): void {
     const { log, consensus } = this.#node;
@@ -67,7 +67,7 @@ export class Snapshots {
     else consensus.step({ kind: 'snapshot-taken', snapshot, trailing: 0 });
   }
 
-  /** Never rejects. */
+  /** Sends the newest snapshot to a follower and reports the result to the Raft core. Never rejects. */
   async send(to: NodeId, address: string): Promise<void> {
     if (this.#sending.has(to)) return;
     this.#sending.add(to);
@@ -77,7 +77,7 @@ export class Snapshots {
       ok = true;
     } catch (error) {
       reportFailure(this.#node, `a snapshot could not be sent to ${address}`, error);
-      // A start from the page file has not read this snapshot. The next attempt needs a new one.
+      // Damage can go unnoticed when a node starts from the page file. Take a new snapshot for the next attempt.
       if (error instanceof QuorateError && error.code === 'LOG_DAMAGED') this.#taker.hurry();
     }
     this.#sending.delete(to);
@@ -85,8 +85,8 @@ export class Snapshots {
   }
 
   /**
-   * Receives a snapshot from the leader, at once to disk and into stores beside the present ones. The machine checks the
-   * content before it becomes durable, and changes to it only afterwards (S14).
+   * Receives a snapshot from the leader, writing it both to disk and to new page stores beside the current ones. The
+   * state machine checks the content before it becomes durable, and switches to it only afterwards (S14).
    */
   install(info: SnapshotInfo, contentBytes: number): void {
     const { readable, writable } = new TransformStream<Content, Content>();
@@ -174,14 +174,14 @@ export class Snapshots {
     this.#node.consensus.step({ kind: 'install-finished', ok });
   }
 
-  /** Returns the receiver for the payload of the newest offer; undefined = it is not wanted. */
+  /** Returns the receiver for the snapshot that was just offered; undefined = Raft does not want that snapshot. */
   takeReceiver(): SnapshotReceiver | undefined {
     const receiver = this.#receiver;
     this.#receiver = undefined;
     return receiver;
   }
 
-  /** Gives up the snapshot and the checkpoint that are being written. */
+  /** Cancels any snapshot or checkpoint that is being written. */
   async cancel(): Promise<void> {
     await Promise.all([this.#taker.cancel(), this.#checkpointer.cancel()]);
   }

@@ -8,7 +8,7 @@ import type { SnapshotInfo } from '../../raft/index.ts';
 import type { Cut } from '../machine-calls.ts';
 import { CutTask, pause, reportFailure } from './cut-task.ts';
 
-/** Minimum pause after a snapshot that found no space, and the factor by which it exceeds that snapshot's duration. */
+/** After a snapshot fails on a full disk, wait `RETRY_FACTOR` times as long as it took, and at least `RETRY_MS`. */
 const RETRY_MS = 1_000;
 const RETRY_FACTOR = 10;
 
@@ -19,7 +19,7 @@ export class SnapshotTaker extends CutTask {
   /** Entries up to this index, and their part of `appliedBytes`, do not count towards the next snapshot. */
   #sinceIndex = 0;
   #sinceBytes = 0;
-  /** True while the log gives up superfluous files. */
+  /** True while the log deletes unneeded files to free disk space. */
   #relieving = false;
   /** Time of the next attempt after a snapshot found no space. */
   #retryAt = 0;
@@ -52,19 +52,19 @@ export class SnapshotTaker extends CutTask {
     this.#sinceBytes = bytes;
   }
 
-  /** Takes a snapshot even if it is not time. */
+  /** Takes a snapshot even if none is due. */
   hurry(): void {
     if (this.running !== undefined || this.isCancelled) return;
     if (this.node.options.clock.now() >= this.#retryAt) this.#start();
   }
 
   /**
-   * Frees space when the log cannot store anything, with a snapshot before its time. If there is nothing new for one,
-   * the files that the present one has replaced are removed (S10).
+   * Frees space on a full disk by taking a snapshot early. If nothing has changed since the last snapshot, removes the
+   * files that it has replaced instead (S10).
    */
   relieve(): void {
     if (this.isCancelled || this.#relieving) return;
-    // Work that waits for the disk to store something would wait forever.
+    // A snapshot that waits for entries to be stored would wait forever on a full disk, so delete files instead.
     const waits = this.#wake !== undefined || this.asked !== undefined;
     if (waits || this.node.options.clock.now() < this.#retryAt) this.#giveUp();
     else if (this.running === undefined) this.#start(true);
@@ -141,7 +141,7 @@ export class SnapshotTaker extends CutTask {
     }
   }
 
-  /** The leader may have applied entries that its own disk has not stored yet, or never will. */
+  /** Waits until `index` is on disk. A leader may apply entries that its own disk has not stored yet, or never will. */
   async #durable(index: LogIndex): Promise<void> {
     while (!this.isCancelled && this.node.raft.durability.stored < index) {
       await new Promise<void>((resolve) => {
@@ -177,8 +177,8 @@ export class SnapshotTaker extends CutTask {
           await writer.write(images);
           work.advance(images.length);
         }
-        // The snapshot pauses unless writers are faster than it: their changes stay in the log and in memory until it
-        // is done.
+        // Pause between pieces, unless writers are outrunning the snapshot: their changes pile up in the log and in
+        // memory until it is done.
         if (this.#logBytes < outrunBytes) await pause(clock, clock.now() - beganAt);
       }
       await cluster.store();
@@ -192,7 +192,7 @@ export class SnapshotTaker extends CutTask {
     await writer.finish();
   }
 
-  /** Returns how many entries are kept before a snapshot at `index`, judged by the average length of the last ones. */
+  /** Returns how many entries to keep before a snapshot at `index`, estimated from the average size of recent ones. */
   #trailing(index: LogIndex): number {
     const { trailing, trailingBytes } = this.thresholds;
     const averageBytes = Math.max(1, this.#logBytes / Math.max(1, index - this.#sinceIndex));
