@@ -80,7 +80,7 @@ async function runBackup(input: CommandInput): Promise<number> {
   }
 }
 
-/** A second backup within a second gets a number. */
+/** Returns an unused backup path with the time in its name. A second backup in the same second gets a number. */
 function newFile(directory: string, database: string): string {
   const first = join(directory, backupFileName(database, Date.now()));
   let file = first;

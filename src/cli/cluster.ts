@@ -7,7 +7,7 @@ import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts'
 import { printResult, reasonOf } from './output.ts';
 import { waitingFor } from './patience.ts';
 
-/** Deadline for reading. Changes may take longer, since a new voter must first get all data. */
+/** Timeout for read-only requests. Membership changes may take longer: a new voter must first get all data. */
 const LOOK = { timeoutMs: 10_000 };
 
 /** Runs an action. Returns a sentence to print; or the exit code, if the action has printed its result. */
@@ -17,7 +17,7 @@ type Action = (
   input: CommandInput,
 ) => Promise<string | number>;
 
-/** The actions, and the number of words that each takes. */
+/** The actions of `quorate cluster`, each with its maximum number of arguments. */
 const ACTIONS: Readonly<Record<string, readonly [Action, words: number]>> = {
   list: [list, 0],
   add: [add, 2],

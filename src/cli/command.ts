@@ -3,9 +3,9 @@ import { parseAddress, QuorateError } from '../common/base/index.ts';
 import { nearest } from './nearest.ts';
 
 /**
- * Options as the help shows them, such as `-s, --servers HOST:PORT,…`, with their explanations. An option without a
- * value is a switch. If an option is repeated, its last value counts, or all of them if the help shows ` …` behind it.
- * The help leaves out options without an explanation; messages name them where they are needed.
+ * Maps each option, as the help shows it (`-s, --servers HOST:PORT,…`), to its explanation. An option without a value
+ * is a switch. If an option is repeated, the last value wins; if its key ends in ` …`, all values are kept. Options
+ * with an empty explanation are hidden from the help. Messages mention them where they are needed.
  */
 export type Options = Readonly<Record<string, string>>;
 
@@ -17,12 +17,12 @@ export interface Command {
   readonly usage: string;
   readonly description?: string;
   readonly options: Options;
-  /** Most words that it takes besides options. Without this, the command checks them itself. */
+  /** Maximum number of positional arguments. If unset, the command checks its arguments itself. */
   readonly words?: number;
   readonly examples?: readonly string[];
-  /** The commands of a group, which then has no options of its own. */
+  /** Set for a command group, such as `quorate migrate`. A group has no options of its own. */
   readonly subcommands?: readonly Command[];
-  /** Commands of a group that its help does not list. */
+  /** Subcommands that work but are hidden from the group's help. */
   readonly unseen?: readonly Command[];
   run(input: CommandInput): Promise<number>;
 }
@@ -34,7 +34,7 @@ export class UsageError extends QuorateError {
   }
 }
 
-/** Returns these options, and --help, for Node's parser. */
+/** Converts the options, plus --help, to the configuration for Node's `parseArgs`. */
 export function parseConfig(options: Options): NonNullable<ParseArgsConfig['options']> {
   const config: ReturnType<typeof parseConfig> = { help: { type: 'boolean', short: 'h' } };
   for (const option of Object.keys(options)) {
@@ -58,8 +58,8 @@ export function parseCommand(command: Command, args: readonly string[]): Command
 }
 
 /**
- * Returns Node's text. For an unknown option that text would mainly explain arguments that begin with a dash, which are
- * rare.
+ * Returns the message for an error of Node's `parseArgs`. The message for an unknown option is shortened and gets a
+ * hint, because Node's text mostly explains the rare case of arguments that begin with a dash.
  */
 function parseFailure(error: unknown, names: readonly string[]): string {
   if (!(error instanceof Error)) return String(error);
@@ -75,8 +75,8 @@ type Values = Readonly<Record<string, unknown>>;
 const UNITS = ['', 'K', 'M', 'G', 'T'];
 
 /**
- * The options and words of a command line. Methods return undefined for an option that was not given, and throw
- * UsageError for a wrong value.
+ * The options and positional arguments of a command line. Methods return undefined for an option that was not given,
+ * and throw UsageError for a wrong value.
  */
 export class CommandInput {
   readonly #values: Values;
@@ -96,7 +96,7 @@ export class CommandInput {
     return this.#values[name] !== undefined;
   }
 
-  /** Refuses all of these options. `purpose`: what they are for. */
+  /** Throws UsageError if any of `options` was given. The message says that the option is for `purpose`. */
   refuse(options: Options, purpose: string): void {
     const name = Object.keys(parseConfig(options)).find((each) => this.has(each));
     if (name !== undefined) throw new UsageError(`--${name} is for ${purpose}`);
@@ -119,7 +119,7 @@ export class CommandInput {
     return value;
   }
 
-  /** Returns what `parse` makes of the value. `parse` also gets the option, for its messages. */
+  /** Parses an option's value with `parse`, which also receives the option's name for its error messages. */
   parsed<T>(name: string, parse: (text: string, option: string) => T): T | undefined {
     const text = this.text(name);
     return text === undefined ? undefined : parse(text, `--${name}`);
@@ -133,7 +133,6 @@ export class CommandInput {
     });
   }
 
-  /** Returns a whole number within bounds. */
   number(name: string, lowest: number, highest: number): number | undefined {
     return this.parsed(name, (text) => {
       const value = Number(text);
@@ -154,7 +153,7 @@ export class CommandInput {
     });
   }
 
-  /** Returns the words, of which there must be exactly `count`. `advice`: the message if not. */
+  /** Returns the positional arguments. Throws UsageError with the message `advice` unless there are `count`. */
   words(count: number, advice: string): readonly string[] {
     if (this.positionals.length !== count) throw new UsageError(advice);
     return this.positionals;
@@ -168,7 +167,7 @@ export class CommandInput {
   }
 }
 
-/** Returns addresses HOST:PORT that are separated by commas. An extra comma, as scripts leave it, is ignored. */
+/** Parses a comma-separated list of HOST:PORT addresses. Ignores extra commas, which scripts often leave. */
 export function addressList(text: string, name: string): string[] {
   const parts = text.split(',').map((part) => part.trim());
   const addresses = parts.filter((part) => part !== '');
@@ -183,7 +182,7 @@ export function checkAddress(address: string, name: string): string {
   throw new UsageError(`${name} must be HOST:PORT with a port from 1 to 65535, not "${address}"`);
 }
 
-/** Returns 0 for an invalid address, and for one that leaves the port to the system. */
+/** Returns the port of an address; 0 if the address is invalid or lets the system choose the port. */
 function portOf(address: string): number {
   try {
     return parseAddress(address).port;

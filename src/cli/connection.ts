@@ -29,15 +29,15 @@ export function connectionOf(input: CommandInput): Connection {
 }
 
 /**
- * Does the same as `connectionOf`. Without --servers it returns the node that `quorate start` runs on this computer, so
- * it is only for commands that change nothing unasked.
+ * Like `connectionOf`, but without --servers it defaults to the address of a local `quorate start`. That default may be
+ * the wrong cluster, so use this only for commands that change nothing unless the user asks them to.
  */
 export function connectionOrLocal(input: CommandInput): Connection {
   if (input.has('servers')) return connectionOf(input);
   return { servers: [DEFAULT_ADDRESS], tls: tlsOf(input) };
 }
 
-/** Runs something with a database, and closes it in any case. */
+/** Connects to a database, calls `run`, and closes the connection even if `run` throws. */
 export async function withDatabase<T>(
   options: ConnectOptions,
   run: (database: ClusterDatabase) => Promise<T>,
@@ -64,7 +64,7 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
   if (cert === undefined || key === undefined) {
     throw new UsageError('TLS needs both --cert and --key: members and clients show a certificate');
   }
-  // Scripts may read both outputs as one, so they get no additional warnings.
+  // Warn only on a terminal, because a script may parse stdout and stderr as one stream.
   if (process.stderr.isTTY) warnOfOpenKey(input);
   return {
     cert: contentOf(cert, '--cert'),
@@ -91,7 +91,7 @@ export function keyFileOf(input: CommandInput, option: KeyOption = 'key-file'): 
   return input.parsed(option, contentOf);
 }
 
-/** Warns if other users can read the key, since whoever has it can do everything. */
+/** Warns if the key file is world-readable, since the key gives full access to the cluster or its data. */
 export function warnOfOpenKey(input: CommandInput, option: 'key' | KeyOption = 'key'): void {
   const key = input.text(option);
   if (key === undefined || process.platform === 'win32') return;

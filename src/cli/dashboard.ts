@@ -41,7 +41,7 @@ async function runDashboard(input: CommandInput): Promise<number> {
   const token = input.parsed('http-token-file', tokensOf)?.[0];
   const response = await post(new URL('api/ticket', page), token, certificates);
   const ticket = await ticketOf(page, response);
-  // Without a token the browser can use the plain address.
+  // A port that requires no token needs no login ticket in the URL.
   const address =
     token === undefined ? page.href : `${page.href}#ticket=${encodeURIComponent(ticket)}`;
   console.log(printable(address));
@@ -53,10 +53,10 @@ async function runDashboard(input: CommandInput): Promise<number> {
 const WITHOUT_TOKEN =
   'quorate: this port accepts only browsers with the certificate of the cluster. To use a token instead, start its node with --http-token-file';
 
-/** Certificates for the port. With a token no client certificate is needed. */
+/** TLS files for connecting to the HTTP port. With a token, no client certificate is needed. */
 type Certificates = Partial<TlsFiles> & { readonly ca: string };
 
-/** undefined = no TLS. Throws UsageError. */
+/** Returns the TLS files that the options name; undefined = no TLS. Throws UsageError. */
 function certificatesOf(input: CommandInput): Certificates | undefined {
   const trusted = input.text('ca');
   const isAlone = !input.has('cert') && !input.has('key');
@@ -65,7 +65,7 @@ function certificatesOf(input: CommandInput): Certificates | undefined {
   return files && { ...files, ca: files.ca ?? files.cert };
 }
 
-/** Throws UsageError. */
+/** Returns the dashboard's URL for an argument that is a URL or HOST:PORT. Throws UsageError. */
 function pageOf(place: string, scheme: string): URL {
   const text = /^https?:\/\//i.test(place) ? place : `${scheme}://${place}`;
   if (!URL.canParse(text)) throw new UsageError(`"${place}" is neither a URL nor HOST:PORT`);
@@ -73,7 +73,7 @@ function pageOf(place: string, scheme: string): URL {
   return new URL(url.pathname.endsWith('/dashboard/') ? url.pathname : '/dashboard/', url.origin);
 }
 
-/** Returns the ticket in the answer of the port. Throws QuorateError, also if the dashboard does not exist. */
+/** Extracts the login ticket from the HTTP response. Throws QuorateError, also if the node has no dashboard. */
 async function ticketOf(page: URL, response: IncomingMessage): Promise<string> {
   const status = response.statusCode ?? 0;
   const text = await textOf(response);
@@ -98,8 +98,8 @@ function parsed(text: string): object {
 }
 
 /**
- * A certificate that is itself trusted may have any name, since all members share the one that the manual shows how to
- * make.
+ * Skips the host name check if the server's certificate is itself in the trusted list. In the setup that the manual
+ * describes, all members share one certificate, whatever their host names.
  */
 function identityCheck(trusted: string): typeof checkServerIdentity {
   const all = trusted.replaceAll(/\s/g, '');
@@ -140,7 +140,7 @@ const OPENERS: Partial<Readonly<Record<NodeJS.Platform, readonly string[]>>> = {
   win32: ['rundll32', 'url.dll,FileProtocolHandler'],
 };
 
-/** Without a browser, the user has the printed address. */
+/** Tries to open a browser. Failure is harmless, because the URL has already been printed. */
 function openBrowser(address: string): void {
   const [program, ...args] = OPENERS[process.platform] ?? ['xdg-open'];
   const child = spawn(program, [...args, address], { stdio: 'ignore', detached: true });

@@ -2,27 +2,27 @@ import { printable, QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import { nearest } from './nearest.ts';
 
-/** A hint is not worth a longer wait. */
+/** Timeout for requests that only produce a hint. A hint is not worth a longer wait. */
 const HINT_MS = 2_000;
 
 /**
- * Returns why no leader can be reached; '' if one answers. Calls keep trying until their deadline, and the user would
- * see nothing until then.
+ * Returns why no leader can be reached, or '' if a leader answers. Ordinary calls retry until their deadline, so
+ * without this quick check the user would see nothing until then.
  */
 export async function silence(database: ClusterDatabase): Promise<string> {
   try {
     await database.cluster.members({ timeoutMs: HINT_MS });
     return '';
   } catch (error) {
-    // The call that meets any other error reports it.
+    // Only a timeout matters here. The user's own call will hit any other error and report it.
     if (database.closed || !(error instanceof QuorateError) || error.code !== 'TIMEOUT') return '';
     return printable(error.message.replace(/^no result within \d+ ms; /, ''));
   }
 }
 
 /**
- * Returns a text if the database does not exist, with the names that may have been meant: for SQL a mistyped name is a
- * database without tables. Returns '' if the database exists, or that is unknown.
+ * Returns a hint if the database does not exist, with a similar name if there is one. SQL treats a mistyped name as a
+ * database without tables. Returns '' if the database exists or the check fails.
  */
 export async function missingDatabase(database: ClusterDatabase): Promise<string> {
   try {

@@ -13,8 +13,8 @@ export function isPattern(name: string): boolean {
 }
 
 /**
- * Does the same with all databases that a pattern matches, says how far it is, and which have failed. Ctrl-C ends what
- * runs. Resolves to the exit code: 0 all done, 1 some failed, 130 stopped.
+ * Calls `run` for every database that matches a pattern, shows progress, and lists the databases that failed. Ctrl-C
+ * aborts the running calls. Resolves to the exit code: 0 all done, 1 some failed, 130 stopped.
  */
 export async function runEach(
   input: CommandInput,
@@ -44,7 +44,7 @@ export async function runEach(
   return await stoppable(runAll, () => `${soFar} ${did}`);
 }
 
-/** One line for each reason, with the databases that have it. */
+/** Groups failures by reason. Returns one line per reason, with the names of the affected databases. */
 function failuresOf(reasons: readonly (readonly [name: string, reason: string])[]): string[] {
   const byReason = new Map<string, string[]>();
   for (const [name, text] of reasons) {

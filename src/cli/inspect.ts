@@ -32,7 +32,7 @@ async function runInspect(input: CommandInput): Promise<number> {
   return report.ok ? 0 : 1;
 }
 
-/** Ids have more digits than a JSON number can have. */
+/** Prepares the report for JSON. Node ids become strings, because they are too large for a JSON number. */
 function plain({ owner, vote, members, databases, ...rest }: InspectedDirectory): object {
   return {
     ...rest,
@@ -59,7 +59,7 @@ function textOf(report: InspectedDirectory): string {
       `quorate-pages: all data up to entry ${report.checkpointIndex}, with which a start begins`,
     );
   }
-  // While a node runs, a write that is under way looks like an unfinished one.
+  // Omit the notes while a node is running, because a write in progress looks like a torn write.
   if (usedBy === undefined) for (const note of notes) lines.push(`note: ${note}`);
   return [...lines, ...tablesOf(report)].join('\n');
 }
@@ -68,7 +68,7 @@ function logLine({ firstIndex, lastIndex, lastTerm, committed }: InspectedDirect
   if (lastIndex === 0) return 'no log';
   const begin =
     firstIndex > lastIndex ? 'nothing behind the snapshot' : `begins at entry ${firstIndex}`;
-  // Term and entry at the end show which of several logs is the newest. `quorate recover` takes them in this form.
+  // The last term and index show which of several logs is the newest. `quorate recover` accepts them in this form.
   return `log: ${begin}, ends at ${lastTerm}:${lastIndex} (term:entry), surely committed up to ${committed}`;
 }
 

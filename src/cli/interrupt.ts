@@ -1,6 +1,6 @@
 import process from 'node:process';
 
-/** While something runs, the first SIGINT or SIGTERM ends it properly, and a second one ends the process. */
+/** Calls `run` with a signal that the first SIGINT or SIGTERM aborts. A second one kills the process. */
 export async function interruptible<T>(
   run: (signal: AbortSignal, stop: () => void) => Promise<T>,
 ): Promise<T> {
@@ -22,16 +22,16 @@ export async function interruptible<T>(
   }
 }
 
-/** Does the same, and also ends when nobody reads the output any more, as in `… --watch | head`. */
+/** Like `interruptible`, but also aborts when standard output is closed, as in `… --watch | head`. */
 export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
   return await interruptible(async (signal, stop) => {
-    // The listener stays, because later writes fail as well.
+    // The listener is never removed, because later writes fail as well.
     process.stdout.on('error', stop);
     return await run(signal);
   });
 }
 
-/** Does the same for work that throws when it is stopped. Resolves to the exit code. `left`: what has been done then. */
+/** `untilStopped` for work that throws on abort. Resolves to the exit code. `left` says what was done by then. */
 export function stoppable(
   run: (signal: AbortSignal) => Promise<number>,
   left: () => string,

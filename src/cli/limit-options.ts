@@ -1,7 +1,7 @@
 import { LIMITS, type Limits, limitFlag } from '../common/base/index.ts';
 import type { CommandInput, Options } from './command.ts';
 
-/** What each adjustable limit bounds, as in docs/limits.md. */
+/** Help text for each adjustable limit, as in docs/limits.md. */
 const HELP = {
   transactionBytes: 'pages that one transaction may change',
   singleEntryBytes:
@@ -30,7 +30,7 @@ const HELP = {
 
 const NAMES = Object.keys(HELP) as (keyof typeof HELP)[];
 
-/** The options of `quorate start` that are `limits` in a program: `--transaction-bytes` for `transactionBytes`. */
+/** The flags of `quorate start` for the `limits` option, such as `--transaction-bytes` for `transactionBytes`. */
 export const LIMIT_OPTIONS: Options = Object.fromEntries(
   NAMES.map((name) => {
     return [`${limitFlag(name)} ${unitOf(name)}`, `limit: ${HELP[name]}; default ${LIMITS[name]}`];

@@ -60,7 +60,7 @@ export async function main(args: readonly string[]): Promise<number> {
   }
 }
 
-/** Codes of wrong use. Some options can only be checked by the node. */
+/** Error codes that count as usage errors. They include the node's, since only the node can check some options. */
 const WRONG_USE: ReadonlySet<string> = new Set(['USAGE', 'OPTIONS', 'BAD_ADDRESS']);
 
 function reportFailure(error: unknown, command: Command | undefined): number {

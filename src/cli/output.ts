@@ -6,12 +6,12 @@ import type { CommandInput } from './command.ts';
 const STANDARD_OUTPUT = 1;
 
 /**
- * Writes data to standard output. Control characters, which a terminal would obey, are escaped there. A file or another
- * program gets every byte as it is. Throws FILE_FAILED.
+ * Writes data to standard output. On a terminal, control characters are escaped so that the terminal does not interpret
+ * them. A file or pipe gets every byte unchanged. Throws FILE_FAILED.
  */
 export function writeData(text: string): void {
   if (process.stdout.isTTY) process.stdout.write(printableLines(text));
-  // Node's stream does not check how much of a text a full disk has accepted.
+  // Write to files directly, because Node's stream ignores a partial write to a full disk.
   else if (fstatSync(STANDARD_OUTPUT).isFile()) writeAll(STANDARD_OUTPUT, 'standard output', text);
   else process.stdout.write(text);
 }
@@ -22,7 +22,7 @@ export function printResult(input: CommandInput, data: unknown, text: () => stri
   else console.log(printableLines(text()));
 }
 
-/** JSON has no large integers, so those above 2^53 are texts, as on the wire. */
+/** JSON replacer for bigints. Values above 2^53 become strings, as in the wire protocol. */
 function plainNumber(_name: string, value: unknown): unknown {
   if (typeof value !== 'bigint') return value;
   return value <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(value) : value.toString();

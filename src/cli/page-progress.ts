@@ -4,8 +4,8 @@ import { type Progress, withProgress } from './progress-line.ts';
 const MEGABYTE_PAGES = 256;
 
 /**
- * Runs something that copies pages. A terminal shows its progress, and Ctrl-C ends it with nothing left behind.
- * Resolves to the exit code.
+ * Runs a job that copies pages and prints the text it returns. Shows progress on a terminal. Ctrl-C aborts the job,
+ * which leaves no files behind. Resolves to the exit code.
  */
 export function copyPages(
   run: (signal: AbortSignal, progress: Progress) => Promise<string>,

@@ -1,12 +1,12 @@
 import process from 'node:process';
 import { printable } from '../common/base/index.ts';
 
-/** After a longer silence, the user of a command would think that it hangs. */
+/** Delay before the "waiting" message. After a longer silence, the user would think that the command hangs. */
 const SILENCE_MS = 2_000;
 
 /**
- * Runs something that asks servers. If none has answered for a while, standard error says which servers it waits for;
- * `answered` ends that.
+ * Calls `run`, which sends requests to `servers`. If no answer comes for a while, prints to standard error which
+ * servers are awaited. `run` can call `answered` to cancel that message.
  */
 export async function waitingFor<T>(
   servers: readonly string[],

@@ -23,7 +23,7 @@ export class ProgressLine {
 
 export type Progress = (done: number, total: number) => void;
 
-/** Runs something whose progress is shown until it ends. */
+/** Calls `run` and shows its progress line until it finishes. */
 export function withProgress<T>(
   text: (done: number, total: number) => string,
   run: (progress: Progress) => Promise<T>,

@@ -8,7 +8,7 @@ import { BACKUP_KEY_OPTION, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { writeData } from './output.ts';
 import { copyPages, megabytes } from './page-progress.ts';
 
-/** With more databases, only their number and size are told. */
+/** With more databases than this, only their count and total size are printed. */
 const LISTED_MAX = 50;
 
 export const restoreCommand: Command = {
@@ -143,7 +143,7 @@ function isoOf(time: number | undefined): string | undefined {
   return time === undefined ? undefined : new Date(time).toISOString();
 }
 
-/** Without a zone the time would mean another moment on each computer. */
+/** Format of --at. The time zone is required, so that the text means the same moment on every computer. */
 const MOMENT = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
 
 function timeOf(text: string): number {
@@ -155,7 +155,7 @@ function timeOf(text: string): number {
   );
 }
 
-/** `Date.parse` takes 30 February for 2 March. */
+/** Whether the date exists. `Date.parse` alone would accept 30 February as 2 March. */
 function isDay(text: string): boolean {
   const time = Date.parse(text);
   return !Number.isNaN(time) && new Date(time).toISOString().startsWith(text);

@@ -31,7 +31,7 @@ import {
 import { HTTP_OPTIONS, httpOf } from './http-options.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
-/** How long a node that has just joined may take to get its data before it says that it serves. */
+/** Longest wait for a newly joined node to get its data before the command prints that the node serves. */
 const DATA_MS = 5_000;
 /** How long a failed node may take to close its files and connections. */
 const REMAINS_MS = 3_000;
@@ -117,7 +117,7 @@ async function runStart(input: CommandInput): Promise<number> {
   const reason = await end;
   if (reason !== undefined) {
     console.error(printable(`quorate: the node stopped: ${reason}`));
-    // Remains of the node may keep the process alive, and a supervisor would think that it serves.
+    // Force an exit if leftover handles keep the process alive, or a supervisor would think that the node is up.
     setTimeout(() => process.exit(1), REMAINS_MS).unref();
     await node.close({ handover: false }).catch(() => undefined);
     return 1;
@@ -125,7 +125,7 @@ async function runStart(input: CommandInput): Promise<number> {
   return closeNode(node, await stopSignal);
 }
 
-/** Tells users without options where the node is. Not on standard output, where scripts expect one line. */
+/** Tells a user who gave no --dir where the data is and how to connect. Scripts expect only one line on stdout. */
 function sayWhere(node: QuorateNode, { dir, http }: NodeOptions): void {
   console.error(printable(`quorate: its data is in ${resolve(dir)}`));
   console.error(`quorate: type SQL with: npx quorate shell -s ${node.address} app`);
@@ -135,22 +135,22 @@ function sayWhere(node: QuorateNode, { dir, http }: NodeOptions): void {
 }
 
 /**
- * Resolves to true when the node can be used. A joining node can be used only after the cluster has accepted it and its
- * data has come. Throws if the cluster will never accept it. A member does not wait for others, because scripts start
- * them one after another, each when the one before serves.
+ * Resolves to true when the node can be used. A joining node first waits until the cluster has accepted it and sent its
+ * data; throws if the cluster never will. An existing member does not wait for its peers, because scripts start nodes
+ * one at a time, each when the previous one serves.
  */
 async function isServing(node: QuorateNode, options: NodeOptions): Promise<boolean> {
   const { memberRole } = await node.status();
   await node.joined();
   const getsData = memberRole === undefined && options.join !== undefined;
-  // A spare gets no data and still serves, since it knows where the others are.
+  // Ignore a timeout: a spare never gets data, but is still usable because it knows the other members.
   if (getsData && options.roles !== 'manual') {
     await node.ready({ timeoutMs: DATA_MS }).catch(() => undefined);
   }
   return true;
 }
 
-/** Returns undefined if a signal came during the start. Then everything that was opened is closed again. */
+/** Starts the node. If a signal aborts the start, whatever was opened is closed and the result is undefined. */
 async function startUntilStopped(options: NodeOptions): Promise<QuorateNode | undefined> {
   try {
     return await startNode(options);
@@ -164,8 +164,8 @@ async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<num
   const interrupted = once(process, 'SIGINT').then(() => 130);
   const code = await Promise.race([node.close().then(() => 0), interrupted]);
   if (signal === 'SIGHUP') {
-    // Node 20 aborts at the end of a program whose terminal is gone. Without this listener, the signal ends it like
-    // other programs.
+    // Node 20 aborts on a normal exit if its terminal is gone. So remove the listener and raise SIGHUP again, which
+    // ends the process in the default way.
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   }
@@ -173,8 +173,8 @@ async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<num
 }
 
 /**
- * SIGHUP means that the terminal of this node was closed. A service has no terminal: `logrotate` sends it the signal,
- * on all computers at once, so it must not end.
+ * Resolves to the first signal that should stop the node. SIGHUP counts only with a terminal, which was then closed. A
+ * service must survive SIGHUP, because `logrotate` sends it on all computers at once.
  */
 function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
   const hasTerminal = process.stdin.isTTY;
@@ -194,8 +194,8 @@ function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
 }
 
 /**
- * Returns directory and address. A single node has defaults. One of several needs both options: others must reach it,
- * and its data must be found whatever the working directory is.
+ * Returns the data directory and address. A single node has defaults. A cluster member needs both options: its peers
+ * must be able to reach it, and its data must not depend on the working directory.
  */
 async function placeOf(input: CommandInput): Promise<Place> {
   const isAlone = !input.has('join') && !input.has('start');
@@ -259,7 +259,7 @@ function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
   return 'manual';
 }
 
-/** Tools for C nodes let id 1 bootstrap, and any other id wait (roles-and-app.md §13). */
+/** With manual roles, id 1 bootstraps and other ids wait, as tools for C dqlite expect (roles-and-app.md §13). */
 function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions['start'] {
   const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
   if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');

@@ -2,13 +2,13 @@ import { parseArgs } from 'node:util';
 import { type Command, parseConfig, UsageError } from './command.ts';
 
 /**
- * Returns the command of a group, and its arguments. The first argument that is no option names the command, wherever
- * it is. Returns the group itself if there is none. Throws UsageError for an unknown command.
+ * Picks the subcommand of a group, and returns it with its arguments. The first positional argument names it, even
+ * after options. Returns the group itself if there is no such argument. Throws UsageError for an unknown name.
  */
 export function chosen(command: Command, args: readonly string[]): [Command, readonly string[]] {
   if (command.subcommands === undefined) return [command, args];
   const subcommands = [...command.subcommands, ...(command.unseen ?? [])];
-  // This only separates values of options from the name of a command. The command itself reports mistakes.
+  // Parse leniently, only to tell option values from the subcommand's name. The subcommand reports mistakes later.
   const options = Object.fromEntries(
     subcommands.flatMap((each) => Object.entries(parseConfig(each.options))),
   );

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call } from './call.ts';
 
-/** The result of a call, which is repeated when the question or `again` changes. */
+/** The result of `useAnswer`, which repeats its API call whenever `question` or `again` changes. */
 export interface Answer<T> {
   readonly value: T | undefined;
   readonly failure: string | undefined;

@@ -1,13 +1,13 @@
 import type { Refusal } from './public.ts';
 
-/** Survives a reload of the tab, and is invisible to other pages. */
+/** Key of the token in sessionStorage, which survives a reload of the tab and is invisible to other pages. */
 const TOKEN = 'quorate-token';
-/** A node answers at once or not at all. Queries have their own limit at the node. */
+/** Default timeout of a call, since a node answers quickly or not at all. The node limits SQL queries itself. */
 const ANSWER_MS = 12_000;
 
-/** The refusal of a node, or that it does not answer. */
+/** An API call failed: the node returned an error or did not answer. */
 export class CallError extends Error {
-  /** A code of docs/errors.md; undefined without an answer of the node. */
+  /** An error code from docs/errors.md; undefined if the node did not answer. */
   readonly code: string | undefined;
 
   constructor(message: string, code?: string) {
@@ -46,8 +46,8 @@ export function keepToken(token: string): void {
 }
 
 /**
- * Exchanges the ticket in the link that `quorate dashboard` opens for the token. The ticket is removed from the address
- * at once.
+ * Exchanges the one-time ticket in the URL, which `quorate dashboard` puts there, for the token. The ticket is removed
+ * from the address bar at once.
  */
 export async function redeemTicket(): Promise<void> {
   const [, ticket] = /^#ticket=([\w-]+)$/.exec(location.hash) ?? [];

@@ -2,7 +2,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import UPlot from 'uplot';
 import { onTheme } from './theme.tsx';
 
-/** Names of colours of the page: so many lines can be told apart. */
+/** CSS colour variables for chart lines. Their number limits how many lines a chart can distinguish. */
 export const COLORS = ['accent', 'second', 'third', 'fourth', 'fifth', 'sixth'] as const;
 
 export interface Line {
@@ -13,18 +13,18 @@ export interface Line {
 
 interface ChartProps {
   readonly title: string;
-  /** In ms since 1970, or any numbers. */
+  /** Values of the x axis: times in ms since 1970, or plain numbers if `isTime` is false. */
   readonly x: readonly number[];
   readonly lines: readonly Line[];
   readonly text: (value: number | undefined) => string;
-  /** What the title does not say. */
+  /** Tooltip that explains the title. */
   readonly hint?: string;
   readonly isTime?: boolean;
   readonly isBytes?: boolean;
   readonly height?: number;
 }
 
-/** The caption shows the newest value among this many last points. Older values are not current. */
+/** The caption shows the newest value only if it is among this many last points. An older one would be stale. */
 const RECENT = 5;
 
 export function Chart(props: ChartProps) {
@@ -48,7 +48,7 @@ export function Chart(props: ChartProps) {
   );
 }
 
-/** The drawing of uPlot. New values update it; another set of lines needs a new canvas. */
+/** Draws the chart with uPlot. New values update it in place; a different set of lines needs a new component. */
 function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<UPlot | undefined>(undefined);
@@ -86,7 +86,7 @@ function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }
   return <div ref={place} />;
 }
 
-/** Steps of an axis, from a byte to a pebibyte. */
+/** Tick intervals for an axis in bytes, from one byte to half a pebibyte. */
 const POWERS_OF_2 = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
 type Look = Required<Omit<ChartProps, 'title' | 'hint' | 'x'>>;
@@ -132,7 +132,7 @@ function settings({ lines, text, isTime, isBytes, height }: Look, width: number)
   };
 }
 
-/** From zero on, where that is possible, and never without a height. */
+/** Returns the range of the y axis, which always includes zero and is never empty. */
 function bounds(low: number | null, high: number | null): [number, number] {
   const [bottom, top] = [Math.min(0, low ?? 0), Math.max(0, high ?? 0)];
   return [bottom, top === bottom ? bottom + 1 : top + (top - bottom) * 0.1];

@@ -14,12 +14,12 @@ interface MapProps {
 
 interface Placed {
   readonly member: MemberReport;
-  /** In per cent of the map. */
+  /** Position in per cent of the map's width and height. */
   readonly x: number;
   readonly y: number;
 }
 
-/** The members on a ring, each at its own place whoever leads, with a link from the leader to each other. */
+/** Draws the members on a ring, with lines from the leader to the others. Positions do not depend on who leads. */
 export function ClusterMap({ members, chosen, choose }: MapProps) {
   const shown = members.slice(0, SHOWN);
   const placed = shown.map((member, index): Placed => {

@@ -10,7 +10,7 @@ import type { ClusterReport, MemberReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
 import type { ViewProps } from './view.ts';
 
-/** Whether all is well, at a glance; then who is there, and how much is going on. */
+/** The overview page: the cluster's health at a glance, then its members and charts of its load. */
 export function ClusterView({ live, cluster }: ViewProps) {
   const [chosen, setChosen] = useState<string>();
   const { members, ok, summary, canWrite, node, backup } = cluster;
@@ -85,7 +85,7 @@ function Progress({ work }: { readonly work: ClusterReport['node']['work'][numbe
   );
 }
 
-/** What tells the members apart: their hosts, or their ports where those are the same. */
+/** Returns short labels for the members: their hosts, or their ports if some share a host. */
 function shortNames(members: readonly MemberReport[]): readonly string[] {
   if (members.length === 1) return [''];
   const hosts = members.map(({ address }) => address.replace(/:\d+$/, ''));
@@ -194,7 +194,7 @@ function certificateText({ certificateEndsAt }: ProfileReport): string {
     : new Date(certificateEndsAt).toLocaleDateString();
 }
 
-/** One slow answer can explain a smaller difference between clocks. */
+/** Clock differences below this are shown as "same", because one slow response could explain them. */
 const CLOCK_MS = 2_000;
 
 function clockText(aheadMs = 0): string {

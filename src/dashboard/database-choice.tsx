@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { numberText } from './format.ts';
 import { linkTo } from './view.ts';
 
-/** A page with a link for each of ten thousand databases stands still, and nobody reads it. */
+/** Maximum number of database links. Ten thousand links would freeze the page, and nobody would read them. */
 const SHOWN_MAX = 40;
 
 interface Props {
@@ -12,7 +12,7 @@ interface Props {
   readonly chosen: string;
 }
 
-/** Links to the databases. Where there are many: the first ones whose names hold what somebody types. */
+/** Links to the databases. If there are many, shows a search box and only the first matches. */
 export function DatabaseChoice({ view, databases, chosen }: Props) {
   const [wanted, setWanted] = useState('');
   const text = wanted.toLowerCase();

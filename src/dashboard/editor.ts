@@ -56,7 +56,7 @@ export interface EditorOptions {
   readonly changed: (text: string) => void;
 }
 
-/** An editor for SQL. Its styles are in a shadow tree, because the page allows no styles that scripts add to it. */
+/** An SQL editor. It lives in a shadow DOM, because the page's security policy forbids styles added by scripts. */
 export class SqlEditor {
   readonly #view: EditorView;
   readonly #language = new Compartment();
@@ -98,13 +98,13 @@ export class SqlEditor {
     this.#view.focus();
   }
 
-  /** Names that the editor suggests. */
+  /** Sets the table and column names for autocompletion. */
   set schema(schema: SQLNamespace) {
     const language = sql({ dialect: SQLite, schema, upperCaseKeywords: true });
     this.#view.dispatch({ effects: this.#language.reconfigure(language) });
   }
 
-  /** The selected text, or everything. */
+  /** The SQL to run: the selection, or the whole text if nothing is selected. */
   get wanted(): string {
     const { state } = this.#view;
     const { from, to } = state.selection.main;

@@ -1,6 +1,6 @@
 import type { ClusterReport, MemberReport, PastMeasurements } from './public.ts';
 
-/** A quarter of an hour, in ms. */
+/** Time span of the charts: 15 minutes. */
 const SHOWN_MS = 900_000;
 
 export interface MemberSample {
@@ -14,7 +14,7 @@ export interface MemberSample {
 export interface Sample {
   readonly at: number;
   readonly commitsPerSecond: number | undefined;
-  /** 99 of 100 commits were at least as fast, in ms. */
+  /** 99th percentile of the commit latency, in ms. */
   readonly commitMs: number | undefined;
   readonly readMs: number | undefined;
   /** By address. */
@@ -24,7 +24,7 @@ export interface Sample {
 /** Values from which rates and latencies are computed. */
 type Counted = Pick<PastMeasurements, 'at' | 'startedAt' | 'commits' | 'reads' | 'leads'>;
 
-/** The last minutes: first what the node remembers, then what the page has seen. */
+/** Chart samples of the last minutes: first those that the node had stored, then those that the page polled. */
 export class History {
   readonly samples: readonly Sample[];
   readonly #measured: Counted | undefined;
@@ -36,7 +36,7 @@ export class History {
     this.#report = report;
   }
 
-  /** `own`: address of the node that remembers this. Of the others it knows only that they existed. */
+  /** Builds a history from the stored measurements of the node at `own`. They have no values for other members. */
   static of(past: readonly PastMeasurements[], own: string): History {
     const samples = past.map((now, at) => {
       return { ...sampleOf(past[at - 1], now), members: new Map([[own, now]]) };
@@ -62,7 +62,7 @@ export class History {
 
 function sampleOf(before: Counted | undefined, now: Counted): Omit<Sample, 'members'> {
   const { at } = now;
-  // A restarted node counts from the beginning.
+  // A restart resets the node's counters, so compare only samples from the same process.
   const known = before?.startedAt === now.startedAt && before.at < at ? before : undefined;
   const leads = known?.leads === true && now.leads;
   const commits = now.commits.count - (known?.commits.count ?? 0);
@@ -75,8 +75,8 @@ function sampleOf(before: Counted | undefined, now: Counted): Omit<Sample, 'memb
 }
 
 /**
- * Returns commits per second. Each leader counts its own from its start, and one that was slow to answer has counted
- * for longer.
+ * Returns the cluster's commits per second. Sums a rate for each member, since each counts only its own time as leader.
+ * Each rate uses that member's timestamps, because a member that answered late has counted for longer.
  */
 function commitsOfAll(before: ClusterReport | undefined, now: ClusterReport): number | undefined {
   if (before === undefined) return undefined;
@@ -91,7 +91,7 @@ function commitsOfAll(before: ClusterReport | undefined, now: ClusterReport): nu
   return rate;
 }
 
-/** Only the leader runs writes, wherever the page comes from. */
+/** Returns the leader's commit latency. Only the leader runs writes, whichever node serves the page. */
 function latencyOfLeader(
   before: ClusterReport | undefined,
   now: ClusterReport,
@@ -101,7 +101,7 @@ function latencyOfLeader(
   return percentile(sameStart(before, leader)?.profile?.commits, leader.profile.commits);
 }
 
-/** Returns the earlier values of the same process. */
+/** Returns the member's entry in the earlier report, unless the member has restarted since. */
 function sameStart(before: ClusterReport, { address, profile }: MemberReport) {
   return before.members.find(
     (member) => member.address === address && member.profile?.startedAt === profile?.startedAt,
@@ -110,7 +110,7 @@ function sameStart(before: ClusterReport, { address, profile }: MemberReport) {
 
 type Histogram = PastMeasurements['commits'];
 
-/** Returns the time within which 99 of 100 were done since the previous histogram, as precisely as the bounds allow. */
+/** Returns the 99th percentile of the calls since the previous histogram, interpolated within its bucket. */
 function percentile(before: Histogram | undefined, now: Histogram): number | undefined {
   if (before === undefined) return undefined;
   const counts = now.counts.map((count, at) => count - (before.counts[at] ?? 0));

@@ -8,7 +8,7 @@ const LOOK_MS = 2_000;
 export interface Live {
   /** The last answer, even if the node does not answer now. */
   readonly cluster: ClusterReport | undefined;
-  /** Why the last question has no answer. */
+  /** The error of the last poll, if it failed. */
   readonly failure: CallError | undefined;
   readonly history: History;
 }
@@ -17,7 +17,7 @@ type Past = { readonly list: readonly PastMeasurements[] };
 
 const UNKNOWN: Live = { cluster: undefined, failure: undefined, history: History.of([], '') };
 
-/** Asks repeatedly as long as the page is visible. Only for the root of the page, since it never stops. */
+/** Polls the cluster's state while the page is visible. Use only in the root component, since it never stops. */
 export function useLive(): Live {
   const [live, setLive] = useState(UNKNOWN);
   useEffect(() => {
@@ -42,7 +42,7 @@ export function repeatWhileVisible(ask: () => Promise<void>): void {
   let timer = 0;
   const look = async (): Promise<void> => {
     if (!document.hidden) await ask();
-    // A second look has begun if the page was shown again meanwhile. Only one of them goes on.
+    // If the page was shown again during `ask`, a second poll has begun. Clear its timer so that only one loop runs.
     clearTimeout(timer);
     timer = setTimeout(look, LOOK_MS);
   };

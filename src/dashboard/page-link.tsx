@@ -1,6 +1,6 @@
 import type { MemberReport } from './public.ts';
 
-/** A link to the dashboard of another member, for the time when this page's node is gone. */
+/** A link to another member's dashboard, useful when the node that serves this page is down. */
 export function PageLink({ member: { address, profile } }: { readonly member: MemberReport }) {
   const url = profile?.dashboard ?? '';
   // The address comes from another node, so its scheme is checked.

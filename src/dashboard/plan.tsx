@@ -7,7 +7,7 @@ interface Step {
   readonly detail: string;
 }
 
-/** What a step costs, by the words of SQLite. */
+/** Returns a hint about the cost of a query plan step, based on SQLite's description of the step. */
 function hintOf(detail: string): readonly [kind: string, text: string] | undefined {
   if (/^SCAN .* USING .*INDEX/.test(detail)) return ['', 'reads a whole index'];
   if (/^SCAN (?!CONSTANT)/.test(detail)) return ['slow', 'reads every row: an index may help'];

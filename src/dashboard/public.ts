@@ -1,4 +1,4 @@
-// JSON messages between the page and the port of a node. Ids and 64-bit integers are texts.
+// JSON messages between the dashboard page and a node's HTTP port. Ids and 64-bit integers are strings.
 import type { BackupReport, LogRecord } from '../common/base/public.ts';
 import type {
   LatencyHistogram,
@@ -7,7 +7,7 @@ import type {
   SlowStatement,
 } from '../common/metrics/public.ts';
 
-/** A member of the cluster, judged as by `quorate status`. */
+/** A member of the cluster, with the same health assessment as `quorate status` shows. */
 export interface MemberReport {
   readonly id: string;
   readonly address: string;
@@ -16,19 +16,19 @@ export interface MemberReport {
   readonly leader: boolean;
   /** Log entries that the leader has and this member lacks; missing if unknown. */
   readonly lag?: number | undefined;
-  /** Size of its log on disk. */
+  /** Size of the member's log on disk. */
   readonly logBytes?: number | undefined;
-  /** Number of transactions that it has run as leader since it started. */
+  /** Number of transactions that the member has run as leader since it started. */
   readonly transactions?: number | undefined;
   readonly term?: number | undefined;
   readonly applied?: number | undefined;
   /** What is wrong, and what to do. */
   readonly problem?: string | undefined;
-  /** Its program and its computer; missing for older releases. */
+  /** Details of the member's process and computer; missing for older releases. */
   readonly profile?: ProfileReport | undefined;
   /**
-   * How far its clock is ahead of that of the node that serves the page, in ms. The error is at most the time of an
-   * answer.
+   * How far the member's clock is ahead of the clock of the node that serves the page, in ms. Accurate to within one
+   * response time.
    */
   readonly clockMs?: number | undefined;
 }
@@ -43,18 +43,18 @@ export interface ClusterReport {
   readonly summary: string;
   readonly members: readonly MemberReport[];
   readonly databases: readonly string[];
-  /** The newest scheduled backup, and the end of its log; missing if no member makes any. */
+  /** The newest scheduled backup, and how far the log is saved with it; missing if no member makes backups. */
   readonly backup?: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;
   /** Measurements of the node that serves the page. */
   readonly node: OwnMeasurements;
 }
 
-/** Without the long texts, which are requested separately (`ActivityReport`). */
+/** A node's measurements without events and slow statements, which are long and come in `ActivityReport`. */
 export type OwnMeasurements = Omit<NodeMeasurements, 'events' | 'slowStatements'>;
 
 export interface PastMeasurements {
   readonly at: number;
-  /** Start of the node, from which it counts. */
+  /** Time at which the node started. Its counters begin at zero then. */
   readonly startedAt: number;
   readonly commits: LatencyHistogram;
   readonly reads: LatencyHistogram;
@@ -98,7 +98,7 @@ export interface TablesReport {
   readonly locks: readonly LockReport[];
 }
 
-/** The size needs a look at every page, which takes a moment in a large database. */
+/** Requested separately from the list of tables, because measuring reads every page of the database. */
 export interface TableSize {
   readonly name: string;
   readonly rows: number;
@@ -107,7 +107,7 @@ export interface TableSize {
 }
 
 /**
- * NULL, a text, a number, or a value that JSON would change: a part of a long value, a blob, an integer beyond 2^53.
+ * A result value. SpecialCell is for what JSON cannot carry exactly: a shortened value, a blob, an integer beyond 2^53.
  */
 export type Cell = null | string | number | SpecialCell;
 
@@ -123,7 +123,7 @@ export interface StatementReport {
   readonly sql: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly Cell[])[];
-  /** Why further rows are missing, if there are any. */
+  /** Why the result was truncated; missing if it is complete. */
   readonly cut?: string | undefined;
   readonly changed: number;
   readonly ms: number;

@@ -11,7 +11,7 @@ function numberOf(cell: Cell | undefined): number | undefined {
   return isNumber ? Number(cell.text) : undefined;
 }
 
-/** Columns that hold numbers and perhaps NULL. */
+/** Returns the indexes of the columns whose non-NULL values are all numbers. */
 function numericColumns({ columns, rows }: StatementReport): readonly number[] {
   return columns.flatMap((_, at) => {
     const values = rows.map((row) => row[at] ?? null).filter((cell) => cell !== null);
@@ -23,7 +23,7 @@ export function canChart(statement: StatementReport): boolean {
   return statement.rows.length > 1 && numericColumns(statement).length > 0;
 }
 
-/** Lines where the first column is a number or a date that grows; else a bar for each row. */
+/** Draws a line chart if the first column holds increasing numbers or dates; otherwise a bar for each row. */
 export function ResultChart({ statement }: { readonly statement: StatementReport }) {
   const { columns, rows } = statement;
   const numeric = numericColumns(statement);
@@ -68,7 +68,7 @@ export function ResultChart({ statement }: { readonly statement: StatementReport
   );
 }
 
-/** As SQLite writes dates. */
+/** Parses a date in SQLite's text format into ms since 1970; undefined for any other value. */
 function dateOf(cell: Cell | undefined): number | undefined {
   if (typeof cell !== 'string' || !/^\d{4}-\d\d(-\d\d([T ]\d\d:\d\d.*)?)?$/.test(cell))
     return undefined;

@@ -9,7 +9,7 @@ import { StatementResult } from './statement-result.tsx';
 import { chosenDatabase, isFollowed, rememberDatabase, type ViewProps, valueIn } from './view.ts';
 
 const KEPT = 'quorate-sql';
-/** Most databases in the list. The one that was chosen on the data page is always offered. */
+/** Maximum number of databases in the drop-down list. The one chosen on the Data page is always included. */
 const OFFERED_MAX = 200;
 const FIRST = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
 
@@ -28,7 +28,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
   const [answer, setAnswer] = useState<Answer>();
   const [startedAt, setStartedAt] = useState<number>();
   const [isReady, setReady] = useState(false);
-  /** A link has brought the text, and nobody has run anything since. */
+  /** Whether the editor's SQL came from a link and the user has not run anything since. */
   const [isBrought, setBrought] = useState(false);
 
   const run = async ({ isPlan = false, mayWrite = false }): Promise<void> => {

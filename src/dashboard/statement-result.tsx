@@ -74,7 +74,7 @@ interface CellProps {
   readonly open: (cell: Cell) => void;
 }
 
-/** Longer texts are opened by a click. */
+/** Texts with more characters than this are shortened in the table. A click shows them in full. */
 const SHORT = 60;
 
 function CellView({ cell, open }: CellProps) {
@@ -94,7 +94,7 @@ function CellView({ cell, open }: CellProps) {
   );
 }
 
-/** What of a value is not shown. */
+/** Returns a note with the full size of a blob or a truncated text; '' for other values. */
 function noteOf(cell: Cell): string {
   if (cell === null || typeof cell !== 'object' || cell.length === undefined) return '';
   if (cell.kind === 'blob') return `blob of ${bytesText(cell.length)}`;

@@ -30,7 +30,7 @@ export function ThemeButton() {
   );
 }
 
-/** Calls back when colours change, which a canvas does not notice. */
+/** Calls `changed` when the colour theme changes, because a canvas must then be redrawn. */
 export function onTheme(changed: () => void): () => void {
   const system = matchMedia('(prefers-color-scheme: dark)');
   document.addEventListener('theme', changed);

@@ -4,13 +4,13 @@ import type { ClusterReport } from './public.ts';
 export interface ViewProps {
   readonly live: Live;
   readonly cluster: ClusterReport;
-  /** Part of the address after the name of the view. */
+  /** The URL fragment, which holds the view's parameters. */
   readonly hash: string;
 }
 
 const DATABASE = 'quorate-database';
 
-/** Returns the database in the address, or the one that was shown last. */
+/** Returns the database named in the URL, else the one that was shown last, else the first one. */
 export function chosenDatabase(hash: string, databases: readonly string[]): string | undefined {
   const named = valueIn(hash, 'database');
   if (named !== undefined) rememberDatabase(named);
@@ -34,7 +34,7 @@ export function sqlLink(values: Readonly<Record<string, string>>): object {
   return { href: linkTo('sql', values), onClick: () => (followed = values.sql) };
 }
 
-/** Whether the user has just clicked on a link with this SQL. SQL from anywhere else does not run by itself. */
+/** Whether the user has just clicked a dashboard link with this SQL. SQL from other links never runs by itself. */
 export function isFollowed(sql: string): boolean {
   const is = followed === sql;
   followed = undefined;

@@ -5,7 +5,7 @@ import type { Ledger } from './ledger.ts';
 export const ORDERS = 100_000;
 const ROWS_PER_BATCH = 250;
 
-/** Foreign key, index, trigger and full-text search. */
+/** The demo's schema, which exercises a foreign key, an index, a trigger and full-text search. */
 export const SCHEMA = `
 CREATE TABLE customers (id INTEGER PRIMARY KEY, name TEXT NOT NULL, orders INTEGER NOT NULL DEFAULT 0);
 CREATE TABLE orders (
@@ -33,7 +33,7 @@ INSERT INTO orders (id, customer, item, cents)
     ('["red","green","blue","white","black"]' ->> (id % 5)) || ' ' || ('["lamp","chair","table","shelf"]' ->> (id % 4)),
     abs(random()) % 100000 FROM n`;
 
-/** Questions by title, which use joins, windows, FTS5, JSON and aggregates. */
+/** The demo's queries by title. They use joins, window functions, FTS5, JSON and aggregates. */
 export const QUERIES: Readonly<Record<string, string>> = {
   'orders and their value': 'SELECT count(*) AS orders, sum(cents) / 100 AS total FROM orders',
   'customers with most orders':

@@ -14,7 +14,7 @@ const DATABASE = 'demo';
 const CLIENTS = 8;
 const WAIT_LIMIT_MS = 60_000;
 
-/** A cluster of three processes that loses its leader and a disk, and no data. */
+/** Runs a cluster of three processes, kills the leader, wipes a disk, and shows that no data is lost. */
 class Demo {
   readonly #root: string;
   readonly #handles: ClusterDatabase[] = [];
@@ -161,7 +161,7 @@ class Demo {
     });
   }
 
-  /** Ends clients and processes. Removes the data, unless it must be examined. */
+  /** Stops the clients and node processes. `removeData` is false after a failure, to keep the data for study. */
   async cleanUp(removeData: boolean): Promise<void> {
     for (const node of this.#nodes) node.retired = true;
     await Promise.allSettled(this.#handles.map((handle) => handle.close()));

@@ -1,6 +1,6 @@
 import { type Outcome, QuorateError } from '../../common/base/index.ts';
 
-/** Records what clients were told about each row that they tried to write, exactly once each. */
+/** Records the outcome reported to the clients for each row that they tried to write. Each row is tried once. */
 export class Ledger {
   readonly #outcomes = new Map<number, Outcome>();
   readonly errors = new Map<string, number>();
@@ -19,7 +19,7 @@ export class Ledger {
       this.lastAcknowledgedAt = now;
     } catch (error) {
       const isOurs = error instanceof QuorateError;
-      // An error without an outcome counts as unknown, so that the demo claims no more than it was told.
+      // An error without an outcome counts as unknown, because the write may or may not have been committed.
       outcome = (isOurs ? error.outcome : undefined) ?? 'unknown';
       const code = isOurs ? error.code : String(error);
       this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
@@ -31,7 +31,7 @@ export class Ledger {
     return [...this.#outcomes.values()].filter((outcome) => outcome === wanted).length;
   }
 
-  /** Compares the records with the stored ids. Returns broken promises. */
+  /** Compares the recorded outcomes with the ids in the database. Returns a message for each mismatch. */
   check(stored: ReadonlySet<number>): string[] {
     const broken = [...this.#outcomes].filter(([id, outcome]) => {
       return outcome !== 'unknown' && stored.has(id) !== (outcome === 'committed');

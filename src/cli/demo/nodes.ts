@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../common/base/index.ts';
 
 const START_LIMIT_MS = 30_000;
-/** Small, so that the computer that joins again gets a snapshot and not the whole log. */
+/** Low snapshot thresholds, so that the wiped node gets a snapshot and not the whole log when it rejoins. */
 const SNAPSHOT_OPTIONS = ['--snapshot-threshold', '256', '--snapshot-trailing', '64'];
 
 /** A node of the demo: its process and its directory. */
@@ -34,7 +34,7 @@ export class DemoNode {
     return this.#process?.pid;
   }
 
-  /** Starts the process and waits for its line "serves". */
+  /** Starts the node's process and waits until it prints that it serves. */
   async start(others: readonly string[]): Promise<void> {
     if (this.retired) throw new QuorateError('DEMO_NODE', 'the demo has ended');
     // The path with which this program was started.
@@ -55,7 +55,7 @@ export class DemoNode {
     throw new QuorateError('DEMO_NODE', `${this.name} did not start (${line.trim()}); see ${log}`);
   }
 
-  /** Ends the process, after ten seconds with SIGKILL. */
+  /** Sends the signal and waits for the process to exit. Sends SIGKILL if that takes over ten seconds. */
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const child = this.#process;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -71,7 +71,7 @@ export class DemoNode {
   }
 }
 
-/** Below the ports that systems use for outgoing connections, one of which could take a port before its node starts. */
+/** The demo's ports lie below the ephemeral range, where an outgoing connection could take a node's port first. */
 const FIRST_PORT = 20_000;
 const END_OF_PORTS = 30_000;
 
@@ -87,7 +87,7 @@ export async function freePorts(count: number): Promise<number[]> {
 function isFree(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const server = createServer();
-    // Windows reserves some ports and refuses them like this.
+    // Windows reserves some ports and refuses them with EACCES.
     server.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE' || error.code === 'EACCES') resolve(false);
       else reject(error);
@@ -96,7 +96,7 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** Does not keep the process alive, since the demo continues for a moment after Ctrl-C. */
+/** Sleeps without keeping the process alive, since the demo continues for a moment after Ctrl-C. */
 export function delay(ms: number): Promise<void> {
   return sleep(ms, undefined, { ref: false });
 }

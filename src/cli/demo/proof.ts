@@ -8,8 +8,8 @@ import { say, sayTable } from './print.ts';
 const AGREE_LIMIT_MS = 20_000;
 
 /**
- * Compares what clients were told with what is stored, and the replicas with each other. `ledgers`: by table. Returns
- * broken promises.
+ * Compares the outcomes reported to clients with the stored rows, and the replicas with each other. `ledgers` is keyed
+ * by table name. Returns a message for each mismatch.
  */
 export async function prove(
   nodes: readonly DemoNode[],

@@ -22,7 +22,7 @@ const EXIT = { fine: 0, waits: 3, bad: 4 } as const;
 const PROBE_MS = 2000;
 /** How long to look for a node that answers. */
 const ANSWER_MS = 10_000;
-/** A node may be asked if it is at most this many entries behind. */
+/** A follower is chosen for the dry run only if it has at most this many committed entries left to apply. */
 const BEHIND_MAX = 1000;
 
 export const checkCommand: Command = {
@@ -53,14 +53,14 @@ export const checkCommand: Command = {
   run: (input) => (input.has('servers') ? check(input) : checkTexts(input)),
 };
 
-/** The parts of `check` under their names in the first releases. */
+/** Commands of the first releases that `check` has replaced. They still work under their old names. */
 export const formerCheckCommands: readonly Command[] = [
   { ...checkCommand, name: 'lint', run: checkTexts },
   { ...checkCommand, name: 'preflight', run: check },
   {
     ...checkCommand,
     name: 'plan',
-    // These commands did not use an exit code for waiting.
+    // The old `plan` had no exit code for a migration that would wait, so that case still exits with 0.
     run: async (input) => ((await check(input)) === EXIT.bad ? EXIT.bad : 0),
   },
 ];
@@ -143,7 +143,7 @@ async function follower({ cluster }: ClusterDatabase, members: readonly Member[]
   for (const { id, address, role } of members) {
     if (id === leader?.id || role === 'spare') continue;
     const status = await cluster.status(address, { timeoutMs: PROBE_MS }).catch(() => undefined);
-    // A member that is far behind would be asked about old data.
+    // Skip a member that is far behind, because the dry run would use stale data.
     if (status !== undefined && status.commit - status.applied <= BEHIND_MAX) return address;
   }
   return leader?.address ?? 'leader';

@@ -47,7 +47,7 @@ export async function withOwnDatabase<T>(
   });
 }
 
-/** Does the same with all databases that --database matches. Resolves to the exit code. */
+/** Like `withOwnDatabase`, for every database that matches the pattern in --database. Resolves to the exit code. */
 export function withEachDatabase(
   input: CommandInput,
   did: string,
@@ -64,12 +64,12 @@ export function namespaceOf(input: CommandInput): string {
   return input.text('namespace') ?? 'app';
 }
 
-/** Returns who decides and why, for the audit table. */
+/** Returns the operator's name and the --reason, for the audit table. */
 export function decisionOf(input: CommandInput): { readonly by: string; readonly reason: string } {
   return { by: operatorName(), reason: input.text('reason') ?? '' };
 }
 
-/** A container may run under a user id without a name. */
+/** Returns the user's name, or the user id if there is no name, as can happen in a container. */
 function operatorName(): string {
   try {
     return userInfo().username;

@@ -15,7 +15,7 @@ import {
 } from './common.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
-/** The decision of an operator, and its subject. */
+/** An operator's decision: the action and its argument, such as the name of a migration. */
 type Choice = readonly [action: ControlAction, value: string];
 type Choose = (words: readonly string[], input: CommandInput) => Choice | Promise<Choice>;
 
@@ -55,7 +55,7 @@ export const decisionCommands: readonly Command[] = [
   ),
 ];
 
-/** Names from the first releases, and rare commands. Messages name them where they are needed. */
+/** Hidden commands: old names from the first releases, and rare ones. Messages mention them where needed. */
 export const unseenDecisionCommands: readonly Command[] = [
   plainCommand('include', 'COPY', 'wait for an excluded copy again'),
   plainCommand(
@@ -74,7 +74,7 @@ function plainCommand(action: ControlAction, words: string, summary: string): Co
   return decisionCommand(`${action} ${words}`.trim(), summary, ([value = '']) => [action, value]);
 }
 
-/** `usage`: the name of the command, and its arguments. */
+/** Builds a command that records an operator's decision. `usage` is the command's name and its arguments. */
 function decisionCommand(usage: string, summary: string, choose: Choose): Command {
   const [name] = usage.split(' ');
   const source = name === 'rerecord' ? SOURCE_OPTIONS : {};
@@ -112,7 +112,7 @@ async function decide([action, word]: Choice, input: CommandInput): Promise<numb
   });
 }
 
-/** Whether any attempt is recorded. If that cannot be read, the decision itself is information enough. */
+/** Whether an attempt to run the migration is recorded. True if the read fails, as this only affects a hint. */
 async function hasBegun(
   database: ClusterDatabase,
   namespace: string,
@@ -125,7 +125,7 @@ async function hasBegun(
 
 const COPIES: ReadonlySet<ControlAction> = new Set(['exclude', 'include']);
 
-/** Copies are shown with the addresses of their nodes, but stored under their ids. */
+/** Converts a node's address to its id. Application copies are displayed by address but stored by id. */
 async function idOf({ cluster }: ClusterDatabase, copy: string): Promise<string> {
   const members = await cluster.members().catch(() => []);
   return String(members.find(({ address }) => address === copy)?.id ?? copy);
@@ -140,8 +140,8 @@ const OF_NAMESPACE: ReadonlySet<ControlAction> = new Set([
 ]);
 
 /**
- * Warns of an unknown namespace: the decision is useless if the name is mistyped, but may be about a namespace that is
- * still to come.
+ * Warns if no program has registered the namespace. The name may be mistyped, which makes the decision useless. This is
+ * not an error, because the namespace may be registered later.
  */
 async function warnOfNamespace(database: ClusterDatabase, namespace: string): Promise<void> {
   // The decision has succeeded, so a failure to learn more is ignored.

@@ -9,7 +9,7 @@ import { waitJson } from './display/wait.ts';
 
 export type End = 'reached' | 'timeout' | 'blocked' | 'failed' | 'interrupted';
 
-/** Exit codes of `up`, `wait` and `preflight`; the command line's own are 1 (error) and 2 (wrong use). */
+/** Exit codes of `up`, `wait` and `preflight`. Like every command, they also use 1 (error) and 2 (wrong use). */
 export const EXIT: Readonly<Record<End, number>> = {
   reached: 0,
   timeout: 2,
@@ -21,10 +21,10 @@ export const EXIT: Readonly<Record<End, number>> = {
 export const EXIT_TEXT =
   'Exit codes: 0 reached, 2 time is over, 3 somebody or something is waited for, 4 failed or refused; 1 and 2 also as for every command.';
 
-/** Result of one look, and whether it is the last one. */
+/** Result of one poll of the migration state. `end` is set if polling should stop. */
 export interface Step extends Look {
   readonly end?: 'reached' | 'failed' | 'blocked' | undefined;
-  /** Why it ends, or the answer of the database. */
+  /** The reason for stopping, or the database's answer. */
   readonly text?: string | undefined;
   /** Errors of refused attempts, by migration. */
   readonly refusals?: ReadonlyMap<string, string> | undefined;
@@ -35,18 +35,18 @@ export interface Following {
   readonly where: Where;
   /** undefined = no limit. */
   readonly timeoutMs?: number | undefined;
-  /** Aborted when the user wants it to end. */
+  /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   look(options: CallOptions): Promise<Step>;
-  /** Shows the result of a look. Default: the board. */
+  /** Shows the result of a poll. By default the view's status display is updated. */
   readonly show?: ((step: Step) => void) | undefined;
 }
 
-/** Between two looks: short at first, since most migrations are. */
+/** Interval between polls. It starts short, because most migrations finish quickly. */
 const INTERVAL_MS = { least: 50, most: 1_000 } as const;
 const CALL_MS = 10_000;
 
-/** Looks repeatedly until the goal is reached, cannot be reached, or the time is over. */
+/** Polls the migration state until the goal is reached or unreachable, or the timeout expires. */
 export async function follow(following: Following): Promise<End> {
   const { view, timeoutMs, signal } = following;
   let intervalMs: number = INTERVAL_MS.least;
@@ -63,13 +63,13 @@ export async function follow(following: Following): Promise<End> {
   return finish(view, signal.aborted ? 'interrupted' : endAtTimeout(last), undefined);
 }
 
-/** Returns what a timeout means: the migration waits for others, or there was too little time. */
+/** Classifies a timeout: a migration needs repair, is blocked by others, or simply needed more time. */
 export function endAtTimeout({ waits, refusals }: Step): End {
   if (waits.some(({ obstacle }) => obstacle === 'repair')) return 'failed';
   return waits.length > 0 || (refusals !== undefined && refusals.size > 0) ? 'blocked' : 'timeout';
 }
 
-/** Returns undefined if the database could not be asked. */
+/** Polls once and shows the result. Returns undefined if the query failed or was aborted. */
 async function lookOnce(
   { look, view, where, show }: Following,
   stop: AbortSignal,

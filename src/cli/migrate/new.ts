@@ -80,8 +80,8 @@ async function runNew(input: CommandInput): Promise<number> {
 }
 
 /**
- * Prints the findings of `check` about the new file. If the directory cannot be read, the next command that needs it
- * says so.
+ * Prints the findings of `migrate check` for the new file. Errors in reading the directory are ignored here; the next
+ * command that needs the directory reports them.
  */
 async function tellFindings(input: CommandInput, path: string): Promise<void> {
   const declared = await declaredMigrations(input).catch(() => []);
@@ -101,7 +101,7 @@ async function namesIn(directory: string): Promise<string[]> {
   }
 }
 
-/** Returns the layout of the existing files. A file in another one could not be read with them. */
+/** Detects the layout of the existing files. The new file must match, because layouts cannot be mixed. */
 async function formatIn(directory: string, names: string[], gaps: boolean): Promise<FolderFormat> {
   if (names.every((name) => name.startsWith('.'))) return 'plain';
   if (names.includes('migration_lock.toml')) return 'prisma';

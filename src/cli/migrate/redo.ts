@@ -68,7 +68,7 @@ async function undo(input: CommandInput): Promise<number> {
   });
 }
 
-/** Runs the node of a stopped directory while the command needs it. */
+/** Calls `run` against --servers or, with --dir, against a node that is started temporarily on that directory. */
 async function withServer(
   input: CommandInput,
   run: (input: CommandInput) => Promise<number>,
@@ -93,5 +93,5 @@ async function withServer(
   }
 }
 
-/** A single node is ready at once. One of several waits for the others. */
+/** Time allowed for the node to become ready. A single node is ready at once; a cluster member waits for peers. */
 const READY_MS = 10_000;

@@ -7,8 +7,8 @@ import { UsageError } from '../command.ts';
 const run = promisify(execFile);
 
 /**
- * Returns the names of the migrations after one of them, or of those whose files have changed since a git reference.
- * Migrations in code count as changed. Throws UsageError.
+ * Returns the names of the migrations after the migration `since`. If `since` is a git reference, returns those whose
+ * files have changed since then; migrations defined in code count as changed. Throws UsageError.
  */
 export async function changedSince(
   migrations: Migrations,

@@ -16,8 +16,8 @@ export const SOURCE_OPTIONS = {
 };
 
 /**
- * Returns the migrations in --migrations, of the namespace in --namespace if it is given. A directory contains those of
- * one namespace. Throws UsageError, MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP, BAD_MIGRATIONS.
+ * Loads the migrations from --migrations, filtered by --namespace if it is given. A directory holds only one namespace.
+ * Throws UsageError, MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP, BAD_MIGRATIONS.
  */
 export async function declaredMigrations(input: CommandInput): Promise<readonly Migrations[]> {
   const path = input.required('migrations');
@@ -47,7 +47,7 @@ export function formatOf(input: CommandInput): FolderFormat | 'modules' | undefi
 
 const MODULE = /\.[cm]?[jt]s$/;
 
-/** Runs the module and returns what it exports as `migrations`, or by default. Throws BAD_MIGRATIONS. */
+/** Imports the module and returns its `migrations` export or its default export. Throws BAD_MIGRATIONS. */
 async function migrationsOfModule(path: string): Promise<readonly Migrations[]> {
   const bad = (what: string, cause?: unknown): QuorateError =>
     new QuorateError('BAD_MIGRATIONS', printable(`${path} ${what}`), { cause });
@@ -69,7 +69,7 @@ async function migrationsOfModule(path: string): Promise<readonly Migrations[]> 
   return list;
 }
 
-/** The class of another copy of the package has the same name, but is another class. */
+/** Whether the value is a `Migrations` from another installation of this package, for which `instanceof` fails. */
 function isForeign(value: unknown): boolean {
   if (typeof value !== 'object' || value === null || value instanceof Migrations) return false;
   return 'program' in value && 'namespace' in value;

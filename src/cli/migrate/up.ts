@@ -29,7 +29,7 @@ import { standardScreen, View } from './display/view.ts';
 import { EXIT, EXIT_TEXT, follow, type Step } from './follow.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
-/** Number of last lines shown for each of many databases: they say why it failed. */
+/** When --database is a pattern, this many final output lines are shown to explain each database's failure. */
 const LINES_TOLD = 3;
 
 export const upCommand: Command = {
@@ -82,8 +82,8 @@ async function runUp(input: CommandInput): Promise<number> {
 }
 
 /**
- * Refuses before anything is registered. Otherwise each attempt would fail in the cluster, and the migration would soon
- * be stuck.
+ * Rejects migrations that need a query builder's handle, which the command line lacks. This runs before registering;
+ * otherwise every attempt would fail in the cluster, and the migration would soon be stuck.
  */
 function refuseWithoutHandle(migrations: Migrations): void {
   for (const { name } of migrations.program.manifest.entries) {
@@ -95,7 +95,7 @@ function refuseWithoutHandle(migrations: Migrations): void {
   }
 }
 
-/** Returns the namespaces that have the migration of the goal; all if it names none. Throws UsageError. */
+/** Returns the namespaces that contain the --to migration, or all of them without --to. Throws UsageError. */
 function leadingTo(goal: Goal, declared: readonly Migrations[]): readonly Migrations[] {
   const { to } = goal;
   if (to === undefined) return declared;
@@ -113,7 +113,7 @@ function goalOf(input: CommandInput): Goal {
 
 interface Run {
   readonly input: CommandInput;
-  /** A second connection, only for reading: sessions of a participant that waits are refused. */
+  /** A second connection for reading status, because the participant's own sessions are refused while it waits. */
   readonly database: ClusterDatabase;
   readonly declared: readonly Migrations[];
   readonly goal: Goal;
@@ -122,7 +122,6 @@ interface Run {
   readonly signal: AbortSignal;
 }
 
-/** A run of `up`. */
 class Up {
   readonly #run: Run;
   readonly #where: Where;
@@ -159,7 +158,7 @@ class Up {
     try {
       return EXIT[await follow({ view, where: this.#where, timeoutMs, signal, look })];
     } finally {
-      // Work that is under way is still reported, but not that it waits.
+      // From here on, report only migrations that still commit or fail during the close.
       this.#over = true;
       await participant.close();
     }
@@ -183,7 +182,7 @@ class Up {
       waits: found.waits.filter((wait) => own.has(wait.namespace) && isWanted(wait.migration)),
       refusals: this.#refusals,
     };
-    // The reason was printed when it happened.
+    // No text is needed, because `#onEvent` has already printed the failure.
     if (this.#failed) return { ...look, end: 'failed' };
     const [barred] = states.flatMap((each) => each?.barred ?? []);
     if (barred !== undefined) {
@@ -198,14 +197,14 @@ class Up {
       const { code, message } = event.error;
       const text = withWhere(message, event.namespace, this.#where);
       if (this.#refusals.get(event.name) === text) return;
-      // Any other reason ends with the work of this program.
+      // Show only these two refusals. All others go away as this program applies its migrations.
       if (code === 'MIGRATION_BLOCKED' || code === 'MIGRATION_HELD') {
         this.#refusals.set(event.name, text);
       } else this.#refusals.delete(event.name);
     } else if (event.kind === 'committed' || event.kind === 'superseded') {
       this.#refusals.delete(event.name);
     } else if (event.kind === 'failed' || event.kind === 'refused') {
-      // After a failure the refusal has the same reason.
+      // A refusal that follows a failure only repeats its reason, so do not print it.
       if (this.#failed && event.kind === 'refused') return;
       this.#failed = true;
     }

@@ -62,7 +62,7 @@ async function runVerify(input: CommandInput): Promise<number> {
   });
 }
 
-/** Among many databases, one without migrations is no mistake. */
+/** Whether a finding is a failure when many databases are checked. A database without migrations is not one. */
 function isBad({ ok, check, subject }: Finding): boolean {
   return !ok && !(check === 'history' && subject === '');
 }

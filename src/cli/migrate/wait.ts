@@ -75,7 +75,7 @@ async function isApplied(database: ClusterDatabase, ns: string, to: string): Pro
   return (await database.first(sql, [ns, to])) !== undefined;
 }
 
-/** Adds what the declared migrations wait for, even if no program that knows them is running. */
+/** Uses the preflight reports to show what blocks the declared migrations, even if no running program has them. */
 function forecastOf(found: Step, reports: readonly PreflightReport[], untilReady: boolean): Step {
   const refused = reports.find(({ verdict }) => verdict === 'refused');
   if (refused) return { ...found, end: 'failed', text: `${refused.code}: ${refused.reason}` };

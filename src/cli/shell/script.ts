@@ -6,10 +6,10 @@ import { linesOf } from './input/lines.ts';
 import { ScriptLoader } from './load/script-loader.ts';
 import type { ShellSession } from './session.ts';
 
-/** Stands for the file name of typed input, whose line the user can see. */
+/** The script name for interactive input. Its errors get no line number, since the user can see the line. */
 export const TYPED = '';
 
-/** Runs a dot command, given with its point. */
+/** Runs a dot command. `line` includes the leading dot. */
 type CommandRunner = (session: ShellSession, line: string) => Promise<void>;
 
 /** Runs the statements and dot commands of a text that arrives line by line. */
@@ -29,7 +29,7 @@ export class Script {
     this.#loader = new ScriptLoader(session, (statement) => this.#run(statement));
   }
 
-  /** Whether the next line can be a dot command. */
+  /** Whether no statement is unfinished, so that the next line can be a dot command. */
   get isBetween(): boolean {
     return this.#reader.isBetween;
   }
@@ -55,8 +55,8 @@ export class Script {
   }
 
   /**
-   * Runs what is complete after these lines. `first`: number of the first line. Throws PlacedError at the first
-   * failure.
+   * Adds lines and runs every statement that they complete. `first` is the number of the first line. Throws PlacedError
+   * at the first failure.
    */
   async add(lines: readonly string[], first: number): Promise<void> {
     for (const [i, line] of lines.entries()) {
@@ -69,7 +69,7 @@ export class Script {
 
   async #addLine(line: string): Promise<void> {
     if (this.#reader.isBetween) {
-      // For SQLite's shell these are comments.
+      // SQLite's shell treats lines that begin with # as comments.
       if (line.startsWith('#')) return;
       const command = line.trim();
       if (command.startsWith('.')) {
@@ -106,7 +106,7 @@ export class Script {
 
   async #placed(run: () => Promise<void>): Promise<void> {
     try {
-      // This also comes before the end of a text, because a text that was cut off there could mean something else.
+      // This check also keeps `end` from running a statement that Ctrl-C cut short, which could change its meaning.
       this.#session.checkSignal();
       await run();
     } catch (error) {
@@ -121,7 +121,7 @@ export class Script {
   }
 }
 
-/** SQLite reports the offset of an error in the statement. A long statement has thousands of lines. */
+/** Returns the script line of an error from SQLite's offset, since a statement can have thousands of lines. */
 function lineOf(error: unknown, { sql, line }: FoundStatement): number {
   const offset = error instanceof QuorateError ? error.offset : undefined;
   if (offset === undefined) return line;

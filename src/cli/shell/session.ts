@@ -6,8 +6,8 @@ import { isConnectionGone } from './errors.ts';
 import type { Output } from './output/output.ts';
 
 /**
- * The connection that all commands and statements of a shell share, with all that SQLite keeps there, and how results
- * are shown.
+ * State that all commands and statements of a shell share: the connection, with its SQLite settings and open
+ * transaction, and the output settings.
  */
 export class ShellSession {
   readonly database: ClusterDatabase;
@@ -18,7 +18,7 @@ export class ShellSession {
   /** Whether .quit was given, which may name an exit code. */
   isOver = false;
   exitCode: number | undefined;
-  /** Ends the running statement. There is a new signal for each text. */
+  /** Aborts the running statement. Each new input gets a new signal. */
   signal: AbortSignal | undefined;
   #connection: DatabaseConnection | undefined;
 
@@ -32,7 +32,7 @@ export class ShellSession {
     return this.#connection?.inTransaction === true;
   }
 
-  /** Returns the connection of the shell. After it has ended, this opens a new one, without the former settings. */
+  /** Returns the shell's connection. If that was lost, opens a new one, which lacks the earlier settings. */
   async connection(): Promise<DatabaseConnection> {
     this.#connection ??= await this.database.connection();
     return this.#connection;
@@ -51,7 +51,7 @@ export class ShellSession {
     const connection = await this.connection();
     try {
       await checkDrop(connection, sql);
-      // Integers are bigint, to tell 2.0 from 2.
+      // Read integers as bigint, so that the output can distinguish 2.0 from 2.
       return await connection.execute(sql, [], { integers: 'bigint', signal: this.signal });
     } catch (error) {
       if (isConnectionGone(error)) {

@@ -20,7 +20,7 @@ const NO_COMMIT = 'the input ended inside a transaction, which was rolled back; 
 const ROLLED_BACK =
   'the input ended inside a transaction, which was rolled back: nothing of it is stored';
 const INTERRUPTED_CODE = 130;
-/** SQL in place of a database's name. It would open an empty database and do nothing. */
+/** Detects SQL given in place of the database name, which would open an empty database and do nothing. */
 const STATEMENT =
   /^\s*(select|with|values|insert|replace|update|delete|create|alter|drop|pragma|explain|begin)\s/i;
 
@@ -52,7 +52,7 @@ export const shellCommand: Command = {
 async function runShell(input: CommandInput): Promise<number> {
   const connection = connectionOrLocal(input);
   const [name = 'app', ...rest] = input.positionals;
-  // With --servers, the database must be named too, so that a dump does not get into another one.
+  // With --servers the database has no default, so that a dump is not loaded into the wrong one.
   const isUnnamed = input.has('servers') && input.positionals.length === 0;
   if (isUnnamed) throw new UsageError('name the database');
   if (rest.length === 0 && STATEMENT.test(name)) {
@@ -71,13 +71,13 @@ async function runShell(input: CommandInput): Promise<number> {
       await interact(session, process.stdin, process.stdout);
       return session.exitCode ?? 0;
     }
-    // Scripts may read both outputs as one. If they name their cluster, they get no additional text.
+    // Omit this hint for scripts that pass --servers, because they may parse stdout and stderr as one stream.
     if (process.stderr.isTTY || !input.has('servers')) {
       void silence(database).then((why) => why && console.error(`quorate: trying on: ${why}`));
     }
     return await interruptible(async (signal) => {
       session.signal = signal;
-      // Otherwise a shell that waits for input would not notice the signal.
+      // Close standard input on Ctrl-C, or a shell that is waiting for input would not notice the signal.
       signal.addEventListener('abort', () => process.stdin.destroy());
       try {
         if (rest.length > 0) await runArguments(session, rest);
@@ -112,7 +112,7 @@ async function runArguments(session: ShellSession, args: readonly string[]): Pro
 }
 
 /**
- * Runs standard input until its end or the first failure, which is printed; then it returns false. Throws after Ctrl-C.
+ * Runs the statements on standard input. At the first failure, prints the error and returns false. Throws after Ctrl-C.
  */
 async function runInput(session: ShellSession): Promise<boolean> {
   let failure: unknown;

@@ -11,7 +11,7 @@ import { Script, TYPED } from './script.ts';
 import type { ShellSession } from './session.ts';
 
 const HISTORY_LINES = 1000;
-/** Commands that other shells accept without a point. No statement begins with these words. */
+/** Commands that other shells accept without a leading dot. No SQL statement begins with these words. */
 const BARE_COMMAND = /^\s*(exit|quit|help)\s*;?\s*$/i;
 
 /** Reads statements and commands from a terminal until its end. */
@@ -21,7 +21,7 @@ export async function interact(
   output: NodeJS.WriteStream,
 ): Promise<void> {
   const { name } = session.database;
-  // This comes before the terminal is read, since text that is typed meanwhile would be lost.
+  // Check the cluster before readline starts, because input that is typed during the check would otherwise be lost.
   const reason = await silence(session.database);
   const missing = reason === '' ? await missingDatabase(session.database) : '';
   const lines = createInterface({
@@ -55,7 +55,7 @@ export async function interact(
     prompt();
   });
   prompt();
-  // The iterator of `lines` itself loses lines that arrive while a statement runs.
+  // Use `on`, because readline's own iterator loses lines that arrive while a statement runs.
   for await (const [line] of on(lines, 'line', { close: ['close'] })) {
     typed.push(line);
     running = new AbortController();
@@ -101,6 +101,6 @@ function rememberLine(text: string): void {
   try {
     appendFileSync(historyPath(), `${text}\n`, { mode: 0o600 });
   } catch {
-    // If the home directory cannot be written, only the history is missing.
+    // Ignore the error: a read-only home directory only means that no history is saved.
   }
 }

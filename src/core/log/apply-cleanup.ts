@@ -6,7 +6,7 @@ const PIECE_BYTES = 1024 * 1024;
 
 /** Makes the files match the log that was loaded. After a crash, the next start loads the same log and continues. */
 export async function applyCleanup(disk: Disk, cleanup: Cleanup): Promise<void> {
-  // With this sync, names that a killed process left only in caches become durable before anything builds on them.
+  // This also syncs the directory, so file names that a killed process never synced are durable before they are used.
   await removeDurably(disk, cleanup.leftovers);
   for (const file of cleanup.rewrite) await settle(disk, file, 0);
   for (const name of cleanup.segments) await removeDurably(disk, [name]);
@@ -14,15 +14,14 @@ export async function applyCleanup(disk: Disk, cleanup: Cleanup): Promise<void> 
   for (const { name, closed } of cleanup.close) {
     await settle(disk, { name, sizeBytes: closed.sizeBytes }, 0);
     await disk.rename(name, closed.name);
-    // One segment after another: a later segment under its final name would leave a gap before it.
+    // Sync after each rename: if only a later segment's rename survived a crash, the log would have a gap.
     await disk.syncDirectory();
   }
 }
 
 /**
- * Cuts a file to the size that was read, and makes it durable. After a failed sync of the last process, the system may
- * show bytes that never reached the medium and take them for written, so those from `doubtedFrom` on are written again
- * (L9).
+ * Truncates a file to `info.sizeBytes` and syncs it. Bytes from `doubtedFrom` on are rewritten first: if a sync failed
+ * in the previous process, the OS may still return bytes that never reached the disk, and consider them clean (L9).
  */
 function settle(disk: Disk, info: FileInfo, doubtedFrom: number): Promise<void> {
   return withFile(disk, info.name, 'write', async (file) => {

@@ -69,9 +69,9 @@ export function encodeBatch(entries: readonly Entry[], mark = 0): Uint8Array[] {
 }
 
 /**
- * Returns the mark of the first batch of a write group at this offset of a segment. Groups are written one after
- * another, so it proves that everything before it was durable. A copy of a segment inside a database has another
- * offset.
+ * Returns the mark for the first batch of a write group (batches that share one sync). A group starts only after the
+ * previous one is durable, so a mark proves that all earlier bytes were durable. The mark depends on the offset, so a
+ * segment that happens to be stored as data inside an entry is not mistaken for a real group.
  */
 export function groupMark(offset: number): number {
   return (Math.imul((offset >>> 3) + 1, 0x9e3779b1) >>> 8) | 1;
@@ -108,7 +108,7 @@ export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
   const start = offset + CHECKSUM_BYTES;
   const dataStart = start + batchHeaderBytes(low);
   if (dataStart > bytes.length) return PAST_END;
-  // The lengths are checked before the checksum, which would be too slow for every offset of a damaged segment.
+  // Check the lengths first: a damaged segment is probed at every offset, and a checksum each time would be too slow.
   let end = dataStart;
   for (let at = start + 8; at < dataStart; at += ENTRY_HEADER_BYTES) {
     reader.offset = at + LENGTH_OFFSET;

@@ -25,7 +25,7 @@ import { decodeRecord } from './record-file.ts';
 import type { TermChange } from './term-history.ts';
 import { readWhole, writeTemporary } from './whole-file.ts';
 
-/** Places and checksums of each database follow, then the checksum of the file. */
+/** The file's header. It is followed by each database's page positions and checksums, then the file's checksum. */
 const HEAD = struct({
   format: format('checkpoint', 1),
   index: INDEX,
@@ -36,13 +36,13 @@ const HEAD = struct({
   sizes: listOf(struct({ name: TEXT, pages: INTEGER })),
 });
 
-/** A state of all databases whose pages are in the page file, and what a start must know of the log before it. */
+/** Describes a state of all databases in the page file, plus what startup needs to know about the earlier log. */
 export interface Checkpoint {
   /** As in the header of a snapshot: the last entry that the state contains, and the members at that entry. */
   readonly state: SnapshotInfo;
-  /** A committed entry: the last one of the state or a later one. The checkpoint is void for a log without it. */
+  /** A committed entry at or after `state`. The checkpoint is valid only for a log that contains this entry. */
   readonly committed: CommittedPosition;
-  /** Terms of the log up to there, so that it need not be read. */
+  /** Term changes of the log up to the checkpoint, so that startup need not read the earlier segments. */
   readonly terms: readonly TermChange[];
   readonly databases: readonly PlacedDatabase[];
 }

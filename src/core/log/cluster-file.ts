@@ -6,7 +6,7 @@ import { RecordFile } from './record-file.ts';
 const RECORD = struct({ format: format('cluster', 1), name: IDENTIFIER });
 export const CLUSTER_FILE = new RecordFile('quorate-cluster', RECORD);
 
-/** Returns the name, 32 hexadecimal digits; '' if there is none that can be read. Throws DISK_FAILED. */
+/** Returns the cluster's name (32 hex digits); '' if the file is missing or invalid. Throws DISK_FAILED. */
 export async function loadClusterName(disk: Disk): Promise<string> {
   return (await reported(CLUSTER_FILE.load(disk), 'reading the name of the cluster'))?.name ?? '';
 }

@@ -6,8 +6,8 @@ export const POSITION_FIELDS = { index: INTEGER, term: INTEGER, checksum: INTEGE
 const RECORD = struct({ format: format('commit', 1), ...POSITION_FIELDS });
 
 /**
- * Says how far the log was committed some time ago. Without it a starting node knows only its snapshot to be committed
- * until it hears a leader, and its local reads would be old.
+ * Stores a recent commit index. Without this file, a restarted node would know only its snapshot to be committed until
+ * it heard from a leader, and its local reads would be stale.
  */
 export const COMMIT_FILE = new RecordFile('quorate-commit', RECORD);
 
@@ -25,8 +25,8 @@ export function positionOf({ index, entry }: CommittedEntry): CommittedPosition 
 }
 
 /**
- * Whether this is the entry that was committed. The directory may have another log by now, copied or begun anew, with
- * an entry of the same index, and after a recovery even of the same term.
+ * Whether the entry is the one that the commit file recorded. Index and term are not enough: the log may since have
+ * been copied from elsewhere or restarted, and after a recovery even the term can be the same.
  */
 export function isCommitted({ term, data }: Entry, position: CommittedPosition): boolean {
   return term === position.term && crc32(data) === position.checksum;

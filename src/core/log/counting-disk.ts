@@ -39,7 +39,7 @@ export class CountingDisk extends DiskLayer {
 
   override syncDirectory(): Promise<void> {
     this.counters.syncs++;
-    // After a failed sync a new name may exist or not, so the log cannot continue as it does after a refused write.
+    // Never report a full disk, which is recoverable: after a failed sync, a new file name may or may not exist.
     return neverFull(this.disk.syncDirectory());
   }
 }

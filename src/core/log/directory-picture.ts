@@ -11,12 +11,12 @@ import { type DirectoryListing, sortListing, totalBytes } from './file-names.ts'
 import { FLOOR_FILE } from './floor-file.ts';
 import { withFile } from './whole-file.ts';
 
-/** Small files, which may be replaced or written in place. Other files of the directory are ignored. */
+/** Matches the small files that a node may replace or write in place. Unrelated files are ignored. */
 const SMALL =
   /^(metadata[12]|quorate-(floor|commit|start|members|cluster|fresh|recovery)|info\.yaml|cluster\.yaml|join)$|^snapshot-.*\.meta$/;
 const SMALL_BYTES = 2 * 1024 * 1024;
 const PIECE_BYTES = 256 * 1024;
-/** A node renames or removes files every few seconds at most, and a picture takes milliseconds. */
+/** Attempts to get a stable view. One takes milliseconds; a node renames files at most every few seconds. */
 const ATTEMPTS = 50;
 
 function refuse(): Promise<never> {
@@ -33,8 +33,8 @@ const READ_ONLY = {
 } as const;
 
 /**
- * A data directory as it is at one moment, to be read while a node writes to it. Files that are written in place are
- * kept in memory. The others stay open, so they can be read even after they were removed.
+ * A read-only view of a data directory at one moment, for reading while a node writes to it. Files that are written in
+ * place are copied into memory. The others are kept open, so they stay readable even after they are removed.
  */
 export class DirectoryPicture implements Disk {
   readonly path: string;
@@ -48,7 +48,7 @@ export class DirectoryPicture implements Disk {
     this.path = path;
   }
 
-  /** Close the picture after use. Throws DiskError; EBUSY if the directory changes all the time. */
+  /** Captures the directory; close the result after use. Throws DiskError, with EBUSY if it keeps changing. */
   static async take(disk: Disk): Promise<DirectoryPicture> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const picture = new DirectoryPicture(disk.path);
@@ -63,7 +63,7 @@ export class DirectoryPicture implements Disk {
     throw new DiskError('EBUSY', `${disk.path} changes too fast to be read; try again`);
   }
 
-  /** Returns false if files were added or removed meanwhile. */
+  /** Reads or opens the files. Returns false if segments or snapshots were added or removed meanwhile. */
   async #fill(disk: Disk): Promise<boolean> {
     this.#files = await disk.list();
     const listing = sortListing(this.#files);
@@ -91,7 +91,7 @@ export class DirectoryPicture implements Disk {
     if (content !== undefined) return inMemory(content);
     const file = this.#open.get(name);
     if (file === undefined) throw new DiskError('ENOENT', `${this.path}/${name} was not read`);
-    // The file is closed with the picture.
+    // The returned `close` does nothing, because the file stays open until the DirectoryPicture is closed.
     const read = async (offset: number, target: Uint8Array): Promise<number> => {
       const count = await file.read(offset, target);
       this.onRead(count);
@@ -121,8 +121,8 @@ function inMemory(content: Uint8Array): DiskFile {
 }
 
 /**
- * Returns the files that a node writes in place, in the order of reading. The floor vouches for term, vote and log, so
- * it must not be newer. An open segment was written after everything in those before it.
+ * Returns the files that a node writes in place, in an order that is safe to read. The floor file comes before term,
+ * vote and log, since it is checked against them and must not be newer. Open segments come newest first, to avoid gaps.
  */
 function inPlace(files: readonly FileInfo[], listing: DirectoryListing): FileInfo[] {
   const small = files.filter(({ name, sizeBytes }) => SMALL.test(name) && sizeBytes <= SMALL_BYTES);
@@ -132,7 +132,7 @@ function inPlace(files: readonly FileInfo[], listing: DirectoryListing): FileInf
   return [...others, ...floor, ...metadata, ...listing.open.toReversed()];
 }
 
-/** Reads a growing file from its end, so that everything before what is found is there too. The rest is zeroes. */
+/** Reads a file that is being appended to from back to front, so the data has no holes. Unwritten bytes are 0. */
 function readBackwards(disk: Disk, name: string, sizeBytes: number): Promise<Uint8Array> {
   return withFile(disk, name, 'read', async (file) => {
     const bytes = new Uint8Array(sizeBytes);

@@ -26,13 +26,13 @@ import type { SnapshotContent, TakeMemory } from './snapshot-reader.ts';
 import { type SnapshotFileWriter, SnapshotStore } from './snapshot-store.ts';
 import { withRoom } from './whole-file.ts';
 
-/** The durable floor is written again after this many bytes. */
+/** The floor file (a recent durable log position) is updated after this many bytes have been written. */
 const FLOOR_BYTES = 1024 * 1024;
-/** Commits have paused if nothing was committed between so many calls of `noteCommitted`. */
+/** Commits count as paused after this many calls of `noteCommitted` without a new commit. */
 const IDLE_CALLS = 3;
 
 export interface LogStatistics extends Readonly<DiskCounters> {
-  /** Bytes of snapshots and of segments, open ones with their allocated space. */
+  /** Total size of snapshots and segments. Open segments count with their preallocated size. */
   readonly bytes: number;
   readonly closedSegments: number;
   readonly snapshots: number;
@@ -43,7 +43,7 @@ export interface LogStatistics extends Readonly<DiskCounters> {
 }
 
 export interface SnapshotWriter {
-  /** Resolves when the bytes were handed to the disk. Await it, since this is the back-pressure. */
+  /** Resolves when the bytes have been handed to the disk. Callers must await this for back-pressure. */
   write(chunk: Uint8Array): Promise<void>;
   /** When this resolves, the snapshot is durable and in force. Throws DISK_FULL, DISK_FAILED. */
   finish(): Promise<void>;
@@ -51,13 +51,13 @@ export interface SnapshotWriter {
 }
 
 /**
- * The log, term and vote, and snapshots of one node, on disk. Calls take effect in their order; appends that wait for
- * the disk together share one write and one sync.
+ * One node's log, term and vote, and snapshots on disk. Calls take effect in order. Appends that wait for the disk
+ * together share one write and one sync.
  *
- * After a failed write or sync the content of the disk is unknown, so every later call fails with the same error until
- * the directory is opened again (DISK_FAILED). Only after DISK_FULL the log continues.
+ * After a failed write or sync the disk's content is unknown, so every later call fails with the same error
+ * (DISK_FAILED) until the directory is reopened. DISK_FULL is the only failure after which the log continues.
  *
- * The file is long because this class is the only door to the log.
+ * The file is long because all access to the log goes through this class.
  */
 export class DurableLog {
   readonly #disk: CountingDisk;
@@ -71,22 +71,22 @@ export class DurableLog {
   readonly #queue: PersistQueue;
   #snapshotWriter: SnapshotFileWriter | undefined;
   #closed: Promise<void> | undefined;
-  /** Whether the log may lack durable entries. This ends when another log replaces it (M15). */
+  /** Whether the log is quarantined: it may have lost durable entries. Cleared when the log is replaced (M15). */
   #isDoubted: boolean;
   /** The newest entry that is certainly committed. The caller sets it, and it is stored from time to time. */
   committed: CommittedEntry | undefined;
   #committedOnDisk = 0;
-  /** Value of `committed` at the last calls of `noteCommitted`, and the number of these calls. */
+  /** The unsaved committed entry at the last call of `noteCommitted`, and for how many calls it has not changed. */
   #idleAt: CommittedEntry | undefined;
   #idleCalls = 0;
-  /** Index up to which the databases have applied the log, set by the caller. Later entries always stay. */
+  /** Index up to which the databases have applied the log; set by the caller. `makeRoom` keeps later entries. */
   applied = Number.POSITIVE_INFINITY;
   /**
-   * Resolves when the operations, carried out in order, are durable. If it rejects, neither they nor those queued
-   * behind them count. Throws DISK_FULL (retryable: go on where the log ends), DISK_FAILED, LOG_CLOSED (L1).
+   * Runs the operations in order and resolves when they are durable. On rejection, they and all operations queued after
+   * them count as failed. Throws DISK_FULL (retry from the log's end), DISK_FAILED, LOG_CLOSED (L1).
    */
   readonly persist: PersistQueue['persist'];
-  /** Pages of a recent state, with which the next start begins. */
+  /** The page file: a recent state of all databases, from which the next startup begins. */
   readonly pages: PageFile;
 
   /** Only `openLog` calls this. */
@@ -138,14 +138,14 @@ export class DurableLog {
     return totalBytes(closed.filter(({ first, last }) => first > from && last <= index));
   }
 
-  /** After DISK_FULL: whether there is room again. */
+  /** Whether the disk has space again after DISK_FULL. */
   hasRoom(): Promise<boolean> {
     return this.#segments.pool.hasRoom();
   }
 
   /**
-   * Reads at least one entry and about `bytesMax` of data, unless a snapshot has replaced them. The entries must be
-   * committed, since a truncation meanwhile would not be noticed. Throws DISK_FAILED, LOG_DAMAGED.
+   * Reads at least one entry and up to about `bytesMax` of data; none if a snapshot has replaced them. The entries must
+   * be committed, since a concurrent truncation would go unnoticed. Throws DISK_FAILED, LOG_DAMAGED.
    */
   readEntries(first: number, last: number, bytesMax: number): Promise<readonly Entry[]> {
     return reported(this.#entries.read(first, last, bytesMax), 'reading entries');
@@ -170,8 +170,8 @@ export class DurableLog {
   }
 
   /**
-   * Starts a snapshot of the state at `info.index`, which must be durable (S19). `contentBytes` is exact. In the end,
-   * the newest two snapshots stay, and closed segments that end before `info.index` − `trailing` + 1 go (L5).
+   * Starts a snapshot at `info.index`, which must be durable (S19). `contentBytes` must be exact. Finishing it keeps
+   * the newest two snapshots and removes closed segments that end at or before `info.index` − `trailing` (L5).
    */
   async beginSnapshot(
     info: SnapshotInfo,
@@ -180,8 +180,8 @@ export class DurableLog {
   ): Promise<SnapshotWriter> {
     assert(info.index <= this.lastIndex, () => `a snapshot at ${info.index} is ahead of the log`);
     return await this.#beginWriter(info, contentBytes, async (file) => {
-      // The name of a closed segment says which entries it has; an open one has no such name. With a new snapshot in
-      // force, an open segment would be taken to begin after it.
+      // Close the open segment first. Its name does not give its first index, so once the new snapshot exists, startup
+      // would assume that the segment begins right after the snapshot.
       await this.#queue.control(() => this.#segments.rotate());
       await this.#queue.control(async () => {
         await this.#snapshots.store(file);
@@ -192,18 +192,18 @@ export class DurableLog {
   }
 
   /**
-   * Receives a leader's snapshot. In the end it has replaced the whole log, and the caller restores its databases
-   * (S14).
+   * Starts receiving a leader's snapshot. Finishing it replaces the whole log, after which the caller restores its
+   * databases (S14).
    */
   async beginInstall(info: SnapshotInfo, contentBytes: number): Promise<SnapshotWriter> {
     return await this.#beginWriter(info, contentBytes, (file) =>
       this.#queue.control(async () => {
-        // Until here a full disk has changed nothing.
+        // A full disk in this step is recoverable, because the old log is still intact.
         await this.#prepareToReplace();
         try {
           await neverFull(this.#replaceLog(info, file));
         } catch (error) {
-          // Some segments may be gone. Only a start can find out what is left.
+          // Some segments may already be removed. Stop all writes, since only a restart can find out what is left.
           this.#queue.break(diskFailure(error, 'installing a snapshot'));
           throw error;
         }
@@ -212,8 +212,8 @@ export class DurableLog {
   }
 
   /**
-   * Removes the snapshot before the newest one, and all applied entries up to the newest one. They are kept for
-   * followers that lag, and in case the newest snapshot is damaged, so that one is first read to its end (S10, L10).
+   * Frees disk space by removing the older snapshot and the applied entries that the newest snapshot covers. They serve
+   * lagging followers and are the fallback if the newest snapshot is damaged, so that is verified first (S10, L10).
    */
   async makeRoom(): Promise<boolean> {
     this.#queue.checkUsable();
@@ -232,8 +232,8 @@ export class DurableLog {
   }
 
   /**
-   * Call this regularly. Stores how far the log is committed once commits pause, since the node may be killed. Does not
-   * wait, and stores nothing on a full disk.
+   * Call this regularly. Saves the commit index once commits pause, in case the node is killed. Does not wait for the
+   * write, and saves nothing on a full disk.
    */
   noteCommitted(): void {
     const committed = this.#unnoted;
@@ -243,7 +243,7 @@ export class DurableLog {
     this.#queue.control(() => this.#writeCommitted()).catch(() => undefined);
   }
 
-  /** Makes the pages that were written to the page file the beginning of the next start. Throws DiskError. */
+  /** Completes a checkpoint, so that the next startup begins from the pages just written. Throws DiskError. */
   async finishCheckpoint(
     state: SnapshotInfo,
     committed: CommittedEntry,
@@ -271,7 +271,7 @@ export class DurableLog {
       if (this.#queue.broken !== undefined) await this.#segments.abandon();
       else {
         await this.#segments.close();
-        // The log can be closed properly without these extras.
+        // Ignore a full disk: a clean close does not need the floor and commit files.
         await this.#writeExtras().catch(ignoreFull);
       }
     } catch (error) {
@@ -289,7 +289,7 @@ export class DurableLog {
   ): Promise<SnapshotWriter> {
     assert(this.#snapshotWriter === undefined, 'another snapshot is being written');
     this.#queue.checkUsable();
-    // The older snapshot goes before the prepared segments, since it is about as large as the new one.
+    // To free space, remove the older snapshot before the preallocated segments: it is about the size of the new one.
     const makeRoom = async (): Promise<boolean> =>
       (await this.makeRoom()) || (await this.#queue.control(() => this.#segments.pool.hold()));
     let writer: SnapshotFileWriter | undefined;
@@ -298,7 +298,7 @@ export class DurableLog {
       this.#snapshotWriter = undefined;
       if (this.#queue.broken === undefined) this.#segments.pool.resume();
     };
-    /** A failure ends the snapshot. The first error is the one to report. */
+    /** Discards the snapshot if `writing` fails, and throws that error rather than one from the cleanup. */
     const orEnd = async <T>(writing: Promise<T>): Promise<T> => {
       try {
         return await writing;
@@ -332,9 +332,9 @@ export class DurableLog {
   async #prepareToReplace(): Promise<void> {
     await this.#segments.rotate();
     this.#queue.extrasAt = 0;
-    // An interruption must not end the doubt about the old log. The new log has everything that the floor demands.
+    // Keep the floor of a quarantined log, so that a crash cannot lift the quarantine. The new log will satisfy it.
     if (this.#isDoubted) return;
-    // Until the old log is removed, the floor may demand only what both the old and the new history have.
+    // Lower the floor to a position that both the old and the new log have, since a crash may leave either one.
     const { index, term: common } = this.#snapshots.newest ?? { index: 0, term: 0 };
     await this.#floor.lower({ index, term: common, metadata: this.#metadata });
   }
@@ -363,7 +363,7 @@ export class DurableLog {
     await this.#truncate(operation.from);
   }
 
-  /** A truncation writes the beginning of a segment again, which needs room on a full disk. */
+  /** Truncates the log, freeing space if the disk is full, because truncation rewrites the start of a segment. */
   async #truncate(from: number): Promise<void> {
     await withRoom(
       () => this.#segments.truncate(from),
@@ -381,8 +381,8 @@ export class DurableLog {
   }
 
   /**
-   * Stores in the floor what the metadata is, since the metadata files have no checksum, before anybody is told of term
-   * or vote. So a bit that flips there later is noticed. On a full disk the log continues without it.
+   * Copies term and vote into the floor file before they are sent to any peer. The metadata files have no checksum, so
+   * this copy reveals a later bit flip in them. On a full disk the log continues without the copy.
    */
   async rememberVote(): Promise<void> {
     if (this.#floor.vouchesFor(this.#metadata.version)) return;
@@ -394,7 +394,7 @@ export class DurableLog {
     try {
       await this.#writeExtras();
     } catch (error) {
-      // On a full disk the log continues without them.
+      // On a full disk the log continues without updating the floor and commit files.
       if (!isFull(error)) this.#queue.break(diskFailure(error, 'writing how far the log is'));
     }
   }
@@ -421,12 +421,12 @@ export class DurableLog {
 
   async #writeFloor(): Promise<void> {
     const { lastIndex, terms } = this.#segments;
-    // The next start must not take the rest of the log for all of it.
+    // Keep the floor beyond the end of a quarantined log, so that the next startup sees that entries are missing.
     const index = this.#isDoubted
       ? Math.max(lastIndex + 1, this.#floor.current?.index ?? 0)
       : lastIndex;
     if (this.#metadata.version === 0) return;
-    // If there is no room now, this is tried again whenever the log is idle.
+    // If the write below finds the disk full, `extrasAt` stays 0, so it is retried whenever the log is idle.
     this.#queue.extrasAt = 0;
     await this.#floor.write({ index, term: terms.at(lastIndex), metadata: this.#metadata });
     this.#queue.extrasAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;

@@ -2,17 +2,17 @@ import { type Disk, DiskError, type Entry } from '../../common/base/index.ts';
 import { readClosedSegment } from './segment-scan.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
-/** A segment may get its final name after it was found and before it is opened. */
+/** Attempts to read a segment, which may be renamed (closed) between the lookup and the open. */
 const ATTEMPTS = 3;
 
 interface LoadedSegment {
-  /** Value of `SegmentWriter.cuts` when the segment was read. After another cut, its entries may be others. */
+  /** The truncation count (`SegmentWriter.cuts`) at the time of reading. A later truncation makes `entries` stale. */
   readonly cuts: number;
   readonly first: number;
   readonly entries: readonly Entry[];
 }
 
-/** Reads entries that have left memory. It keeps its last closed segment, since the next entries are wanted soon. */
+/** Reads entries that are no longer in memory. Caches the last closed segment, because reads are sequential. */
 export class EntryReader {
   readonly #disk: Disk;
   readonly #segments: SegmentWriter;
@@ -24,8 +24,8 @@ export class EntryReader {
   }
 
   /**
-   * Returns entries of one segment, with at most `bytesMax` of data unless the first one is longer. Empty = they are
-   * gone.
+   * Returns entries from one segment, with at most `bytesMax` of data unless the first entry alone is larger. Returns
+   * an empty array if the log no longer has entry `first`.
    */
   async read(first: number, last: number, bytesMax: number): Promise<readonly Entry[]> {
     const held = await this.#segmentWith(first);

@@ -24,7 +24,7 @@ export function logDamaged(place: DamagePlace, what: string, affected: string): 
   );
 }
 
-/** FORMAT_UNSUPPORTED: a version that this one does not know has written this. */
+/** FORMAT_UNSUPPORTED: the file was written by a newer version, in a format that this version cannot read. */
 export function formatUnsupported(place: DamagePlace, what: string): QuorateError {
   return new QuorateError(
     'FORMAT_UNSUPPORTED',
@@ -40,7 +40,7 @@ export function decodeFile<T>(
   decode: (bytes: Uint8Array) => T,
   affected: string,
 ): T {
-  // Small numbers are formats of other versions. Larger ones are damage.
+  // A format word from 2 to 255 means another version of the format. A larger one is treated as damage.
   if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
     throw formatUnsupported(place, `its format is ${bytes[0]}`);
   }
@@ -51,7 +51,7 @@ export function decodeFile<T>(
   }
 }
 
-/** Returns what users see for a DiskError: DISK_FULL (retryable), DIRECTORY_LOCKED or DISK_FAILED. Others stay. */
+/** Maps a DiskError to DISK_FULL (retryable), DIRECTORY_LOCKED or DISK_FAILED. Other errors pass through. */
 export function diskFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof DiskError)) return error;
   if (isFull(error)) {
@@ -66,7 +66,7 @@ export function diskFailure(error: unknown, doing: string): unknown {
   });
 }
 
-/** Waits for a disk operation. Throws its failure in the form of `diskFailure`. */
+/** Awaits a disk operation, and converts its error with `diskFailure`. */
 export async function reported<T>(operation: Promise<T>, doing: string): Promise<T> {
   try {
     return await operation;
@@ -81,12 +81,12 @@ export function isFull(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'DISK_FULL';
 }
 
-/** For `catch`, where the log can continue without a write: any failure but a full disk is thrown again. */
+/** A `catch` handler for optional writes: ignores a full disk and rethrows every other error. */
 export function ignoreFull(error: unknown): undefined {
   if (!isFull(error)) throw error;
 }
 
-/** Waits for a sync that must not be tried again. After a full disk the data may be lost, which counts as a failure. */
+/** Awaits a sync that must not be retried. Turns a full disk into EIO, because the written data may be lost. */
 export async function neverFull(syncing: Promise<void>): Promise<void> {
   try {
     await syncing;

@@ -7,14 +7,14 @@ import { readWhole } from './whole-file.ts';
 export interface ExaminedFile {
   readonly name: string;
   readonly sizeBytes: number;
-  /** Entries in a segment, or the last entry in a snapshot; 0 and 0 = none. */
+  /** A segment's first and last index; for a snapshot, both are its index. Both are 0 if there are no entries. */
   readonly first: number;
   readonly last: number;
   /** Why the file cannot be read; undefined = its checksums are right. */
   readonly problem: string | undefined;
 }
 
-/** Reads each segment by itself, also those after a damaged one. `after`: the last entry in a snapshot. */
+/** Checks each segment independently, even after a damaged one. `after` is the snapshot's last index. */
 export async function examineSegments(
   disk: Disk,
   listing: DirectoryListing,
@@ -24,7 +24,7 @@ export async function examineSegments(
   for (const segment of listing.closed) {
     found.push({ ...segment, problem: await problemOf(() => readClosedSegment(disk, segment)) });
   }
-  // The name of an open segment does not say where it begins.
+  // An open segment's name has no index, so assume that it follows the last closed segment or the snapshot.
   let next = (listing.closed.at(-1)?.last ?? after) + 1;
   for (const { name, sizeBytes } of listing.open) {
     let count = 0;
@@ -39,7 +39,7 @@ export async function examineSegments(
   return found;
 }
 
-/** Reads each snapshot to its end. `known`: name of one that is known to be sound. */
+/** Verifies each snapshot by reading all of it. Skips the one named `known`, which is already verified. */
 export async function examineSnapshots(
   disk: Disk,
   listing: DirectoryListing,

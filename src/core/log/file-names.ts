@@ -5,7 +5,7 @@ const OPEN = /^open-(\d{1,15})$/;
 const SNAPSHOT = /^(snapshot-(\d{1,16})-(\d{1,16})-(\d{1,20}))(?:\.meta)?$/;
 const NAME_LENGTH_MAX = 127;
 
-/** Prefix of incomplete files, which a start removes. */
+/** Prefix of incomplete files, which are removed at startup. */
 export const TEMPORARY_PREFIX = 'tmp-';
 
 /** A closed segment. Its name says which entries it has. */
@@ -88,7 +88,7 @@ export function sortListing(files: readonly FileInfo[]): DirectoryListing {
   }
   closed.sort((a, b) => a.first - b.first || a.last - b.last);
   open.sort((a, b) => a.counter - b.counter);
-  // The order of their age (disk-format.md §6.1).
+  // Sort from oldest to newest (disk-format.md §6.1).
   snapshots.sort(
     (a, b) => a.term - b.term || a.index - b.index || Number(a.timestamp - b.timestamp),
   );

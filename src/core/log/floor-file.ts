@@ -7,8 +7,8 @@ const FIELDS = {
   index: INTEGER,
   term: INTEGER,
   /**
-   * The metadata that was durable then, whose own files have no checksum. The floor counts only for this version of it:
-   * a C node that truncates the log raises the version.
+   * A copy of the durable term and vote, whose own files have no checksum. The floor is valid only while the metadata
+   * has this version, because a C node that truncates the log raises the version.
    */
   metadata: struct(METADATA_FIELDS),
 };
@@ -24,7 +24,7 @@ export type Floor = Values<typeof FIELDS>;
 export class DurableFloor {
   readonly #disk: Disk;
   current: Floor | undefined;
-  /** Version of the metadata in the last complete write; -1 while it is unknown. */
+  /** Metadata version in the last completed write of the floor file; -1 while that is unknown. */
   #vouched: number;
 
   constructor(disk: Disk, current: Floor | undefined) {
@@ -39,7 +39,7 @@ export class DurableFloor {
   }
 
   async write(floor: Floor): Promise<void> {
-    // Until the write ends, either of the two may be on disk, so the higher one is remembered.
+    // During the write, either the old or the new floor may be on disk, so remember the higher one.
     if ((this.current?.index ?? 0) < floor.index) this.current = floor;
     this.#vouched = -1;
     await FLOOR_FILE.store(this.#disk, floor);
@@ -47,7 +47,7 @@ export class DurableFloor {
     this.#vouched = floor.metadata.version;
   }
 
-  /** Lowers the floor before entries from `end + 1` on are removed, since it must not demand them (L7). */
+  /** Call this before removing the entries after `end`, or the next startup would consider them lost (L7). */
   async lower(end: Floor): Promise<void> {
     if (this.current !== undefined && this.current.index > end.index) await this.write(end);
   }

@@ -9,18 +9,18 @@ import { removeDurably } from './whole-file.ts';
 
 const OF_CLUSTER = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name];
 
-/** Removes what a directory without a log remembers, since the promises of its old node do not bind the new one. */
+/** Removes leftover node state from a directory without a log, since it must not apply to the new node. */
 export function forgetNode(disk: Disk): Promise<void> {
   const ofLog = [CHECKPOINT_NAME, PAGES_NAME, FLOOR_FILE.name, COMMIT_FILE.name];
   return removeDurably(disk, [...ofLog, ...OF_CLUSTER]);
 }
 
-/** Removes what the directory remembers of its cluster, because the node founds another one with its data. */
+/** Removes the start history, known members and cluster name, for a node that founds a new cluster on its data. */
 export function forgetCluster(disk: Disk): Promise<void> {
   return removeDurably(disk, OF_CLUSTER);
 }
 
-/** Removes a log, and all that the directory remembers of its node. Only for a node that was never started. */
+/** Removes the log and all other node state from the directory. Only for a node that was never started. */
 export async function removeLog(disk: Disk): Promise<void> {
   const { closed, open, snapshots, leftovers } = sortListing(await disk.list());
   const names = [...closed, ...open, ...snapshots].map(({ name }) => name);

@@ -50,20 +50,20 @@ export interface Recovered {
   readonly snapshot: SnapshotInfo | undefined;
   /** State that the sink has received: the snapshot, or a later state from the page file. */
   readonly state: SnapshotInfo | undefined;
-  /** Index of the first element of `entries`. It may lie at or before the snapshot. */
+  /** Log index of the first element of `entries`. It may be at or before the snapshot's index. */
   readonly firstIndex: LogIndex;
   /** Index of the last entry, or of the snapshot, or 0. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   readonly entries: readonly Entry[];
-  /** Up to where the log is known to be committed; 0 = not beyond the snapshot. */
+  /** Highest index that is known to be committed, at least the snapshot's; 0 = unknown. */
   readonly committed: LogIndex;
-  /** Commands before this entry are committed and without data. Of entries within `state` only the terms are known. */
+  /** Commands before this index are committed and loaded without data. Entries within `state` have only terms. */
   readonly readFrom: LogIndex;
-  /** Whether this node may have lost a vote or an acknowledged entry, so that it must do neither (M15). */
+  /** Whether the node may have lost a vote or an acknowledged entry. It must then not vote or acknowledge (M15). */
   readonly quarantined: boolean;
   readonly quarantineReason: string | undefined;
-  /** What an operator should know about this start. */
+  /** Warnings for the operator about what startup found. */
   readonly notes: readonly string[];
 }
 
@@ -74,7 +74,7 @@ export interface LoadedDirectory extends Recovered {
   /** Usable snapshots, newest last. */
   readonly snapshots: readonly StoredSnapshot[];
   readonly unusableSnapshots: readonly SnapshotFile[];
-  /** Whether the newest snapshot was read to its end. */
+  /** Whether the newest snapshot was verified by reading all of it. */
   readonly isSnapshotRead: boolean;
   readonly pages: PageFile;
   /** Segments in order, under their final names. */
@@ -83,24 +83,24 @@ export interface LoadedDirectory extends Recovered {
   readonly cleanup: Cleanup;
 }
 
-/** Changes that make the directory equal to what was loaded. A crash or a snapshot explains each of them. */
+/** File changes that make the directory match the loaded log. Each is due to a crash or a snapshot. */
 export interface Cleanup {
   readonly leftovers: string[];
-  /** To be removed in this order, each durably before the next, so that the rest is always a beginning of the log. */
+  /** Segments to remove in this order, each durably before the next, so that a crash leaves a prefix of the log. */
   readonly segments: string[];
   /** Closed segments whose truncation was undone by a crash, with the length that they should have. */
   shorten: ClosedSegment[];
-  /** Open segments that have entries. A start turns them into closed ones (L2). */
+  /** Open segments that have entries. Startup turns them into closed segments (L2). */
   close: { readonly name: string; readonly closed: ClosedSegment }[];
-  /** Files written in place. The last process may not have seen its last write end, so they are made durable now. */
+  /** Files that are written in place. They are rewritten because the last process's write may not be durable. */
   rewrite: FileInfo[];
 }
 
 /**
- * Reads a data directory (disk-format.md §6). Throws LOG_DAMAGED or FORMAT_UNSUPPORTED for what no crash explains, and
- * DiskError. `sink` receives the content of the snapshot to start from.
+ * Reads a data directory (disk-format.md §6). Throws DiskError, and LOG_DAMAGED or FORMAT_UNSUPPORTED for content that
+ * a crash cannot explain. `sink` receives the content of the snapshot to start from.
  *
- * The file is long because each step builds on what earlier ones have found.
+ * The file is long because each step builds on the findings of the earlier ones.
  */
 export async function loadDirectory(disk: Disk, sink?: SnapshotSink): Promise<LoadedDirectory> {
   const listing = sortListing(await disk.list());
@@ -129,7 +129,7 @@ export async function loadDirectory(disk: Disk, sink?: SnapshotSink): Promise<Lo
   }
 }
 
-/** Returns the last entry in the page file if a start begins with that, else 0. Throws like `loadDirectory`. */
+/** Returns the checkpoint's log index if startup would use the checkpoint, else 0. Throws like `loadDirectory`. */
 export async function findCheckpoint(disk: Disk): Promise<number> {
   const listing = sortListing(await disk.list());
   const checkpoint = await loadCheckpoint(disk, listing.sizes);
@@ -169,7 +169,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const snapshot = snapshots.at(-1);
   await log.loadSegments(snapshot);
   const isRecovered = endsWithRecovery(listing, log);
-  // The file may be that of another member, since dqlite's recovery tool is used by copying directories.
+  // The start file may belong to another member, because dqlite's recovery procedure copies data directories.
   if (isRecovered) cleanup.leftovers.push(START_FILE.name);
   const wasReplaced = isRecovered && metadata.version === 0;
   if (wasReplaced && floor !== undefined) {
@@ -211,7 +211,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   };
 }
 
-/** A log without metadata is legal (disk-format.md §11). All its terms count as used, also one above the last. */
+/** Raises the term to that of the log. Without metadata (legal: disk-format.md §11), the highest term counts. */
 function termAndVote(
   { version, term, vote }: LoadedMetadata,
   { entries, lastTerm }: LogLoader,
@@ -265,12 +265,12 @@ class LogLoader {
   isProven = false;
   readFrom = 1;
   readonly #source: Source;
-  /** The commit position that the node has stored. */
+  /** The committed position from the commit file. */
   readonly #noted: CommittedPosition | undefined;
-  /** Committed commands need not stay in memory, because the state machine reads them again. */
+  /** Whether the data of committed commands may be left on disk, for the state machine to read again later. */
   readonly #mayLeave: boolean;
   readonly #left: ClosedSegment[] = [];
-  /** The newest unusable snapshot. The log must reach it. */
+  /** The newest snapshot, if it is unusable. Startup then needs a log that reaches that snapshot's index. */
   #lostSnapshot: { readonly file: SnapshotFile; readonly error: unknown } | undefined;
 
   constructor(source: Source, noted: CommittedPosition | undefined, mayLeave: boolean) {
@@ -333,8 +333,8 @@ class LogLoader {
     await this.#readOpenSegments();
     if (this.committed < (this.#noted?.index ?? 0)) await this.#readLeft();
     this.readFrom = (this.#left.at(-1)?.last ?? unread.at(-1)?.last ?? this.firstIndex - 1) + 1;
-    // A damaged newest snapshot may be skipped only if the log has everything in it. An open segment does not say where
-    // it begins, which may have been after this snapshot (L6).
+    // A damaged newest snapshot may be skipped only if the log has all entries that it covered. Open segments alone
+    // cannot prove that: their first index is unknown and may be after the snapshot (L6).
     const lost = this.#lostSnapshot;
     if (lost && (contiguous.length === 0 || Math.max(this.lastIndex, base) < lost.file.index))
       throw lost.error;
@@ -360,15 +360,15 @@ class LogLoader {
   }
 
   /**
-   * Whether the data of these entries may stay on disk. A start must see commands of a newer release to refuse them
-   * (L13).
+   * Whether the data of these entries may be left on disk: they must be committed (L13). Commands from a newer release
+   * are kept in memory, so that startup can refuse them.
    */
   #mayBeLeft({ last }: ClosedSegment, entries: readonly Entry[]): boolean {
     if (!this.#mayLeave || last >= (this.#noted?.index ?? 0)) return false;
     return entries.every(({ type, data }) => type !== 'command' || isKnownCommand(data));
   }
 
-  /** The log lacks the entry that was committed, so any entry may be replaced. Reads the data that stayed on disk. */
+  /** Loads the data left on disk, for when the log lacks the commit file's entry and so may be uncommitted. */
   async #readLeft(): Promise<void> {
     for (const segment of this.#left.splice(0)) {
       const found = this.#scanClosed(segment, await readWhole(this.#source.disk, segment));
@@ -377,7 +377,7 @@ class LogLoader {
     }
   }
 
-  /** Returns the segments for which the checkpoint has everything that a start must know. */
+  /** Returns the segments that need not be read, because the checkpoint covers their entries and terms. */
   #unread(segments: readonly ClosedSegment[]): readonly ClosedSegment[] {
     const { checkpoint } = this.#source;
     if (checkpoint === undefined) return [];
@@ -387,7 +387,7 @@ class LogLoader {
     return isKnown ? segments.filter(({ last }) => last <= end) : [];
   }
 
-  /** Adds the entries of a segment with the terms that the checkpoint has. */
+  /** Adds placeholder entries for a segment that is not read, with terms from the checkpoint. */
   #addUnread({ first, last }: ClosedSegment): void {
     const terms = this.#source.checkpoint?.terms ?? [];
     for (const [i, { index, term }] of terms.entries()) {
@@ -408,7 +408,7 @@ class LogLoader {
     for (const entry of found) this.entries.push(isLeft ? withoutBulk(entry) : entry);
   }
 
-  /** Whether these entries contain the one that was committed (L12). */
+  /** Whether `found` contains the committed entry `noted`. If so, raises `committed` to its index (L12). */
   #look(noted: CommittedPosition | undefined, first: number, found: readonly Entry[]): boolean {
     const entry = noted && found[noted.index - first];
     if (noted === undefined || entry === undefined || !isCommitted(entry, noted)) return false;
@@ -417,8 +417,8 @@ class LogLoader {
   }
 
   /**
-   * A truncation writes the shortened segment before it removes the long one. If a crash left both, the long one
-   * counts, as if the truncation had never happened.
+   * Drops the remains of an interrupted truncation, which writes the shortened segment before it removes the long one.
+   * If a crash left both, the long one wins, as if the truncation had never happened.
    */
   #withoutTruncationRemains(closed: readonly ClosedSegment[]): ClosedSegment[] {
     return closed.filter((segment, at) => {
@@ -430,7 +430,7 @@ class LogLoader {
     });
   }
 
-  /** Goes back from the newest closed segment. Segments beyond a gap are older than a snapshot (L3). */
+  /** Returns the newest gapless run of segments. Those before a gap predate a snapshot and are removed (L3). */
   #newestContiguous(closed: readonly ClosedSegment[]): ClosedSegment[] {
     let from = Math.max(0, closed.length - 1);
     while (from > 0 && closed[from - 1].last === closed[from].first - 1) from--;
@@ -455,12 +455,12 @@ class LogLoader {
     throw logDamaged(place, what, `entries ${base + 1} to ${start - 1}`);
   }
 
-  /** Whether the log ends before the snapshot, or has another history after an interrupted installation (S14). */
+  /** Whether the log ends before the snapshot, or conflicts with it after an interrupted snapshot install (S14). */
   #isBehind({ index, term }: StoredSnapshot): boolean {
     if (this.lastIndex < index) return true;
     const covered = this.entries[index - this.firstIndex];
-    // The log may have the higher term. Then its entry was never committed, and a still later leader has committed the
-    // older one in its place (Raft paper, figure 8).
+    // The snapshot wins even if the log's entry has a higher term. That entry was then never committed, and a still
+    // later leader committed the older one in its place (Raft paper, figure 8).
     if (covered === undefined || covered.term === term) return false;
     this.notes.push(
       `the log from entry ${this.firstIndex} on is removed: the snapshot at ${index} replaces it`,

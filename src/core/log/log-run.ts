@@ -22,7 +22,7 @@ export interface LogRun {
 
 export const RUN_ENTRIES_MAX: number = BATCH_ENTRIES_MAX;
 
-/** Encodes a run into a buffer of its own, which may move to another thread. */
+/** Encodes a run into a new buffer that can be transferred to another thread. */
 export function encodeRun(run: LogRun): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter(HEADER_BYTES + batchBytes(run.entries));
   HEADER.write(writer, run);

@@ -12,9 +12,9 @@ const RECORD = struct({
   acknowledged: INDEX,
   abilities: U64,
 });
-/** A sector has whole records. */
+/** Divides the sector size, so that no record spans two sectors. */
 const RECORD_BYTES = 64;
-/** More members than any cluster has. */
+/** Maximum number of records that are read, which is more than any cluster has members. */
 const RECORDS = 4096;
 
 /** What a node remembers of another one: that it is a Quorate node, and the abilities of its release (`ABILITIES`). */
@@ -22,22 +22,22 @@ export interface KnownNode extends Remembered {
   readonly abilities: bigint;
 }
 
-/** Reads what was remembered of other members, without records that cannot be read. Throws DISK_FAILED. */
+/** Reads the stored facts about other members, skipping invalid records. Throws DISK_FAILED. */
 export async function loadMembers(disk: Disk): Promise<Map<NodeId, KnownNode>> {
   const reading = readSmall(disk, MEMBERS_NAME, RECORDS * RECORD_BYTES);
   const bytes = await reported(reading, 'reading what is remembered of other members');
   const members = new Map<NodeId, KnownNode>();
   for (let at = 0; at + RECORD_BYTES <= bytes.length; at += RECORD_BYTES) {
     const record = decodeRecord(RECORD, bytes.subarray(at, at + RECORD_BYTES));
-    // After the newest records there may be leftovers of older ones.
+    // The first record for an id wins, because stale records from an earlier, longer write may follow.
     if (record !== undefined && !members.has(record.id)) members.set(record.id, record);
   }
   return members;
 }
 
 /**
- * With `durable` the file survives a power loss when this resolves. Otherwise it costs no sync and survives only the
- * end of the process. On a full disk the old content stays. Throws DISK_FAILED.
+ * Stores the facts about other members. With `durable` they survive a power loss. Otherwise there is no sync, and they
+ * survive only the end of the process. On a full disk the old content stays. Throws DISK_FAILED.
  */
 export async function storeMembers(
   disk: Disk,
@@ -51,7 +51,7 @@ export async function storeMembers(
       await writeTemporary(disk, MEMBERS_NAME, [bytes.finish()]);
       await publish(disk, MEMBERS_NAME);
     } else {
-      // The file has as many records as were last made durable. It is missing if the disk was full then.
+      // Overwrite the file from the last durable write. The file is missing if the disk was full then.
       const writing = withFile(disk, MEMBERS_NAME, 'write', (file) =>
         file.write(0, [bytes.finish()]),
       );

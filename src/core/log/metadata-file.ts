@@ -11,9 +11,9 @@ import { isZero, readWhole, writeInPlace } from './whole-file.ts';
 
 const AFFECTED = 'the term and the vote of this node';
 
-/** Version 0 = none was found. */
+/** Term and vote as found on disk. Version 0 = no metadata was found. */
 export interface LoadedMetadata extends Metadata {
-  /** Why a newer copy of the metadata may be lost, and with it a vote (M15). */
+  /** Reason to suspect that a newer version of the metadata, and with it a vote, was lost (M15). */
   readonly doubt: string | undefined;
 }
 
@@ -31,7 +31,7 @@ export async function loadMetadata(
   ];
   const [newest, other] = copies.sort((a, b) => (b?.version ?? 0) - (a?.version ?? 0));
   if (!newest) return { version: 0, term: term(0), vote: 0n, doubt: undefined };
-  // The versions differ, since each copy is in the file for odd or for even ones.
+  // The two versions cannot be equal, since one file holds odd versions and the other even ones.
   if (other !== undefined) checkOrder(disk, other, newest);
   const { version } = newest;
   const expected = version - 1;
@@ -42,7 +42,7 @@ export async function loadMetadata(
   return { ...newest, doubt };
 }
 
-/** The files have no checksum. But terms never fall, and a vote does not change within a term. */
+/** Detects damage without a checksum: the term never decreases, and a vote never changes within a term. */
 function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
   if (newer.term < older.term) {
     const what = `its term ${newer.term} is lower than term ${older.term} of the version before it, or that one is damaged`;
@@ -54,7 +54,7 @@ function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
   }
 }
 
-/** Checks that the metadata equals what the durable floor has for this version. Throws LOG_DAMAGED. */
+/** Checks term and vote against their copy in the floor file, if that has the same version. Throws LOG_DAMAGED. */
 export function checkAgainstFloor(disk: Disk, found: LoadedMetadata, floor: Metadata): void {
   if (floor.version !== found.version || found.version === 0) return;
   if (floor.term === found.term && floor.vote === found.vote) return;
@@ -76,7 +76,7 @@ async function loadCopy(
   const place = { directory: disk.path, file };
   if (size > METADATA_BYTES) throw logDamaged(place, `it has ${size} bytes`, AFFECTED);
   const bytes = await readWhole(disk, { name: file, sizeBytes: size });
-  // First write of a node that creates the file in place: the length came before the content.
+  // A node that creates this file in place leaves zeroes if it crashes after the length but before the content.
   if (isZero(bytes)) return undefined;
   const metadata = decodeFile(place, bytes, decodeMetadata, AFFECTED);
   if (metadataFileName(metadata.version) === file) return metadata;

@@ -13,16 +13,16 @@ const SEGMENT_BYTES = 8 * 1024 * 1024;
 interface LogOptions {
   /** Size of a segment file, a multiple of 512. Tests and simulations use small ones. */
   readonly segmentBytes?: number;
-  /** What the caller has already read of the directory, after it locked the directory. */
+  /** The result of `findLog`, if the caller has already read the directory while holding its lock. */
   readonly found?: LoadedDirectory | undefined;
   /** Without `found`: receives the content of the newest snapshot while the directory is read. */
   readonly sink?: SnapshotSink | undefined;
-  /** Receives what the start has found, such as cut writes, unusable snapshots or a quarantine. */
+  /** Receives startup warnings, such as discarded torn writes, unusable snapshots or a quarantine. */
   readonly log?: Logger;
 }
 
 /**
- * Takes the lock, reads everything, and cleans up after a crash (L2). At damage that no crash explains, it throws and
+ * Locks the directory, reads it, and cleans up after a crash (L2). If there is damage that a crash cannot explain, it
  * changes nothing. Throws DIRECTORY_LOCKED, LOG_DAMAGED, FORMAT_UNSUPPORTED, DISK_FULL, DISK_FAILED.
  */
 export async function openLog(
@@ -38,7 +38,7 @@ export async function openLog(
     await finishRecovery(counting, found.snapshot?.index ?? 0);
     for (const note of found.notes) options.log?.('warn', note, { directory: disk.path });
     const log = new DurableLog(counting, lock, found, options.segmentBytes ?? SEGMENT_BYTES);
-    // If only a log entry shows the term, the term is stored, because that entry may be truncated.
+    // Persist a term that is known only from a log entry, because that entry may be truncated later.
     if (term > found.metadata.term) await log.persist([{ kind: 'metadata', term, vote }]);
     else if (!found.quarantined) await log.rememberVote();
     log.start();
@@ -49,7 +49,7 @@ export async function openLog(
   }
 }
 
-/** Changes nothing. The directory must be locked until `openLog` continues, unless no node runs there. */
+/** Reads the log without changing it. Hold the directory's lock until `openLog`, unless no node runs there. */
 export function findLog(disk: Disk, sink?: SnapshotSink): Promise<LoadedDirectory> {
   return reported(loadDirectory(disk, sink), 'reading the log');
 }

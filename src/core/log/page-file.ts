@@ -25,40 +25,38 @@ const MOVED_PAGES = 256;
 const MOVED_PAGES_MAX = 65_536;
 
 /**
- * The pages of a recent state, so that a start need not build it from snapshot and log. Nothing else depends on this
- * file: if it is missing, old or damaged, it is built again from log and snapshots.
+ * Stores the pages of a recent state, so that startup need not rebuild them from snapshot and log. The file is only a
+ * cache: if it is missing, outdated or damaged, it is rebuilt.
  *
- * A checkpoint on disk says where its pages are. None of these places is overwritten before the next checkpoint has
- * replaced it.
+ * The checkpoint file records each page's place (its position in this file). A place that the checkpoint refers to is
+ * not overwritten until the next checkpoint has replaced that one.
  */
 export class PageFile {
   readonly #disk: Disk;
   readonly #places = new PlaceAllocator();
   #stored: ReadonlyMap<string, PlacedDatabase> = new Map();
-  /** Bytes that each checkpoint writes besides pages: their places and checksums. */
+  /** Size of the table of page positions and checksums, which each checkpoint writes in full. */
   tableBytes = 0;
-  /**
-   * Whether there is a checkpoint on disk that the next one can continue. False after a damaged page was found in it.
-   */
+  /** Whether the disk has a checkpoint that the next one can build on. False if a damaged page was found in it. */
   #hasCheckpoint: boolean;
   #index: number;
   /** The file, while a checkpoint is being written. */
   #file: DiskFile | undefined;
   #next = new Map<string, PlacedDatabase>();
-  /** Places written for the next checkpoint. The one on disk does not name them. */
+  /** File positions written for the next checkpoint. The current checkpoint does not refer to them. */
   #written: number[] = [];
-  /** Places that the checkpoint on disk names and the next one does not. */
+  /** File positions that the current checkpoint refers to and the next one does not. */
   #superseded: number[] = [];
-  /** Old places of moved pages. The databases read them until they are told the new ones, after the checkpoint. */
+  /** Old positions of moved pages. The databases read from them until they get the new ones after the checkpoint. */
   #moved: number[] = [];
   #unsyncedBytes = 0;
-  /** Places that only older states than the new checkpoint still use. */
+  /** File positions that must not be reused yet, because versions older than the new checkpoint still use them. */
   #retained = new Int32Array();
-  /** Retained places that no checkpoint names. */
+  /** Positions of replaced pages that could not be freed yet. The next checkpoint frees those no longer in use. */
   #unnamed: number[] = [];
-  /** Whether the pages in use are in no checkpoint on disk. */
+  /** Whether the databases use pages in this file that no checkpoint on disk refers to yet. */
   isUnnamed = false;
-  /** True if the disk has failed, so that it is unknown which checkpoint it has, or where the databases read. */
+  /** True after a disk failure that left it unknown which checkpoint is on disk or which positions are in use. */
   #isDoubtful = false;
 
   /**
@@ -80,8 +78,8 @@ export class PageFile {
   }
 
   /**
-   * Begins a checkpoint that continues the last one: `write` takes only what has changed. `retained`: places that older
-   * states still use. Throws DiskError.
+   * Begins an incremental checkpoint, for which `write` needs only the changed pages. `retained` lists the file
+   * positions that older versions still use. Throws DiskError.
    */
   async begin(retained = new Int32Array()): Promise<void> {
     assert(this.#file === undefined && this.isUsable, 'another checkpoint is being written');
@@ -90,12 +88,12 @@ export class PageFile {
     const existing = await this.#disk.open(PAGES_NAME, 'write').catch(ignoreMissing);
     this.#file = existing ?? (await this.#disk.open(PAGES_NAME, 'create'));
     await this.#shorten(this.#file);
-    // A checkpoint must never name a file that can get lost, and the last process may have been killed before its file
-    // name was durable.
+    // Make the page file's name durable before a checkpoint refers to it. Even an existing file needs this, because the
+    // last process may have been killed before it synced the directory.
     await this.#disk.syncDirectory();
   }
 
-  /** Index of the entry whose state a start begins with; 0 = there is no checkpoint for it. */
+  /** Log index of the checkpoint from which the next startup would begin; 0 = there is no usable checkpoint. */
   get checkpointIndex(): number {
     return this.#hasCheckpoint && !this.isUnnamed ? this.#index : 0;
   }
@@ -106,7 +104,7 @@ export class PageFile {
     for (const { places } of databases.values()) this.tableBytes += 8 * places.length;
   }
 
-  /** Least length of the file. */
+  /** Minimum length that the file must have to contain all pages in use. */
   get sizeBytes(): number {
     return this.#places.count === 0 ? 0 : this.#places.end * PAGE_SIZE_BYTES;
   }
@@ -120,7 +118,7 @@ export class PageFile {
     return this.#file;
   }
 
-  /** Writes pages and returns their places. Throws DiskError. */
+  /** Writes pages and returns their positions in the file. Throws DiskError. */
   async write(changed: ChangedPages): Promise<StoredPages> {
     const { places, checksums } = this.#database(changed);
     const { numbers, images } = changed;
@@ -132,7 +130,7 @@ export class PageFile {
       places[number - 1] = 0;
     }
     const runs = this.#places.takeRuns(filled.length);
-    // Counts all of them, also those that never reach a failing disk.
+    // Record all positions before writing, so that `abort` frees them even if a write fails.
     for (const { first, length } of runs) {
       for (let place = first; place < first + length; place++) this.#written.push(place);
     }
@@ -157,9 +155,9 @@ export class PageFile {
   }
 
   /**
-   * Moves pages of the databases `names` to the beginning of the file if more than half of it is free. Otherwise one
-   * page at its end would keep the file as large as it ever was. Call this after all changed pages were written.
-   * Returns what `write` returns, for a few pages at a time. The caller may stop at any time. Throws DiskError.
+   * Compacts the file if more than half of it is free, by moving pages of the databases `names` towards its beginning.
+   * Otherwise one page at the end would keep the file at its peak size. Call this after all changed pages are written.
+   * Yields the results of `write`, a few pages at a time. The caller may stop at any time. Throws DiskError.
    */
   async *move(names: readonly string[]): AsyncGenerator<StoredPages, void, undefined> {
     const from = this.#places.movedFrom;
@@ -196,7 +194,7 @@ export class PageFile {
     return await this.write({ database: name, pages, isNew: false, numbers, images });
   }
 
-  /** The places of a database in the next checkpoint if it has them already, otherwise in the last one. */
+  /** A database's page positions in the checkpoint being written if it is there yet, else in the last one. */
   #latest(name: string): PlacedDatabase | undefined {
     return this.#next.get(name) ?? this.#stored.get(name);
   }
@@ -207,8 +205,8 @@ export class PageFile {
   }
 
   /**
-   * Returns the places of a database in the next checkpoint. The size of the database may change while it is restored,
-   * because the WAL part of a C node's snapshot changes it.
+   * Returns a database's page table in the next checkpoint, creating or resizing it as needed. The size can change
+   * during a restore, because the WAL part of a C node's snapshot changes it.
    */
   #database({ database: name, pages, isNew }: ChangedPages): PlacedDatabase {
     const begun = this.#next.get(name);
@@ -231,7 +229,7 @@ export class PageFile {
     if (place !== 0) this.#superseded.push(place);
   }
 
-  /** Makes this the checkpoint that the next start finds. It has the databases `names`. Throws DiskError (L11). */
+  /** Publishes the checkpoint, with the databases `names`, for the next startup. Throws DiskError (L11). */
   async finish(checkpoint: Omit<Checkpoint, 'databases'>, names: readonly string[]): Promise<void> {
     this.#complete(names);
     await this.#sync();
@@ -247,12 +245,12 @@ export class PageFile {
     const isRetained = new Uint8Array(this.#places.end);
     for (const place of [...this.#retained, ...this.#moved]) isRetained[place] = 1;
     this.#unnamed = unnamed.filter((place) => isRetained[place] === 1);
-    // If this fails, the databases are not told the new places of moved pages, so the old ones must never be reused.
+    // If this fails, the databases keep reading moved pages at their old positions, so the file stays unusable.
     await this.#end(unnamed.filter((place) => isRetained[place] === 0));
     this.#isDoubtful = false;
   }
 
-  /** Completes the next checkpoint with these databases. Pages that were not written are as before. */
+  /** Carries unchanged databases over into the next checkpoint, and drops those that are not in `names`. */
   #complete(names: readonly string[]): void {
     const kept = new Set(names);
     for (const stored of this.#stored.values()) {
@@ -262,7 +260,7 @@ export class PageFile {
     assert(this.#next.size === kept.size, 'a checkpoint lacks a database');
   }
 
-  /** A reader that finds a damaged page removes the checkpoint. The next one must not refer to that page again. */
+  /** Throws if a reader found a damaged page and removed the checkpoint, since the next one would inherit it. */
   async #checkStored(): Promise<void> {
     const files = await this.#disk.list();
     if (!this.#hasCheckpoint || files.some(({ name }) => name === CHECKPOINT_NAME)) return;
@@ -271,13 +269,13 @@ export class PageFile {
   }
 
   /**
-   * Call this if the pages written since `begin` are in use, although no checkpoint refers to them yet. The next one
-   * continues from there. `names`: the databases that exist; by default those that were written.
+   * Ends writing without a checkpoint, for when the databases already use the pages written since `begin`. The next
+   * checkpoint builds on those pages. `names`: the databases that exist; by default those that were written.
    */
   async keep(names: readonly string[] = [...this.#next.keys()]): Promise<void> {
     if (this.#file === undefined) return;
     this.#complete(names);
-    // The checkpoint on disk still names the earlier places, and a reader may still use them.
+    // The replaced positions cannot be freed yet: the checkpoint on disk refers to them, and readers may use them.
     this.#unnamed = [...this.#unnamed, ...this.#superseded];
     this.#keep(this.#next);
     this.isUnnamed = true;
@@ -292,8 +290,8 @@ export class PageFile {
     try {
       for (const place of this.#written) this.#places.free(place);
       this.#written = [];
-      // The log may need the room. But the file stays as it is while the checkpoint on disk may be the one that names
-      // it.
+      // Shrink the file, since the log may need the space. Skip this after a disk failure, when the new checkpoint may
+      // already be on disk and refer to the written pages.
       if (file !== undefined && this.isUsable) await this.#shorten(file);
     } finally {
       await this.#end([]);

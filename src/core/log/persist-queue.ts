@@ -5,10 +5,10 @@ import type { DiskCounters } from './counting-disk.ts';
 import { diskFailure, isFull } from './errors.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
-/** The work that the queue calls. Calls never overlap. */
+/** Callbacks through which the queue does everything except appends. Calls never overlap. */
 export interface PersistWork {
   alone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void>;
-  /** Called when the queue is idle and the disk has taken as many bytes as `extrasAt` says. */
+  /** Writes the floor and commit files. Called when the queue is idle and `writtenBytes` has reached `extrasAt`. */
   extras(): Promise<void>;
 }
 
@@ -22,8 +22,8 @@ interface PersistJob {
 type ControlJob = () => Promise<void>;
 
 /**
- * Carries out the operations of a log in order. Appends that wait for the disk together share one write and one sync.
- * Unless the disk was only full, its content is unknown after a failure, and nothing is done any more.
+ * Runs the operations of a log in order. Appends that wait for the disk together share one write and one sync. After
+ * any failure except a full disk, the disk's content is unknown and the queue refuses all further work.
  */
 export class PersistQueue {
   readonly #segments: SegmentWriter;
@@ -31,11 +31,11 @@ export class PersistQueue {
   readonly #work: PersistWork;
   #queue: (PersistJob | ControlJob)[] = [];
   #working: Promise<void> | undefined;
-  /** Whether appends have failed for lack of space. Later ones would leave a gap. */
+  /** Whether an append failed for lack of space. Appends that would leave a gap after it are refused. */
   full = false;
-  /** `PersistWork.extras` is due when the disk has taken this many bytes; 0 = at once. */
+  /** `PersistWork.extras` is due when the total of written bytes reaches this value; 0 = at once. */
   extrasAt = 0;
-  /** The error of every further call; undefined = the log works. */
+  /** The fatal error with which every further call fails; undefined = the log works. */
   broken: unknown;
   #ended = false;
 
@@ -45,7 +45,7 @@ export class PersistQueue {
     this.#work = work;
   }
 
-  /** Ends all work. Only opening the directory again can find out what is on the disk. */
+  /** Makes all further work fail with `error`. Only reopening the directory can establish what is on disk. */
   break(error: unknown): void {
     this.broken ??= error;
   }
@@ -65,7 +65,7 @@ export class PersistQueue {
   readonly persist = (operations: readonly PersistOperation[]): Promise<void> =>
     new Promise((resolve, reject) => this.#add({ operations, resolve, reject }));
 
-  /** Runs something alone, in its turn. */
+  /** Queues `run`, which runs after all earlier jobs and never concurrently with another one. */
   control<T>(run: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) =>
       this.#add(() => this.#runControl(run).then(resolve, reject)),
@@ -124,7 +124,7 @@ export class PersistQueue {
       const failure = diskFailure(error, 'writing the log');
       if (isFull(error)) this.full = true;
       else this.broken = failure;
-      // The operations on which these build have failed.
+      // Reject the queued operations too, because they build on the failed ones. Control jobs stay in the queue.
       const later = this.#queue;
       this.#queue = later.filter((job) => typeof job === 'function');
       for (const job of [...jobs, ...later]) if (typeof job !== 'function') job.reject(failure);

@@ -2,10 +2,10 @@
  * Pages that are written together get adjacent places, in runs of at least this many, unless most of the file is free.
  */
 const RUN_PLACES = 16;
-/** A file with so many free places is not worth making shorter. */
+/** Slack in the test for compaction: a file with only this many free positions is not worth shrinking. */
 const FREE_PLACES = 64;
 
-/** Knows which places of the page file are free. The first one has the number 1. */
+/** Tracks which places (page-sized positions) of the page file are free. Places are numbered from 1. */
 export class PlaceAllocator {
   /** One byte for each place; 1 = taken. */
   #taken = new Uint8Array(1024);
@@ -13,10 +13,10 @@ export class PlaceAllocator {
   /** Place at which the search continues. */
   #at = 1;
   #end = 1;
-  /** Minimum length of a run, constant until `rewind`. Otherwise moved pages would end up behind the small gaps. */
+  /** Minimum run length. Fixed until `rewind`, or the search would skip small gaps that moved pages should fill. */
   #runPlaces = RUN_PLACES;
 
-  /** Number after the last taken place. */
+  /** One more than the highest position in use. */
   get end(): number {
     return this.#end;
   }
@@ -26,8 +26,8 @@ export class PlaceAllocator {
   }
 
   /**
-   * The first place whose page should move to the beginning of the file, so that the end can be given back. Undefined
-   * if less than half of the file is free.
+   * Pages at or after this position should move towards the beginning, so that the file can be truncated. Undefined if
+   * less than half of the file is free.
    */
   get movedFrom(): number | undefined {
     const isMostlyFree = this.#end > 2 * this.#count + FREE_PLACES;
@@ -57,7 +57,7 @@ export class PlaceAllocator {
     this.#runPlaces = this.movedFrom === undefined ? RUN_PLACES : 1;
   }
 
-  /** Takes `count` places, the lowest adjacent ones, and returns their runs. */
+  /** Allocates `count` positions, preferring low and adjacent ones, and returns them as contiguous runs. */
   takeRuns(count: number): Run[] {
     const { end } = this;
     const runs: Run[] = [];
@@ -78,7 +78,7 @@ export class PlaceAllocator {
   }
 }
 
-/** Adjacent places. */
+/** A contiguous range of positions in the page file. */
 export interface Run {
   readonly first: number;
   readonly length: number;

@@ -11,7 +11,7 @@ export function encodeRecord<T>(fields: Field<T>, record: T): Uint8Array {
   return writer.safe(crc32(writer.finish())).finish();
 }
 
-/** Returns undefined if the record cannot be read. */
+/** Decodes a record. Returns undefined if its checksum is wrong or its content is invalid. */
 export function decodeRecord<T>(fields: Pick<Field<T>, 'read'>, bytes: Uint8Array): T | undefined {
   const content = bytes.subarray(0, -SUM_BYTES);
   try {

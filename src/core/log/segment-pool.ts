@@ -5,7 +5,7 @@ import { openSegmentName } from './file-names.ts';
 /** Segments prepared beyond the one being written: the next one, and a spare for a full disk (S10). */
 const PREPARED = 2;
 
-/** Error for writers while a snapshot gets the room. */
+/** The error that appends get while the preallocated segments are given up to make space for a snapshot. */
 const HELD = new DiskError('ENOSPC', 'a snapshot needs the room of the log segments');
 
 export interface PreparedSegment {
@@ -66,8 +66,8 @@ export class SegmentPool {
   }
 
   /**
-   * On a full disk ordinary entries are refused (DISK_FULL). Only `critical` ones get the spare segment, so that a
-   * leader can end its term properly (S10).
+   * Returns a preallocated segment. On a full disk, ordinary entries are refused (DISK_FULL). Only `critical` ones get
+   * the spare segment, so that a leader can end its term properly (S10).
    */
   async take(critical: boolean): Promise<PreparedSegment> {
     for (let attempt = 0; ; attempt++) {
@@ -78,7 +78,7 @@ export class SegmentPool {
         this.refill();
         return segment;
       }
-      // Tries once again, since there may be space by now.
+      // Retry a failed preparation once before giving up, since there may be space by now.
       const failure = this.#held ? HELD : this.#failure;
       if (attempt > 0 && failure !== undefined) {
         throw diskFailure(failure, 'preparing a log segment');
@@ -89,7 +89,7 @@ export class SegmentPool {
     }
   }
 
-  /** Whether there is room for ordinary entries, because a missing segment can be prepared now. */
+  /** Whether the disk has space for ordinary entries. Finds out by trying to prepare a missing segment. */
   async hasRoom(): Promise<boolean> {
     this.refill();
     await this.#preparing;
@@ -100,7 +100,7 @@ export class SegmentPool {
     this.#ready.unshift(segment);
   }
 
-  /** Removes the spare segments to make room for something that frees more. Returns whether there was one. */
+  /** Removes the prepared segments, to make space for an operation that frees more. Returns false if none exist. */
   async release(): Promise<boolean> {
     await this.#preparing;
     const segments = this.#ready.splice(0);
@@ -111,9 +111,9 @@ export class SegmentPool {
     return segments.length > 0;
   }
 
-  /** Does the same as `release`, and prepares no segments until `resume`, because the room is for something else. */
+  /** Like `release`, but prepares no new segments until `resume`, so that the freed space stays available. */
   async hold(): Promise<boolean> {
-    // A preparation that is under way clears `#failure` when it succeeds.
+    // This needs its own flag, because a preparation in progress would clear `#failure` when it succeeds.
     this.#held = true;
     return await this.release();
   }

@@ -7,7 +7,7 @@ import { isZero, readWhole, SECTOR_BYTES } from './whole-file.ts';
 /** Length of the format word before the first batch. */
 export const SEGMENT_HEADER_BYTES = 8;
 const FORMAT = 1n;
-/** C nodes lengthen a longer file while they write to it. A shorter one has its full length before its first entry. */
+/** An open segment below this size is allocated in full before use. C nodes grow larger ones as they write. */
 const ALLOCATED_BYTES = 8 * 1024 * 1024;
 
 /** Format word at the start of each segment that has entries. */
@@ -17,7 +17,7 @@ export interface ScannedSegment {
   readonly entries: readonly Entry[];
   /** Offset after the last good batch; 0 if the segment was never used. */
   readonly usedBytes: number;
-  /** Whether something unfinished follows it. */
+  /** Whether leftover bytes, such as a torn write, follow the last good batch. */
   readonly torn: boolean;
 }
 
@@ -67,9 +67,9 @@ export async function readClosedSegment(
 }
 
 /**
- * Reads an open segment up to its last good batch. A crash leaves only an unfinished write at the end, which was never
- * acknowledged. If a batch of a later write group follows, the bad one was durable, so it is damage. Throws LOG_DAMAGED
- * or FORMAT_UNSUPPORTED.
+ * Reads an open segment up to its last good batch. A crash can only tear the last write, which was never acknowledged.
+ * If a batch from a later write follows the bad one, the bad one had been durable, so the file is damaged. Throws
+ * LOG_DAMAGED or FORMAT_UNSUPPORTED.
  */
 export function scanOpenSegment(
   bytes: Uint8Array,
@@ -82,7 +82,7 @@ export function scanOpenSegment(
     if (!isZero(bytes.subarray(0, SECTOR_BYTES))) {
       throw logDamaged({ ...place, offset: 0 }, 'its format word is 0', affected);
     }
-    // The format word is written with the first group, so its sector may be the one that a torn write lacks.
+    // The format word is part of the first write, so a torn first write may lack the sector that holds it.
     checkIsLast(bytes, { ...place, offset: 0 }, true, affected);
     return { ...UNUSED, torn: true };
   }
@@ -95,7 +95,7 @@ export function scanOpenSegment(
   }
   if (misplaced !== undefined) throw misplaced;
   const torn = !isZero(bytes.subarray(offset));
-  // The sector with the format word also has this mark, so a crash cannot have separated them.
+  // A first mark shows that Quorate wrote the segment. It shares the format word's sector, so it survives a crash.
   const ours = markAt(bytes, SEGMENT_HEADER_BYTES) === groupMark(SEGMENT_HEADER_BYTES);
   if (torn) checkIsLast(bytes, { ...place, offset }, ours, rest);
   return { entries, usedBytes: entries.length === 0 ? 0 : offset, torn };
@@ -104,10 +104,10 @@ export function scanOpenSegment(
 /** The good batches at the beginning of a segment. */
 interface Batches {
   readonly entries: readonly Entry[];
-  /** Offset after the last good batch, and the bad one there, if there is one. */
+  /** Offset after the last good batch. `bad` describes the invalid batch at that offset, if any. */
   readonly offset: number;
   readonly bad: Exclude<FoundBatch, { kind: 'batch' }> | undefined;
-  /** LOG_DAMAGED, if the disk has put a sound batch into the wrong place. */
+  /** A LOG_DAMAGED error, if a batch is intact but its mark shows that it was meant for another offset. */
   readonly misplaced: Error | undefined;
 }
 
@@ -122,7 +122,7 @@ function readBatches(
   const entries: Entry[] = [];
   let offset = SEGMENT_HEADER_BYTES;
   let bad: Batches['bad'];
-  // Marks count only if one is right, which shows that this program wrote them. C nodes leave garbage there.
+  // Trust the batch marks only if one is valid, which shows that Quorate wrote them. C nodes leave garbage there.
   let hasMarks = false;
   let misplaced: Error | undefined;
   while (!isAtEnd(offset, entries.length)) {
@@ -147,9 +147,9 @@ function readBatches(
 }
 
 /**
- * Throws LOG_DAMAGED if a batch of a later write group follows the bad one at `place`, since a crash damages only what
- * was written last (L6). C writes no marks, so unless the segment is `ours` any good batch counts: stopping is better
- * than losing entries.
+ * Throws LOG_DAMAGED if a batch from a later write follows the bad one at `place`, since a crash damages only the last
+ * write (L6). C nodes do not mark where a write begins, so unless the segment is `ours` any good batch counts as later:
+ * refusing to start is better than losing entries.
  */
 function checkIsLast(
   bytes: Uint8Array,
@@ -174,7 +174,7 @@ function checkFormat(bytes: Uint8Array, place: DamagePlace, affected: string): v
   }
   const format = new ByteReader(bytes).u64();
   if (format === FORMAT) return;
-  // Small numbers are formats of other versions. Larger ones are damage.
+  // A format word from 2 to 255 means another version of the format. Any other value is treated as damage.
   if (format > FORMAT && format < 256n) throw formatUnsupported(place, `its format is ${format}`);
   throw logDamaged(place, `its format word is ${format}`, affected);
 }

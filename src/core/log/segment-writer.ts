@@ -8,7 +8,7 @@ import { readClosedSegment, SEGMENT_HEADER, SEGMENT_HEADER_BYTES } from './segme
 import { TermHistory } from './term-history.ts';
 import { publish, removeDurably, withRoom, writeTemporary } from './whole-file.ts';
 
-/** C cannot load an open segment with fewer zero bytes than this after its last batch, unless there are none at all. */
+/** C dqlite loads an open segment only if its last batch is followed by no bytes or at least this many zeroes. */
 const TAIL_BYTES = 16;
 
 interface WriteGroup {
@@ -30,9 +30,9 @@ export interface HeldSegment extends ClosedSegment {
 }
 
 /**
- * The segments of one log. Calls must not overlap; their order is the order on disk.
+ * Writes the segment files of one log. Calls must not overlap, and take effect on disk in call order.
  *
- * The file is long because everything here changes the one list of segments.
+ * The file is long because all of its methods change the same list of segments.
  */
 export class SegmentWriter {
   readonly #disk: Disk;
@@ -46,11 +46,11 @@ export class SegmentWriter {
   /** Segments are closed in the background, one after another. Rejects if one failed. */
   #closing: Promise<void> = Promise.resolve();
   #closingFailure: unknown;
-  /** The group that `append` is writing. Others see nothing of it before it is durable, since a full disk undoes it. */
+  /** The batches that `append` is writing. Readers see them only once durable, since a full disk undoes them. */
   #group: WriteGroup | undefined;
   readonly #toClose: OpenSegment[] = [];
   entriesWritten = 0;
-  /** Changes at the beginning and the end of each removal of the newest entries. Others may then have their indexes. */
+  /** Incremented before and after each truncation or reset, so that readers can detect stale cached entries. */
   cuts = 0;
 
   constructor(disk: Disk, segmentBytes: number, loaded: LoadedDirectory) {
@@ -60,7 +60,7 @@ export class SegmentWriter {
     this.pool = new SegmentPool(disk, segmentBytes);
     this.closed = [...loaded.closed];
     this.#lastIndex = loaded.lastIndex;
-    // The term before the first entry is unknown if a snapshot has replaced that entry. The next one stands in for it.
+    // If a snapshot has replaced the entry before the first one, its term is unknown. Use the first entry's term.
     const termBefore = firstIndex === 1 ? 0 : (entries[0]?.term ?? loaded.lastTerm);
     this.terms = new TermHistory(firstIndex - 1, termBefore);
     this.terms.append(firstIndex, entries);
@@ -74,7 +74,7 @@ export class SegmentWriter {
     return (this.#current?.sizeBytes ?? 0) + this.pool.readyCount * this.#segmentBytes;
   }
 
-  /** Returns the file that has a durable entry, with its current name. */
+  /** Returns the segment that holds the durable entry `index`, under its current file name. */
   find(index: number): HeldSegment | undefined {
     const current = this.#current;
     if (current !== undefined && index >= current.first && index <= current.last) {
@@ -90,7 +90,7 @@ export class SegmentWriter {
     return { ...segment, name, isClosed: closing === undefined };
   }
 
-  /** Resolves when all full segments have their final names, or cannot get them now. */
+  /** Resolves when all full segments have been renamed to their final names, or the renaming has failed. */
   async renamed(): Promise<void> {
     await this.#closing.catch(() => undefined);
   }
@@ -144,9 +144,9 @@ export class SegmentWriter {
   }
 
   /**
-   * Removes the entries from `from` on (disk-format.md §7). Each step from the end is durable, so a crash leaves a
-   * longer beginning of the old log. So may a full disk: the log then ends at `lastIndex`, and this can be tried again
-   * (L8).
+   * Removes the entries from `from` on (disk-format.md §7). Works backwards in durable steps, so a crash leaves a
+   * prefix of the old log. A full disk can also stop it midway: the log then ends at `lastIndex`, and the call can be
+   * retried (L8).
    */
   async truncate(from: number): Promise<void> {
     if (from > this.#lastIndex) return;
@@ -191,8 +191,8 @@ export class SegmentWriter {
     await (this.#closingFailure === undefined ? this.#closing : this.#closeRetired());
     let removed = 0;
     while ((this.closed[0]?.last ?? Number.POSITIVE_INFINITY) <= index) {
-      // An open segment does not say with which entry it begins: it follows the last closed one that is found, or the
-      // snapshot. So the last closed one is removed only when no crash can bring back an earlier one.
+      // Startup assumes that an open segment follows the last closed segment, or else the snapshot. So sync before
+      // removing the last closed segment, or a crash could bring back an earlier one and shift the open one's indexes.
       if (this.closed.length === 1 && removed > 0) await this.#disk.syncDirectory();
       const segment = this.closed.shift();
       if (segment !== undefined) await this.#disk.remove(segment.name);
@@ -202,7 +202,7 @@ export class SegmentWriter {
     return removed;
   }
 
-  /** Writes a closed segment with these entries at once, to begin a log or to recover one. */
+  /** Writes the entries directly as a closed segment, for a bootstrap or a recovery. */
   async appendClosed(entries: readonly Entry[]): Promise<void> {
     await this.rotate();
     const first = this.#lastIndex + 1;
@@ -277,7 +277,7 @@ export class SegmentWriter {
     const name = closedSegmentName(first, last);
     if (usedBytes > 0) this.closed.push({ name, first, last, sizeBytes: usedBytes });
     this.#toClose.push(segment);
-    // `#closing` and the next append report the failure.
+    // A failure is reported later, by `#closing` and by the next append.
     this.#closeRetired().catch(() => undefined);
   }
 
@@ -321,8 +321,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Undoes a group after a full disk, since a later start must not find entries that were reported as failed. The
-   * written part goes with the end of its segment, which is therefore closed.
+   * Undoes a write after a full disk, since the next startup must not find entries that were reported as failed. Closes
+   * the segment, because closing truncates the partly written bytes.
    */
   async #takeBack(group: WriteGroup): Promise<void> {
     if (!group.written) return;
@@ -337,7 +337,7 @@ export class SegmentWriter {
       await this.truncate(group.startIndex + 1);
       this.#lastIndex = group.startIndex;
     } catch (error) {
-      // This is worse than a full disk: failed entries may still be there.
+      // Report a disk failure instead of a full disk, because the failed entries may still be in the log.
       const reason = error instanceof Error ? error.message : String(error);
       throw new DiskError('EIO', `a failed write could not be taken back: ${reason}`, error);
     }
@@ -378,7 +378,7 @@ function fits(end: number, sizeBytes: number): boolean {
   return end === sizeBytes || end + TAIL_BYTES <= sizeBytes;
 }
 
-/** Whether a batch has more than commands. What ends or begins a term must find room on a full disk, too. */
+/** Whether a batch has entries other than commands. Those begin or end a term, so they may use the spare space. */
 function isCritical({ entries }: AppendBatch): boolean {
   return entries.some(({ type }) => type !== 'command');
 }

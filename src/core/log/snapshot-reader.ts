@@ -21,12 +21,12 @@ import { type DirectoryListing, type SnapshotFile, snapshotMetaName } from './fi
 import type { PageFile } from './page-file.ts';
 import { prefetch, readWhole } from './whole-file.ts';
 
-/** Minimum number of bytes read at a time. The better the content is compressed, the smaller the pieces are. */
+/** Minimum size of one read. Reads get smaller as the compression ratio rises. */
 const READ_BYTES_MIN = 1024;
 const READ_BYTES_MAX = 256 * 1024;
-/** Bytes decoded at a time. The best compression makes them 255 times as long. */
+/** Compressed bytes that are decoded at a time. They can expand by a factor of up to 255. */
 const PIECE_BYTES = 16 * 1024;
-/** Bytes of content wanted from one read. Decoding them keeps consensus waiting for about a millisecond. */
+/** Target for the decoded size of one read. Decoding that much blocks Raft for about a millisecond. */
 const CONTENT_BYTES = 256 * 1024;
 const META_BYTES_MAX = 2 * 1024 * 1024;
 
@@ -138,7 +138,7 @@ async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
     let taken = 0;
     while (taken < bytes.length && contentBytes < CONTENT_BYTES) {
       const piece = bytes.subarray(taken, taken + PIECE_BYTES);
-      // The decoder uses its memory again, so whatever leaves this function must be a copy.
+      // The decoder reuses its buffer, so the content must be copied.
       decoder.write(piece, (content) => {
         contentBytes += content.length;
         const copy = take(content.length);
@@ -151,7 +151,7 @@ async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
     const wanted = Math.round((CONTENT_BYTES * taken) / Math.max(contentBytes, 1));
     readBytes = Math.min(READ_BYTES_MAX, Math.max(READ_BYTES_MIN, wanted));
     if (taken < count) {
-      // The rest is read again, so that other work gets a turn. Two reads must not use the same buffer at once.
+      // Read the rest again later, so that other work can run. Await the read-ahead first, as it uses the same buffer.
       await reading;
       reading = readAhead(offset);
     }
@@ -171,28 +171,28 @@ async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
 }
 
 /**
- * Receives the content of a snapshot while it is checked. It counts only if it is sound. The log is read after that.
+ * Receives a snapshot's content at startup, then the log. The content is valid only once it has passed verification.
  */
 export interface SnapshotSink {
-  /** The content that follows replaces any earlier one. Pages without room in memory may be put into `pages`. */
+  /** Begins a snapshot, replacing any earlier content. Pages that do not fit in memory may be written to `pages`. */
   begin(info: SnapshotInfo, contentBytes: number, pages?: PageFile): void;
   /** The sink owns the memory of the chunk. The next chunk comes when this resolves. */
   chunk(bytes: Uint8Array<ArrayBuffer>): Promise<void>;
-  /** Called instead if the pages stay in the page file. Returns false if they are not there. */
+  /** Replaces `begin` and `chunk` when starting from the page file. Resolves to false if its pages are unusable. */
   placed?(state: SnapshotInfo, databases: readonly PlacedDatabase[]): Promise<boolean>;
-  /** Called before the log is read, with the snapshot before it, whose content has come. undefined = that is void. */
+  /** Called before the log is read, with the snapshot that precedes it. undefined = discard any content received. */
   logBegins?(snapshot: StoredSnapshot | undefined): void;
   /** `bytes` further bytes of the log have been read, of `totalBytes` in all. */
   logRead?(bytes: number, totalBytes: number): void;
   /**
-   * Receives all entries, segment by segment. `name`: current name of the file. Their data shares memory with `bytes`.
-   * Only configurations keep it, so a long log needs little memory. If the log lies behind the snapshot,
-   * `Recovered.entries` is empty, and these are void.
+   * Receives all entries, segment by segment. `name` is the file's current name. Entry data shares memory with `bytes`.
+   * The loader then drops the data of commands, so a long log needs little memory. If the snapshot supersedes the log,
+   * `Recovered.entries` is empty and the received entries must be discarded.
    */
   segment?(name: string, first: number, entries: readonly Entry[], bytes: Uint8Array): void;
 }
 
-/** Reads a snapshot to its end before anything is built on it. Raw content has no checksum, only a structure. */
+/** Verifies a snapshot by reading all of it. Uncompressed ones have no checksum, so only structure is checked. */
 export async function verifySnapshot(
   disk: Disk,
   snapshot: StoredSnapshot,
@@ -217,7 +217,7 @@ export async function verifySnapshot(
   }
 }
 
-/** Whether an error means that the bytes are damaged, and not that the disk does not answer. */
+/** Whether an error means damaged data, as opposed to an I/O failure. */
 export function isDamage(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.code === 'LOG_DAMAGED';
 }

@@ -24,7 +24,7 @@ import {
 } from './snapshot-reader.ts';
 import { publish, removeDurably, withRoom, writeTemporary } from './whole-file.ts';
 
-/** Bytes of content compressed at a time, at most one block. Other work gets its turn in between. */
+/** Bytes compressed at a time, at most one LZ4 block, so that other work can run in between. */
 const PIECE_BYTES = 128 * 1024;
 /** Maximum number of bytes written before a sync. One large sync at the end would delay the writes of the log. */
 const SYNC_BYTES = 8 * 1024 * 1024;
@@ -41,7 +41,7 @@ export class SnapshotStore {
   #unusable: SnapshotFile[];
   /** Names of the snapshots that are being read, one for each reader. */
   readonly #readers: string[] = [];
-  /** Results for the snapshots that were read to their end. */
+  /** Cached results of verifying snapshots: true = intact. */
   readonly #isSound = new WeakMap<StoredSnapshot, boolean>();
 
   constructor(disk: Disk, loaded: LoadedSnapshots) {
@@ -59,7 +59,7 @@ export class SnapshotStore {
     return this.newest !== undefined && this.#isSound.get(this.newest) === true;
   }
 
-  /** Reads the newest snapshot to its end once. Returns false if it is damaged or was replaced meanwhile (L10). */
+  /** Verifies the newest snapshot, once. Returns false if it is damaged or was replaced meanwhile (L10). */
   async verifyNewest(): Promise<boolean> {
     const { newest } = this;
     if (newest === undefined) return false;
@@ -67,7 +67,7 @@ export class SnapshotStore {
     return this.newestVerified;
   }
 
-  /** If it is not sound, nothing may be removed on its account. The error is reported when its content is needed. */
+  /** False if the snapshot is unreadable, so nothing it covers may be removed. A later read reports the error. */
   async #verify(snapshot: StoredSnapshot): Promise<boolean> {
     try {
       await verifySnapshot(this.#disk, snapshot);
@@ -108,7 +108,7 @@ export class SnapshotStore {
     this.stored.push({ ...snapshot, file: { ...file, sizeBytes } });
   }
 
-  /** Removes all but the newest snapshots, metadata first, so that no half counts as one. Returns their number. */
+  /** Keeps the newest `kept` snapshots and returns how many it removed. Metadata goes first, for crash safety. */
   async removeOld(kept: number = KEPT): Promise<number> {
     const old = this.stored
       .slice(0, -kept)
@@ -183,7 +183,7 @@ export class SnapshotFileWriter {
     await withRoom(() => writeTemporary(this.#disk, name, meta), this.#makeRoom);
   }
 
-  /** Has no effect after the snapshot was stored. */
+  /** Removes the temporary files. Has no effect once the snapshot has been stored. */
   async discard(): Promise<void> {
     if (this.#state === 'writing') await this.#file.close();
     this.#state = 'ended';

@@ -12,7 +12,7 @@ import {
 import { ignoreFull, reported } from './errors.ts';
 import { RecordFile } from './record-file.ts';
 
-/** Number of newest starts whose marks are kept. */
+/** Each start of the node stores a random value, its mark. This many of the newest marks are kept. */
 const MARKS_MAX = 32;
 const MARKS: Field<readonly bigint[]> = {
   write: (writer, all) => {
@@ -24,16 +24,16 @@ const MARKS: Field<readonly bigint[]> = {
   read: (reader) => Array.from({ length: reader.safe() }, () => reader.u64()),
 };
 const HISTORY = {
-  /** Random, not 0; created once for each directory. */
+  /** A random, nonzero id that is created once for each data directory. */
   birth: U64,
   starts: INTEGER,
-  /** The member that remembers more of this directory than the directory has; 0 = none does. */
+  /** Id of a member whose records show that this directory is outdated, like a restored copy; 0 = none. */
   contradictedBy: U64,
-  /** Up to this index, what other members remember as acknowledged by this node proves nothing. */
+  /** Acknowledgements up to this index that peers remember are ignored: the node was readmitted without them. */
   forgiven: INTEGER,
-  /** What this member still owes after another one contradicted its directory; zeros = nothing. */
+  /** Highest term and newest log that peers reported when this node's quarantine ended; zeros = no quarantine. */
   debt: struct({ term: TERM, lastTerm: TERM, lastIndex: INDEX }),
-  /** Random, one for each start, for the newest 32 at most; the last one is the newest. */
+  /** One random value for each of the last 32 starts at most, newest last. */
   marks: MARKS,
 };
 const RECORD = struct({ format: format('start', 1), owner: U64, ...HISTORY });
@@ -46,8 +46,8 @@ export interface StoredStarts extends StartHistory {
 }
 
 /**
- * undefined = there are none that can be read, or they are those of a node whose directory was copied here. Throws
- * DISK_FAILED.
+ * Returns the start history of node `id`; undefined if the file is missing, invalid, or was copied from another node's
+ * directory. Throws DISK_FAILED.
  */
 export async function loadStarts(disk: Disk, id: NodeId): Promise<StartHistory | undefined> {
   const stored = await loadAnyStarts(disk);

@@ -1,6 +1,6 @@
 import { assert, type Entry } from '../../common/base/index.ts';
 
-/** From this entry on the log has this term. */
+/** The index of the first log entry with a new term. */
 export interface TermChange {
   readonly index: number;
   readonly term: number;

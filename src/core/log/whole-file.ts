@@ -28,7 +28,7 @@ export async function withFile<T>(
 const PIECE_BYTES = 512 * 1024;
 const ZEROES = new Uint8Array(PIECE_BYTES);
 
-/** Whether all bytes are zero. A comparison is far faster than a loop. */
+/** Whether all bytes are zero. `Buffer.compare` is far faster than a loop over the bytes. */
 export function isZero(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
     const part = bytes.subarray(at, at + PIECE_BYTES);
@@ -37,7 +37,7 @@ export function isZero(bytes: Uint8Array): boolean {
   return true;
 }
 
-/** Fills `target` from offset `at`. A shorter file is a disk error, because the directory has just given its size. */
+/** Fills `target` from offset `at`. A short read is a disk error, because the file's size was just listed. */
 export async function readPart(
   file: DiskFile,
   { name, sizeBytes }: FileInfo,
@@ -49,13 +49,13 @@ export async function readPart(
   throw new DiskError('EIO', `${name} ended after ${at + count} of ${sizeBytes} bytes`);
 }
 
-/** Longer than an entry with its largest usual number of pages. */
+/** Files above this size get a buffer of MAPPED_BYTES. It exceeds the largest usual log entry. */
 const LONG_BYTES = 2.25 * 1024 * 1024;
 const MAPPED_BYTES = 32 * 1024 * 1024;
 
 /**
- * Returns zeroed memory for a file. After glibc has freed a block, each thread's heap keeps up to twice as much unused
- * memory, for good. Blocks of 32 MiB are exempt, and only their used part takes memory.
+ * Returns a zeroed buffer for a file, rounding large ones up to 32 MiB. After glibc frees a smaller block, each
+ * thread's heap permanently keeps up to twice its size. 32 MiB blocks are exempt, and use memory only where touched.
  */
 function memoryFor({ sizeBytes }: FileInfo): Uint8Array {
   const bytes = sizeBytes > LONG_BYTES ? Math.max(sizeBytes, MAPPED_BYTES) : sizeBytes;
@@ -67,13 +67,13 @@ export function readWhole(disk: Disk, info: FileInfo): Promise<Uint8Array> {
   return withFile(disk, info.name, 'read', read);
 }
 
-/** Marks a read that is started ahead. If the caller gives up before it awaits that, a failure does not matter. */
+/** Prevents an unhandled rejection from a read-ahead that the caller may never await. */
 export function prefetch<T>(reading: Promise<T>): Promise<T> {
   reading.catch(() => undefined);
   return reading;
 }
 
-/** Like `readWhole`, for files of mostly zeroes: memory that is never written to takes neither time nor room. */
+/** Like `readWhole`, for files of mostly zeroes. Does not copy zero parts, which then cost no time or memory. */
 export function readSparse(disk: Disk, info: FileInfo): Promise<Uint8Array> {
   return withFile(disk, info.name, 'read', async (file) => {
     const bytes = memoryFor(info);
@@ -86,7 +86,7 @@ export function readSparse(disk: Disk, info: FileInfo): Promise<Uint8Array> {
   });
 }
 
-/** Reads the beginning of a small file of unknown size, at most `limitBytes`. Returns nothing if there is no file. */
+/** Reads up to `limitBytes` from the start of a small file. Returns an empty array if the file is missing. */
 export async function readSmall(disk: Disk, name: string, limitBytes: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(limitBytes);
   const reading = withFile(disk, name, 'read', (file) => file.read(0, bytes));
@@ -108,13 +108,13 @@ export async function writeTemporary(
     await file.close();
   } catch (error) {
     await file.close().catch(() => undefined);
-    // On a full disk every block counts. Otherwise the next start would remove the file.
+    // Remove the file now to free space on a full disk. If that fails, the next startup removes it.
     await disk.remove(temporary).catch(() => undefined);
     throw error;
   }
 }
 
-/** Runs something, and repeats it after a full disk as long as room can be made for it. */
+/** Calls `run`, and retries after a full disk as long as `makeRoom` can free space. */
 export async function withRoom<T>(
   run: () => Promise<T>,
   makeRoom: () => Promise<boolean>,
@@ -148,12 +148,12 @@ export async function writeInPlace(disk: Disk, name: string, bytes: Uint8Array):
   assert(bytes.length <= SECTOR_BYTES, 'only what fits into a sector is written in place');
   const overwriting = withFile(disk, name, 'write', (file) => file.writeDurable(0, [bytes]));
   if (await overwriting.then(() => true, ignoreMissing)) return;
-  // After a crash, a file that was growing may have its new length but not its content. A renamed file is whole.
+  // Create the file by a rename, because after a crash a growing file may have its new length but not its content.
   await writeTemporary(disk, name, [bytes]);
   try {
     await publish(disk, name);
   } catch (error) {
-    // A file that is found later is assumed to have a durable name.
+    // Remove the file, because a later call would find it and assume that its name is durable.
     await disk.remove(name);
     throw error;
   }

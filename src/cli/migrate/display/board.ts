@@ -2,7 +2,7 @@ import { printable } from '../../../common/base/index.ts';
 import type { Look, NamespaceStatus, Where } from '../../../migrations/index.ts';
 import { waitLines } from './wait.ts';
 
-/** The state of a database, and what it waits for. */
+/** Display lines that show a database's migration state and what the migrations are waiting for. */
 export interface Board {
   /** Lines that change rarely. */
   readonly lines: readonly string[];
@@ -11,8 +11,8 @@ export interface Board {
 }
 
 /**
- * Returns the state for a user who waits. `refusals`: errors of refused attempts, by migration, which are shown if the
- * tables do not have the reason.
+ * Builds the status display for a user who is waiting for migrations. `refusals` maps a migration to the error of its
+ * refused attempt, which is shown if the migration tables do not explain the wait.
  */
 export function boardOf(
   { statuses, waits }: Look,
@@ -26,7 +26,7 @@ export function boardOf(
     .map(({ name, error }) => printable(`${name} failed and is tried again: ${error}`));
   const refused = [...refusals]
     .filter(([name]) => !explained.has(name))
-    // The leader's text may begin with the name, too.
+    // The leader's message may already begin with the migration's name.
     .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} waits: ${why}`));
   const progress = pending
     .filter(({ done }) => done > 0)

@@ -2,7 +2,7 @@ import type { SchemaEvent } from '../../../client/index.ts';
 import { printable, type QuorateError } from '../../../common/base/index.ts';
 import { type Where, withWhere } from '../../../migrations/index.ts';
 
-/** Returns an event as a line for people; undefined if the board shows it better. */
+/** Formats an event as a human-readable line; undefined for events that the status display shows better. */
 export function eventText(event: SchemaEvent, where: Where): string | undefined {
   const text = textOf(event, where);
   return text === undefined ? undefined : printable(text);
@@ -21,7 +21,7 @@ function textOf(event: SchemaEvent, where: Where): string | undefined {
     case 'refused':
       return `refused: ${event.error.code}: ${withWhere(event.error.message, 'app', where)}`;
     case 'waiting':
-      // The missing migration is the one that is being applied here.
+      // SCHEMA_TOO_OLD is not worth showing: the missing migration is the one that this command is applying.
       return event.code === 'SCHEMA_TOO_OLD' ? undefined : `waits: ${event.code}: ${event.reason}`;
     case 'excluded':
       return `${event.participant} is excluded by the policy on who lags behind or is absent`;

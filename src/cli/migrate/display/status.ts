@@ -11,8 +11,8 @@ import { boardOf } from './board.ts';
 import { heardText, participantName, timeText } from './wait.ts';
 
 /**
- * Returns the state of one namespace for people: a line for each copy, what comes next, and for each wait the copies
- * that it waits for and what would end it.
+ * Formats the state of one namespace as text: a line per running copy of the application, the pending migrations, and
+ * for each waiting migration the copies that block it and the command that would unblock it.
  */
 export function statusText(status: NamespaceStatus, waits: readonly Wait[], where: Where): string {
   const { namespace, phase, participants, applied, controls } = status;
@@ -25,7 +25,7 @@ export function statusText(status: NamespaceStatus, waits: readonly Wait[], wher
   const names = new Map(participants.map((each) => [each.id, participantName(each)]));
   const parts = [
     phase === 'idle' ? headline : `${headline} (${phase})`,
-    // The newest permission for a single migration is there twice: see `permissionKey`.
+    // The Set removes a duplicate: the newest permission for a single migration is stored twice (`permissionKey`).
     ...new Set(
       Object.entries(controls).map(([key, value]) => printable(`  ${key} ${value}`.trimEnd())),
     ),
@@ -59,7 +59,7 @@ function copyTable(copies: readonly ParticipantStatus[]): string {
   return formatTable(['copy', 'release', 'heard', 'state'], rows, { mode: 'table' });
 }
 
-/** Returns what a copy does or waits for, as far as that is known. */
+/** Describes what a copy of the application is doing or waiting for, as far as that is known. */
 function stateText(participant: ParticipantStatus): string {
   const { state, waitsFor } = participant;
   if (state !== 'active') return state;

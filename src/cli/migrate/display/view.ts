@@ -3,7 +3,7 @@ import { textWidth } from '../../../common/sql/index.ts';
 import type { Board } from './board.ts';
 
 export interface Screen {
-  /** Width of the terminal; undefined if it is none. */
+  /** Width of the terminal; undefined if the output is not a terminal. */
   readonly columns: number | undefined;
   write(text: string): void;
   now(): number;
@@ -27,13 +27,13 @@ export const standardScreen: Screen = {
 const PROGRESS_MS = 5_000;
 
 /**
- * Shows events and the current state. On a terminal, events scroll above a board that is overwritten. Elsewhere
- * everything is printed as lines, and each board once. As JSON each line is an object.
+ * Shows migration events and the current status (the board). On a terminal, events scroll above the board, which is
+ * redrawn in place. Elsewhere the board is printed again whenever it changes. In JSON mode each line is an object.
  */
 export class View {
   readonly #screen: Screen;
   readonly #json: boolean;
-  /** Lines of the board on the terminal. */
+  /** Status lines that are currently on the terminal, which the next redraw erases. */
   #shown: readonly string[] = [];
   #last = '';
   #lastProgress = '';
@@ -44,7 +44,7 @@ export class View {
     this.#json = json;
   }
 
-  /** Prints an event. `text` undefined = only for programs. */
+  /** Prints an event. If `text` is undefined, the event appears only in JSON output. */
   event(text: string | undefined, json: object): void {
     if (this.#json) this.#lines([JSON.stringify(json)]);
     else if (text !== undefined) this.#redraw([text], this.#shown);
@@ -84,7 +84,7 @@ export class View {
     this.#lines(progress);
   }
 
-  /** Replaces the board on the terminal by lines that stay, and a new board below them. */
+  /** Erases the status lines on the terminal, prints the permanent lines `above`, then the new status lines. */
   #redraw(above: readonly string[], board: readonly string[]): void {
     const columns = this.#screen.columns ?? COLUMNS;
     // A line that is wider than the terminal takes several rows. It is not cut, because people copy commands from here.

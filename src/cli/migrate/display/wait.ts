@@ -9,7 +9,7 @@ import {
 
 const SHOWN = 20;
 
-/** Returns the copies that a migration waits for, and the command that would end the wait. */
+/** Returns lines that name the application copies blocking a migration, and the commands that would unblock it. */
 export function waitLines(wait: Wait, where: Where): readonly string[] {
   const { migration, namespace, why, participants, commands } = wait;
   return [
@@ -22,7 +22,7 @@ export function waitLines(wait: Wait, where: Where): readonly string[] {
   ];
 }
 
-/** Does the same as `waitLines` for programs. */
+/** The JSON form of `waitLines`. */
 export function waitJson(wait: Wait, where: Where): object {
   const commands = wait.commands.map((words) => migrateLine(words, wait.namespace, where));
   return { ...wait, commands };
@@ -37,16 +37,16 @@ function participantText(participant: ParticipantStatus): string {
   return `${participantName(participant)} (${code}${silence})`;
 }
 
-/** Returns the address of a node if it is known; otherwise its name in the tables. */
+/** Returns the participant's address if it is known; otherwise its kind and id from the migration tables. */
 export function participantName({ id, kind, address }: ParticipantStatus): string {
   return address ?? `${kind} ${id}`;
 }
 
-/** Returns when the leader last heard a participant. */
+/** Describes when the leader last heard from a participant. */
 export function heardText(participant: ParticipantStatus): string {
   const { silentMs } = participant;
   if (silentMs === undefined) return 'unknown';
-  // A new leader knows how long it has heard nothing, but not when another one last did.
+  // Show a duration, not a time: a new leader does not know when the previous one last heard from the participant.
   return isSilent(participant) ? `not for ${roughDuration(silentMs)}` : 'now';
 }
 

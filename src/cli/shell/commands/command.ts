@@ -5,6 +5,6 @@ export type ShellCommands = Readonly<Record<string, ShellCommand>>;
 
 export interface ShellCommand {
   readonly help: string;
-  /** Throws UsageError for words that it does not know. */
+  /** Runs the dot command. Throws UsageError for invalid arguments. */
   readonly run: (session: ShellSession, words: readonly string[]) => Promise<void> | void;
 }

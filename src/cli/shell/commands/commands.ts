@@ -64,7 +64,7 @@ const ALL_COMMANDS: ShellCommands = {
 const COMMANDS = Object.entries(ALL_COMMANDS).map(([usage, command]) => {
   return { name: usage.split(' ')[0], usage, ...command };
 });
-/** Other names, from SQLite's shell or by habit. */
+/** Alternative command names, from SQLite's shell or common habit. */
 const ALIASES: Readonly<Record<string, string>> = {
   '.exit': '.quit',
   '.header': '.headers',

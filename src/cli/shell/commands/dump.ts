@@ -19,7 +19,7 @@ const PIECE_LENGTH = 64 * 1024;
 /** Tables with the state of migrations, which only the engine may write. */
 const OWN = /^__quorate_/i;
 const VIRTUAL = /^\s*create\s+virtual\s/i;
-/** Possible names of the rowid. Columns may have taken the first ones. */
+/** Aliases of the rowid. The first one that is not also a column's name is used. */
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid'] as const;
 
 interface SchemaObject {
@@ -28,7 +28,7 @@ interface SchemaObject {
   readonly sql: string;
 }
 
-/** Writes a database in the format of the sqlite3 program, so that both can read it. */
+/** Writes a database as SQL in the format of sqlite3's `.dump`, so that both sqlite3 and this shell can load it. */
 class Dump {
   readonly #session: ShellSession;
   readonly #connection: DatabaseConnection;
@@ -78,7 +78,7 @@ class Dump {
     await this.#rows(name);
   }
 
-  /** Writes a virtual table as a row of the schema. */
+  /** Writes a virtual table's definition as an INSERT into sqlite_schema. */
   #schemaRow({ name, sql }: SchemaObject): void {
     if (!this.#isSchemaWritable) this.#line('PRAGMA writable_schema=ON;');
     this.#isSchemaWritable = true;
@@ -86,7 +86,7 @@ class Dump {
     this.#line(`INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES(${values});`);
   }
 
-  /** Writes the rows of an existing virtual table, without the tables in which it keeps them. */
+  /** For --data-only: writes a virtual table's rows instead of its shadow tables. The target must have the table. */
   async #virtualRows({ name, sql }: SchemaObject): Promise<void> {
     const content = searchContent(sql);
     const table = plainIdentifier(name);
@@ -121,7 +121,7 @@ class Dump {
     return found?.wr === 0 ? ROWID_NAMES.find((name) => !taken.has(name)) : undefined;
   }
 
-  /** Writes the last ids of AUTOINCREMENT, so that none is given again. Counters of other tables stay as they are. */
+  /** Writes the AUTOINCREMENT counters of the dumped tables, so that no id is reused. Other counters are kept. */
   async #counters(tables: readonly SchemaObject[]): Promise<void> {
     const isThere = "SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'";
     if ((await this.#connection.first(isThere)) === undefined) return;
@@ -162,11 +162,11 @@ async function dump(session: ShellSession, words: readonly string[]): Promise<vo
   const unknown = [...options].find((word) => !OPTIONS.includes(word));
   if (unknown !== undefined) throw new UsageError(`.dump takes ${USAGE}, not ${unknown}`);
   const connection = await session.connection();
-  // All tables must be from the same moment.
+  // Read in one transaction, so that all tables are from the same moment.
   const isOpen = connection.inTransaction;
   if (!isOpen) await connection.execute('BEGIN');
   try {
-    // A virtual table keeps its rows in other tables, named NAME_…
+    // A pattern that matches a virtual table also selects its shadow tables, named NAME_…
     const like = patterns.map(quoteText).map(
       (pattern) =>
         `name LIKE ${pattern} ESCAPE '\\' OR tbl_name LIKE ${pattern} ESCAPE '\\' OR EXISTS (SELECT 1 FROM sqlite_schema v

@@ -15,11 +15,11 @@ import type { ShellCommands } from './command.ts';
 
 const USAGE =
   '[--skip N] [--null TEXT] [--decimal-comma] [--no-quotes] [--encoding NAME] FILE TABLE';
-/** Number of rows that show the format of a file. */
+/** Number of rows that are read before the file's layout (title, header, columns) is determined. */
 const HEAD_ROWS = 20;
 
 interface ImportFlags extends CellRules {
-  /** Number of rows to skip at the beginning; default: those that are no data. */
+  /** Number of rows to skip at the beginning; by default the title and header rows are detected and skipped. */
   skipped?: number;
   /** Default: the encoding of the shell. */
   encoding?: string;
@@ -69,7 +69,7 @@ async function* rowGroups(
     if (reader === undefined) {
       const first = /^[^\n]*\n?/.exec(piece)?.[0] ?? '';
       const told = toldSeparator(first);
-      // The line still counts for the line numbers.
+      // Replace the `sep=` line with an empty line, so that line numbers stay correct.
       if (told !== undefined) text = `\n${piece.slice(first.length)}`;
       const separator =
         session.output.settings.separator ?? told ?? separatorOf(piece, hasPlainQuotes);
@@ -81,7 +81,7 @@ async function* rowGroups(
   if (reader !== undefined) yield reader.end();
 }
 
-/** Runs something that is undone as a whole if it fails, within a transaction that may be open already. */
+/** Calls `run` atomically: in a savepoint if a transaction is already open, otherwise in a new transaction. */
 async function undoable<T>(connection: DatabaseConnection, run: () => Promise<T>): Promise<T> {
   const isPart = connection.inTransaction;
   await connection.execute(isPart ? 'SAVEPOINT quorate_import' : 'BEGIN IMMEDIATE');
@@ -94,7 +94,7 @@ async function undoable<T>(connection: DatabaseConnection, run: () => Promise<T>
       ? await withMissingReferences(connection, failure)
       : failure;
     const undo = isPart ? ['ROLLBACK TO quorate_import', 'RELEASE quorate_import'] : ['ROLLBACK'];
-    // If the transaction has ended by itself, this fails and is ignored.
+    // If SQLite has already rolled the transaction back, these statements fail, which is harmless.
     for (const sql of undo) await connection.execute(sql).catch(() => undefined);
     throw error;
   }
@@ -108,7 +108,7 @@ async function begin(
 ): Promise<RowWriter> {
   const { skipped } = options;
   const columns = await connection.query<TableColumn & { name: string }>(
-    // Hidden columns of virtual tables are not in `SELECT *`.
+    // Leave out hidden columns of virtual tables, as `SELECT *` does.
     'SELECT name, type, hidden > 1 AS isGenerated FROM pragma_table_xinfo(?) WHERE hidden <> 1',
     [options.table],
   );

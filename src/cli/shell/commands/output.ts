@@ -4,7 +4,7 @@ import { shellMode } from '../output/output.ts';
 import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 
-/** A name in quotes or with its schema, which `.mode insert` writes as it is. */
+/** Matches a quoted or schema-qualified table name, which `.mode insert` prints unchanged. */
 const WRITTEN_NAME = /^["'`[]|\./;
 
 function setMode({ output }: ShellSession, [name, into]: readonly string[]): void {

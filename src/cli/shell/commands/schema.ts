@@ -5,12 +5,12 @@ import type { ShellCommands } from './command.ts';
 
 const LEADER_MS = 3_000;
 
-/** Returns a further condition for a query if there is a LIKE pattern. */
+/** Returns an `AND … LIKE` clause for the pattern; '' if there is no pattern. */
 function matching(column: string, pattern: string | undefined): string {
   return pattern === undefined ? '' : ` AND ${column} LIKE ${quoteText(pattern)} ESCAPE '\\'`;
 }
 
-/** Returns a statement of the schema with its semicolon, which must not be part of a comment at its end. */
+/** Appends a semicolon to a schema statement, on a new line if the statement ends with a `--` comment. */
 export function ended(sql: string): string {
   return /--[^\n]*$/.test(sql) ? `${sql}\n;` : `${sql};`;
 }

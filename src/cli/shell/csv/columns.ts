@@ -4,15 +4,15 @@ import type { CsvRow } from './csv-reader.ts';
 export interface TableColumn {
   readonly name: string;
   readonly type: string;
-  /** 1: computed by SQLite, which accepts no value for it. */
+  /** 1 for a generated column, for which SQLite accepts no value; otherwise 0. */
   readonly isGenerated: number;
 }
 
-/** The table column of each cell, and the rows that are data. */
+/** How a CSV file maps to a table: the column for each cell position, and the first data rows. */
 export interface Layout {
   readonly columns: readonly TableColumn[];
   readonly rows: readonly CsvRow[];
-  /** Number of cells in the header, also of empty ones at its end; undefined: no header. */
+  /** Number of cells in the header, including trailing empty ones; undefined if there is no header. */
   readonly headerCells: number | undefined;
   /** Number of skipped lines above the header. */
   readonly leftOut: number;
@@ -27,12 +27,12 @@ function trimmed(cells: readonly string[]): readonly string[] {
   return cells.slice(0, length);
 }
 
-/** The header must be among this many first rows. */
+/** Number of rows at the top of the file that are searched for the header. */
 const HEAD_ROWS = 20;
 const NUMBER = /^\s*[-+]?\d+(?:[.,]\d+)?\s*$/;
 const NUMERIC_TYPE = /int|real|floa|doub|num|dec/i;
 
-/** Returns the columns that a row names; undefined unless it has only names of columns, each once. */
+/** Reads a row as a header. Returns its columns; undefined unless every cell names a different table column. */
 function namedIn(row: CsvRow, columns: readonly TableColumn[]): readonly TableColumn[] | undefined {
   const names = trimmed(row.cells).map(plain);
   const found = names.flatMap((name) => columns.find((each) => plain(each.name) === name) ?? []);
@@ -40,9 +40,9 @@ function namedIn(row: CsvRow, columns: readonly TableColumn[]): readonly TableCo
 }
 
 /**
- * Finds the beginning of the data in a text for an existing table, by its first rows, of which `skipped` are to be left
- * out. A header that names columns gives their order, and a row above it is a title. Without a header the cells are in
- * the order of the columns. Throws CSV_HEADER for a first row that is neither a header nor data.
+ * Works out the layout of a CSV file for an existing table from the file's first rows, ignoring `skipped` of them. A
+ * header that names the columns gives their order; rows above it are titles. Without a header, the cells are in the
+ * table's column order. Throws CSV_HEADER if the first row is neither a valid header nor data.
  */
 export function layoutFor(
   columns: readonly TableColumn[],
@@ -66,8 +66,8 @@ export function layoutFor(
 }
 
 /**
- * Returns the column of each cell in a file without header. `SELECT *` also writes generated columns; other programs
- * leave them out.
+ * Returns the columns for a file without a header. Generated columns are included only if the rows are wide enough: an
+ * export of `SELECT *` has them, but other programs leave them out.
  */
 function columnsInOrder(
   columns: readonly TableColumn[],
@@ -103,7 +103,7 @@ export function headerOf(head: readonly CsvRow[], skipped = 0): Layout {
   const [first, ...rows] = head.slice(begin);
   const names = trimmed(first.cells);
   const widest = rows.reduce((width, { cells }) => Math.max(width, trimmed(cells).length), 0);
-  // A column may lack its name.
+  // A header that only leaves its last columns unnamed is not a title.
   const isTitle = names.length === 1 || first.cells.length < widest;
   if (names.length < widest && isTitle) {
     throw new QuorateError(

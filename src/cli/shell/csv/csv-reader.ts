@@ -2,9 +2,9 @@ import { LIMITS, QuorateError } from '../../../common/base/index.ts';
 
 export interface CsvRow {
   readonly cells: readonly string[];
-  /** Line on which it begins. */
+  /** Number of the line on which the row begins. */
   readonly line: number;
-  /** Whether it has no characters at all, not even quotes. */
+  /** Whether all cells of the row are blank and unquoted. */
   readonly isEmpty: boolean;
   /** Indexes of the cells written as `""`, which are empty texts and never NULL. */
   readonly emptyTexts: readonly number[];
@@ -12,23 +12,22 @@ export interface CsvRow {
 
 const PLAIN_QUOTES = '--no-quotes reads all quotes of the file as part of the texts';
 const ENCLOSED = /^".*"\s*$/s;
-/** Matches a quote that closes a cell: inside, quotes are doubled. Those at the end may go on in the next piece. */
+/** Matches a cell's closing quote. Skips doubled quotes, and a final quote that the next chunk may double. */
 const CLOSING = /(?<!")"(?:"")*(?!"|$)/;
 
 export interface CsvOptions {
   /** Whether a blank after each separator is ignored. */
   readonly hasBlanks?: boolean;
-  /** Whether quotes are always part of the texts. */
+  /** Whether quotes are ordinary characters that never enclose a cell. */
   readonly hasPlainQuotes?: boolean;
 }
 
 /**
- * Finds the rows of a CSV text that arrives in pieces. Quoted cells may contain separators, line breaks and doubled
- * quotes.
+ * A streaming CSV parser. Quoted cells may contain separators, line breaks and doubled quotes.
  *
- * Many programs write files without quoting, so a text may begin with a quote: `"Shaft" in Africa`. The first such cell
- * decides what quotes mean in the whole file. A file with cells of both kinds is refused, because quotes would be lost
- * or added.
+ * Many programs write files without quoting, so a value may begin with a literal quote: `"Shaft" in Africa`. The first
+ * cell that begins with a quote decides what quotes mean in the whole file. A file with cells of both kinds is refused,
+ * because quotes would be lost or added.
  */
 export class CsvReader {
   readonly #separator: string;
@@ -36,21 +35,21 @@ export class CsvReader {
   readonly #special: RegExp;
   /** Whether quotes enclose cells or are data; undefined until a cell shows it. */
   #quotes: 'enclose' | 'data' | undefined;
-  /** Line of the cell that showed it; undefined when the caller decided. */
+  /** Line of the cell that decided `#quotes`; undefined if the caller decided. */
   #quotesLine: number | undefined;
   #cells: string[] = [];
   #emptyTexts: number[] = [];
   #hasQuotes = false;
-  /** Pieces from the beginning of a cell whose end has not arrived. */
+  /** Buffered chunks of the current cell, whose end has not arrived yet. */
   #held: string[] = [];
-  /** Whether that cell lacks its closing quote. */
+  /** Whether the buffered cell is quoted and still lacks its closing quote. */
   #isOpen = false;
   /** Line of the current cell. */
   #line = 1;
   #rowLine = 1;
   /**
-   * Whether rows end with a carriage return alone, as in files of old programs. If the first row does not, such a
-   * character is data.
+   * Whether rows end with a lone carriage return, as in files from old programs. The first row decides; if it ends
+   * differently, a lone carriage return is data.
    */
   #hasOldEnds: boolean | undefined;
 
@@ -61,14 +60,14 @@ export class CsvReader {
     this.#special = new RegExp(`[\\n\\r${separator.replace(/[\\\]^-]/g, '\\$&')}]`, 'g');
   }
 
-  /** Whether a cell has shown that quotes are part of the texts. */
+  /** Whether quotes are treated as ordinary characters in this file. */
   get hasPlainQuotes(): boolean {
     return this.#quotes === 'data';
   }
 
   /** Returns the rows that end in this piece. Throws TEXT_UNREADABLE. */
   add(piece: string): CsvRow[] {
-    // A long cell is only read when it may be complete, since reading begins at its first character again.
+    // Parsing restarts at the cell's first character, so wait until a long quoted cell may be complete.
     const isOpen = this.#isOpen && !this.#mayClose(piece);
     this.#held.push(piece);
     if (isOpen) {
@@ -102,14 +101,14 @@ export class CsvReader {
     );
   }
 
-  /** Whether a piece may close the cell that is held. */
+  /** Whether this chunk may contain the closing quote of the buffered cell. */
   #mayClose(piece: string): boolean {
     const last = this.#held.at(-1) ?? '';
     const quotes = /"*$/.exec(last)?.[0] ?? '';
     return quotes.length === last.length || CLOSING.test(quotes + piece);
   }
 
-  /** Reads the cell at `start`. Returns the position of the character behind it; undefined if that has not arrived. */
+  /** Reads the cell at `start`. Returns the position just after it; undefined if more input is needed. */
   #readCell(text: string, start: number): number | undefined {
     let at = start;
     if (this.#hasBlanks && this.#cells.length > 0) while (text[at] === ' ') at++;
@@ -159,7 +158,7 @@ export class CsvReader {
       this.#quotes = 'enclose';
       this.#quotesLine = this.#line;
     }
-    // Rows of texts with single quotes look the same and would be merged. Tabs and line breaks in one cell are rare.
+    // A cell with both tabs and line breaks is more likely several unquoted rows, merged by two stray quotes.
     if (this.#separator === '\t' && text.includes('\t') && text.includes('\n')) {
       throw this.#wrong(
         this.#line,
@@ -172,7 +171,7 @@ export class CsvReader {
     this.#line += linesIn(text);
   }
 
-  /** Text has followed a closing quote. */
+  /** Treats quotes as data from now on, since text followed a closing quote. Throws if earlier cells were quoted. */
   #beginPlainQuotes(line: number, behind: string): void {
     if (this.#quotes === 'enclose') {
       throw this.#wrong(

@@ -7,16 +7,16 @@ import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 
 /**
- * Rows of about this many characters are sent together: few at first, because rows that refer to later ones are slow
- * until `#awaitsLaterRows` knows of them.
+ * Size of one INSERT in characters. It starts at FIRST_LENGTH and doubles up to GROUP_LENGTH, because rows that refer
+ * to later rows are slow until `#awaitsLaterRows` has detected them.
  */
 const FIRST_LENGTH = 4 * 1024;
 const GROUP_LENGTH = 128 * 1024;
-/** Digits with signs that SQL does not accept: separators, a currency, a typographic minus, brackets for a debt. */
+/** Also matches numbers that SQL rejects: with separators, a currency, a typographic minus, or in brackets. */
 const OTHER_NUMBER =
   /^[\s+\-\u2212\u2013(\p{Sc}]*\p{Nd}[\p{Nd}.,' \u00a0\u202f\u2019\uff0e]*(?:[-\u2212)%\p{Sc}][\s)\p{Sc}]*)?$/u;
 const SQL_NUMBER = /^\s*[-+]?\d+(?:\.\d*)?\s*$/;
-/** Programs set to German and other languages write 1234 like this. */
+/** Matches an ambiguous number such as 1.234, which means 1234 in German and other locales. */
 const THOUSANDS = /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/;
 /** Numbers such as 1.234,5. */
 const DECIMAL_COMMA = /^\s*[-+]?(?:\d{1,3}(?:[. \u00a0\u202f']\d{3})+|\d+)(?:,\d+)?\s*$/;
@@ -25,7 +25,7 @@ const DECIMAL_COMMA = /^\s*[-+]?(?:\d{1,3}(?:[. \u00a0\u202f']\d{3})+|\d+)(?:,\d
  * https://www.sqlite.org/datatype3.html#determination_of_column_affinity
  */
 const KEEPING_TYPE = /^$|char|clob|text|blob/i;
-/** Other types that are for texts. SQLite turns texts that look like numbers into numbers there. */
+/** Type names that are meant for text but have numeric affinity, so SQLite converts number-like text. */
 const MISTAKEN_TYPE = /string|uuid|guid|uniqueid|enum|inet|cidr|xml/i;
 const TIME_TYPE = /date|time/i;
 const TEXT_TYPE = new RegExp(
@@ -42,7 +42,7 @@ const FALSE_WORD = /^(?:f|no|n|off)$/;
 const NUMBER = /^\s*[-+]?(\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?\s*$/i;
 /** A number in the form in which SQLite returns it. */
 const PLAIN_NUMBER = /^(?:0|-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/;
-/** A float keeps this many digits of any number. */
+/** Number of significant decimal digits that a double always preserves. */
 const SAFE_DIGITS = 15;
 const INTEGER_DIGITS = 19;
 
@@ -63,7 +63,7 @@ export class RowWriter {
   readonly #waiting: { readonly line: number; readonly values: string }[] = [];
   #length = 0;
   #groupLength = FIRST_LENGTH;
-  /** Statements that remove what only the import needs. */
+  /** Cleanup statements for the end of the import, which drop its temporary indexes. */
   readonly #atEnd: string[] = [];
   rows = 0;
   #emptyRows = 0;
@@ -71,10 +71,10 @@ export class RowWriter {
   /** Number of rows with empty cells behind the last column, and the line of the first one. */
   #longRows = 0;
   #firstLongRow: number | undefined;
-  /** Number of texts in columns of numbers, and the place of the first one. */
+  /** Number of non-numeric cells in numeric columns, and the line and content of the first one. */
   #textsForNumbers = 0;
   #firstText: string | undefined;
-  /** The first fraction in a column of integers that may be meant with a separator of thousands, and its place. */
+  /** Line and content of the first value like 1.234 in an integer column, where the point may mean thousands. */
   #firstThousands: string | undefined;
 
   constructor(connection: DatabaseConnection, table: string, layout: Layout, rules: CellRules) {
@@ -87,7 +87,7 @@ export class RowWriter {
     this.#rules = rules;
   }
 
-  /** Throws CSV_ROW with the line. Errors of the server get the line, too. */
+  /** Queues a row for insertion. Throws CSV_ROW or the server's error, both with the line number. */
   async add(row: CsvRow): Promise<void> {
     if (row.isEmpty) {
       this.#emptyRows++;
@@ -122,7 +122,7 @@ export class RowWriter {
   /** Returns notes about what was not stored exactly as it is in the file. */
   notes(): string[] {
     const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.#layout;
-    // If only some rows have empty cells behind the last column, these may be parts of texts.
+    // A trailing separator that only some rows have, or that the header lacks, may belong to the last value.
     const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
     const notes = [
       this.rows === 0 && 'there are no rows in it',
@@ -203,7 +203,7 @@ export class RowWriter {
         await this.#flush(waiting);
         return;
       }
-      // Everything will be undone. This only finds the row that has failed.
+      // Insert the rows one by one to find the line that failed. The whole import will be rolled back anyway.
       for (const { line, values } of waiting) {
         await insert(values).catch((cause: unknown) => {
           throw new QuorateError(error.code, `line ${line}: ${reasonOf(cause)}`, { cause });
@@ -220,9 +220,9 @@ export class RowWriter {
   }
 
   /**
-   * Rows of a table that refers to itself may refer to later rows of the file. From now on COMMIT checks the references.
-   * Until then SQLite looks for waiting references to each new row, which would take a search of the whole table without
-   * an index. Returns false if the table does not refer to itself, or if its references wait already.
+   * Defers foreign key checks to COMMIT, because rows of a self-referencing table may refer to later rows of the file.
+   * SQLite then searches for pending references to each new row, so this adds temporary indexes to avoid full scans.
+   * Returns false if the table does not refer to itself, or if the checks are already deferred.
    */
   async #awaitsLaterRows(): Promise<boolean> {
     if (this.#atEnd.length > 0) return false;
@@ -243,9 +243,9 @@ export class RowWriter {
 }
 
 /**
- * Returns the value of a word for true or false in a column of numbers: TRUE and FALSE are 1 and 0 in SQL. Columns for
- * truth values also accept the short forms that PostgreSQL writes, and no other words. undefined: the word is not a
- * truth value.
+ * Converts a boolean word in a numeric column: TRUE and FALSE become 1 and 0, as in SQL. Boolean columns also accept
+ * PostgreSQL's short forms. 'unclear' = the word must be refused: any other word in a boolean column, or a short form
+ * in an integer column. undefined = the word is not a boolean.
  */
 function truthOf(cell: string, type: string): '1' | '0' | 'unclear' | undefined {
   const word = cell.trim().toLowerCase();
@@ -259,14 +259,14 @@ function truthOf(cell: string, type: string): '1' | '0' | 'unclear' | undefined 
   return isTruthType || (isKnown && /int/i.test(type)) ? 'unclear' : undefined;
 }
 
-/** Whether SQLite would turn a text into a number with other characters. */
+/** Whether the column's affinity would turn the text into a number that reads differently, such as 007 into 7. */
 function isTextMadeNumber(text: string, type: string): boolean {
   if (KEEPING_TYPE.test(type) || !NUMBER.test(text)) return false;
   if (MISTAKEN_TYPE.test(type)) return !PLAIN_NUMBER.test(text);
   return TIME_TYPE.test(type) && /^\s*0\d/.test(text);
 }
 
-/** Whether a column, unless it is for approximate numbers, would change the digits of the text. */
+/** Whether storing the number in this column would change its digits. False for floating-point columns. */
 function isRounded(text: string, type: string): boolean {
   const isInteger = /int/i.test(type);
   if (!isInteger && (KEEPING_TYPE.test(type) || APPROXIMATE_TYPE.test(type))) return false;
@@ -274,7 +274,7 @@ function isRounded(text: string, type: string): boolean {
   if (digits.length <= SAFE_DIGITS) return false;
   const isWhole = digits.length <= INTEGER_DIGITS && /^\s*[-+]?\d+\s*$/.test(text);
   if (isWhole && isInt64(BigInt(text))) return false;
-  // Programs print the digits of a float like this, so nothing is lost.
+  // If the nearest float prints with the same digits, the text was written from a float and nothing is lost.
   return significant(Number(text).toPrecision(Math.min(100, digits.length))) !== digits;
 }
 

@@ -2,18 +2,18 @@ import { CsvReader, type CsvRow } from './csv-reader.ts';
 
 const CANDIDATES = ['\t', ';', '|', ','] as const;
 const LOOKED_AT_ROWS = 20;
-/** A first line that Excel understands, and writes on request. */
+/** Matches a first line such as `sep=;`, with which Excel files can declare their separator. */
 const TOLD = /^sep=(.)\r?\n?$/i;
 
-/** Returns the separator that a first line declares. That line is no row. */
+/** Returns the separator that a `sep=` line declares; undefined for an ordinary row. */
 export function toldSeparator(line: string): string | undefined {
   return TOLD.exec(line)?.[1];
 }
 
 /**
- * Finds the separator of a text by its beginning: the one that cuts most rows into equally many cells. Of several such
- * characters, one between quotes is a part of a text. A comma is tried last, because numbers and sentences have commas,
- * too.
+ * Guesses the separator from the start of the file: the character that splits the most rows into the same number of
+ * cells. In a tie, a character that would split a quoted cell loses. The comma is tried last, because numbers and
+ * sentences contain commas too.
  */
 export function separatorOf(head: string, hasPlainQuotes = false): string {
   let best = { separator: ',', rows: 0, isPlain: false };
@@ -36,8 +36,8 @@ export function hasBlanks(head: string, separator: string, hasPlainQuotes = fals
 }
 
 /**
- * Returns how many rows have equally many cells; 0 if the character is no separator, but occurs in a file of one
- * column.
+ * Scores a candidate separator by the number of rows that have the most common cell count. Returns 0 if the file seems
+ * to have a single column in which the character merely occurs.
  */
 function rowsCut(rows: readonly CsvRow[]): number {
   const counts = new Map<number, number>();
@@ -52,7 +52,7 @@ function rowsCut(rows: readonly CsvRow[]): number {
   return filled.length > 1 && 2 * count > rows.length - begin ? count : 0;
 }
 
-/** Reads the first rows with this separator. `isPlain`: quotes are then part of the texts. */
+/** Parses the first rows with this separator. `isPlain` = quotes had to be read as ordinary characters. */
 function look(
   head: string,
   separator: string,
@@ -65,7 +65,7 @@ function look(
     const all = rows.length > 0 ? rows : reader.end();
     return { rows: all.slice(0, LOOKED_AT_ROWS), isPlain: reader.hasPlainQuotes };
   } catch {
-    // The quotes of this text are refused later, with their line. The separator is the same.
+    // Ignore quotes for now, which does not affect the separator. The import reports the bad quotes with their line.
     return look(head, separator, true);
   }
 }

@@ -4,7 +4,7 @@ import { fileKind, isPacked, shellQuoted, UNPACKING } from '../../../app/index.t
 import { QuorateError } from '../../../common/base/index.ts';
 import { UsageError } from '../../command.ts';
 
-/** In UTF-16 half of the first bytes are zero. Without a byte-order mark, this share of zeroes is the sign. */
+/** Share of zero bytes above which a file without a byte-order mark counts as UTF-16. ASCII in UTF-16 has 50%. */
 const ZERO_SHARE = 0.35;
 const LOOKED_AT_BYTES = 1024;
 /** Length of the longest byte-order mark. */
@@ -17,7 +17,7 @@ export interface TextOptions {
   readonly encoding: string | undefined;
 }
 
-/** Returns an encoding by any of its names. Throws UsageError. */
+/** Returns the canonical name of an encoding. Throws UsageError. */
 export function encodingOf(name: string): string {
   try {
     return new TextDecoder(name).encoding;
@@ -29,9 +29,9 @@ export function encodingOf(name: string): string {
 }
 
 /**
- * Returns the text of a file whose bytes arrive in pieces. Its encoding comes from the byte-order mark, else from the
- * user, else it is UTF-16 if zero bytes show that, else UTF-8. A text that is not UTF-8 then is refused, since guessing
- * is impossible: any bytes are a text in Windows-1252 and the like.
+ * Decodes a stream of bytes. The encoding comes from the byte-order mark, else from the user, else it is UTF-16 if
+ * there are many zero bytes, else UTF-8. Invalid UTF-8 is refused rather than guessed at, because any bytes are valid
+ * in Windows-1252 and similar encodings.
  */
 export async function* decodedText(
   chunks: AsyncIterable<Uint8Array>,
@@ -53,7 +53,7 @@ export async function* decodedText(
       throw new QuorateError('TEXT_UNREADABLE', `${name} line ${line} is not ${decoder.encoding}`);
     }
   };
-  // The first pieces wait until they are long enough to show the encoding.
+  // Buffer the first chunks until there are enough bytes to detect the encoding.
   const waiting: Uint8Array[] = [];
   for await (const chunk of chunks) {
     waiting.push(chunk);
@@ -96,7 +96,7 @@ function markedEncoding([first, second, third]: Uint8Array): string | undefined 
   return first === 0xfe && second === 0xff ? 'utf-16be' : undefined;
 }
 
-/** In UTF-16, letters of most languages have one zero byte: the first one or the second one. */
+/** Guesses the encoding without a byte-order mark. In UTF-16, the first or second byte of ASCII letters is 0. */
 function unmarked(head: Uint8Array): string {
   const bytes = head.subarray(0, LOOKED_AT_BYTES);
   const zeros = [0, 0];

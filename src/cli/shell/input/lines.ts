@@ -1,6 +1,6 @@
 import { isBlank, tokens } from '../../../common/sql/index.ts';
 
-/** Lines that arrived together, without their ends. */
+/** Lines that arrived together, without their line endings. */
 export interface LineGroup {
   readonly lines: readonly string[];
   /** Number of the first line. */
@@ -8,8 +8,8 @@ export interface LineGroup {
 }
 
 /**
- * Splits a text that arrives in pieces into lines. If the first line ends with carriage return and line feed, a
- * carriage return before a line feed belongs to the end of the line; otherwise it is data.
+ * Splits a stream of text into lines. If the first line ends with CRLF, a CR before any LF is part of the line ending;
+ * otherwise it is data.
  */
 export async function* linesOf(
   pieces: AsyncIterable<string>,
@@ -38,7 +38,7 @@ export async function* linesOf(
   if (begun.length > 0) yield { lines: [finished(begun.join(''))], first };
 }
 
-/** Programs of the old Macintosh end lines with a carriage return alone. Inside a quoted text it is data. */
+/** Whether lines end with a lone carriage return, as on classic Mac OS. One inside an SQL string is data. */
 function hasOldEnds(text: string): boolean {
   const at = text.indexOf('\r');
   return (
@@ -49,7 +49,7 @@ function hasOldEnds(text: string): boolean {
   );
 }
 
-/** Returns a statement on one line. There a comment would hide what follows it, so such comments are left out. */
+/** Joins a statement into one line. Drops `--` comments, which would otherwise hide the rest of the line. */
 export function onOneLine(text: string): string {
   let line = '';
   for (const token of tokens(text)) {

@@ -1,8 +1,8 @@
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', '0': '\0' };
 
 /**
- * Returns the words of a dot command. Quotes keep blanks together. In double quotes, escapes such as `\t` are
- * replaced, and every other backslash stays, as in `\N` for NULL.
+ * Splits a dot command into words. A quoted word may contain spaces. In double quotes, escapes such as `\t` are
+ * replaced, and every other backslash is kept, so that a NULL marker such as `\N` survives.
  */
 export function wordsOf(line: string): string[] {
   const words: string[] = [];
@@ -18,8 +18,8 @@ const VERB =
   /^\s*(?:select|insert|update|delete|replace|with|values|create|drop|alter|begin|commit|end|rollback|savepoint|release|pragma|explain|analyze|reindex|vacuum|attach|detach)\b/i;
 
 /**
- * Returns the texts in command line arguments, in order. A dot command may come before SQL, and both may be written
- * with or without quotes around them.
+ * Groups command-line arguments into the dot commands and SQL texts to run, in order. A dot command may come before
+ * SQL. Each may be one quoted argument or several unquoted ones.
  */
 export function textsOf(args: readonly string[]): string[] {
   const texts: string[] = [];

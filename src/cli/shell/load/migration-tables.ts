@@ -2,7 +2,7 @@ import { insertValues } from '../../../common/sql/index.ts';
 
 const OWN = /^(?:create\s+(?:table|index)|insert\s+into)\s+["'`[]?__quorate_schema_/i;
 const HISTORY = /^["'`[]?__quorate_schema_history\b/i;
-/** Beginning of a row of the history: seq, ns, version, name. */
+/** Matches the start of a row of the migration history (seq, ns, version, name) and captures the name. */
 const APPLIED = /^\(\s*\d+\s*,\s*'(?:[^']|'')*'\s*,\s*\d+\s*,\s*'([^']+)'/;
 
 /** Whether a statement of a dump creates or fills a table of migrations. Only the engine may write these. */
@@ -11,8 +11,8 @@ export function isOfMigrations(sql: string): boolean {
 }
 
 /**
- * Returns the furthest migration in the history of a dump, read row by row. `before`: that of the rows before. A
- * contract may be applied after migrations that follow it in the list, so the number in the name decides.
+ * Tracks the highest migration in a dump's history, one statement at a time; `before` is the result so far. Compares
+ * the numbers in the names, because a contract migration may be applied after higher-numbered ones.
  */
 export function furthestApplied(before: string | undefined, sql: string): string | undefined {
   const insert = insertValues(sql);

@@ -8,7 +8,7 @@ export function isMissingReference(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.extendedCode === 'SQLITE_CONSTRAINT_FOREIGNKEY';
 }
 
-/** Returns the error of a refused COMMIT, with the names of the rows whose references lead nowhere. */
+/** Extends the foreign key error of a failed COMMIT with the first few rows that refer to missing rows. */
 export async function withMissingReferences(
   connection: DatabaseConnection,
   error: QuorateError,

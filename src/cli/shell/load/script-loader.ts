@@ -8,30 +8,30 @@ import { StatementQueue, type StatementRunner } from './statement-queue.ts';
 import { systemStatements } from './system-tables.ts';
 import { VirtualTables } from './virtual-tables.ts';
 
-/** With foreign keys on, a row is refused if it refers to a missing one. */
+/** With foreign keys on, an INSERT fails with this message if the table that it refers to does not exist yet. */
 const NO_TABLE = /^no such table: /;
 const BEGIN = /^begin\b/i;
 const END = /^(?:commit|end)\b/i;
-/** Beginning of a dump after BEGIN. */
+/** A transaction counts as a dump if its first statement after BEGIN matches this. */
 const DUMPED = /^(?:create|drop)\s+table\b/i;
-/** Statements that work although rows of other tables are still missing. */
+/** Statements that may run while INSERTs are postponed, because they do not depend on the postponed rows. */
 const INDIFFERENT =
   /^(?:insert|pragma|analyze|create\s+(?:table|virtual|index|unique|view)|delete\s+from\s+["']?sqlite_sequence)\b/i;
 
 /**
- * Runs the statements of a script as they were written by programs with foreign keys off and a writable schema: dumps
- * of SQLite's shell, Python, DB Browser. Other scripts work as they would without this.
+ * Runs a script, adapting dumps that assume foreign keys are off and the schema is writable, such as those of SQLite's
+ * shell, Python and DB Browser. Other scripts behave as if they ran directly.
  */
 export class ScriptLoader {
   readonly #session: ShellSession;
   readonly #runner: StatementRunner;
   readonly #queue: StatementQueue;
   readonly #virtualTables: VirtualTables;
-  /** Waiting INSERTs by table, from the first one that refers to a row which the dump has not had yet. */
+  /** Postponed INSERTs by table. Once one refers to a row that is not loaded yet, the table's later ones wait too. */
   readonly #waiting = new Map<string, FoundStatement[]>();
   #hasJustBegun = false;
   #isDump = false;
-  /** Furthest migration in the history of a dump, which is left out. */
+  /** Highest migration in the dump's history table. That table is not loaded, so the user gets a hint instead. */
   #applied: string | undefined;
 
   constructor(session: ShellSession, runner: StatementRunner) {
@@ -44,7 +44,7 @@ export class ScriptLoader {
     });
   }
 
-  /** Runs the statement, or keeps it until `flush` at the latest. Throws its error, or that of an earlier one. */
+  /** Runs the statement, or buffers it until `flush` at the latest. May throw a buffered statement's error. */
   async add(statement: FoundStatement): Promise<void> {
     const { sql } = statement;
     if ((this.#hasJustBegun || this.#isDump) && isOfMigrations(sql)) {
@@ -74,7 +74,7 @@ export class ScriptLoader {
     if (!INDIFFERENT.test(sql)) await this.#endWaiting();
     try {
       await (END.test(sql) ? this.#commit(statement) : this.#runner(statement));
-      // The dump ends with its transaction. Later statements would wait for rows that never come.
+      // The dump ends with its transaction. Later INSERTs must not be postponed, as no more rows will come.
       this.#isDump &&= (await this.#session.connection()).inTransaction;
     } catch (error) {
       if (table === undefined || !isReference(error)) throw error;
@@ -83,9 +83,9 @@ export class ScriptLoader {
   }
 
   /**
-   * Runs the waiting statements after the dump has had all rows, in an order in which each finds the rows that it
-   * refers to. Only for rows that refer to each other in a circle, foreign keys are checked at the end: until then
-   * SQLite searches whole tables for each row.
+   * Runs the postponed INSERTs once the dump's other rows are loaded, in rounds, until each finds the rows that it
+   * refers to. Foreign key checks are deferred to COMMIT only for circular references, because deferring makes SQLite
+   * scan whole tables for each row.
    */
   async #endWaiting(): Promise<void> {
     let before = Number.POSITIVE_INFINITY;

@@ -5,7 +5,7 @@ import type { ShellSession } from '../session.ts';
 /** Rows of about this many characters are sent together. Longer statements are no faster. */
 const GROUP_LENGTH = 128 * 1024;
 const STATEMENT_LENGTH = 16 * 1024;
-/** A group is a transaction, and C nodes have no nested ones. */
+/** Matches the error of a C dqlite node that cannot run a batch inside a transaction. Grouping then stops. */
 const NO_GROUPS = /within a transaction/;
 
 /** Runs a statement and shows its result. Throws its error. */
@@ -29,7 +29,7 @@ export class StatementQueue {
     this.#run = run;
   }
 
-  /** Runs the statement, or keeps it until `flush` at the latest. Throws its error, or that of an earlier one. */
+  /** Runs the statement, or buffers it until `flush` at the latest. May throw a buffered statement's error. */
   async add(statement: FoundStatement): Promise<void> {
     const insert =
       this.#runsGroups && statement.sql.length <= STATEMENT_LENGTH
@@ -56,8 +56,8 @@ export class StatementQueue {
   }
 
   /**
-   * Returns false if nothing of the group is in effect, because a row was refused. The last row is a statement of its
-   * own, for changes().
+   * Inserts the rows as one batch. Returns false if a row was refused and the batch had no effect. The last row gets
+   * its own statement, so that changes() returns the same as without grouping.
    */
   async #runGroup(head: string, rows: readonly string[]): Promise<boolean> {
     const connection = await this.#session.connection();

@@ -11,9 +11,9 @@ const SEQUENCE_MADE = [
 const STATISTICS_MADE = ['ANALYZE sqlite_schema'];
 
 /**
- * Returns what to run instead of a statement about one of SQLite's own tables; undefined: the statement itself. Dumps
- * create and fill these tables as if the database were empty. Here AUTOINCREMENT counters and statistics of existing
- * tables stay.
+ * Returns replacements for a statement that writes one of SQLite's internal tables; undefined = run it unchanged. Dumps
+ * create and fill these tables as if the database were empty. The replacements preserve the AUTOINCREMENT counters and
+ * statistics of existing tables.
  */
 export function systemStatements(sql: string, isDump: boolean): readonly string[] | undefined {
   if (isDump && EMPTIED.test(sql)) return SEQUENCE_MADE;
@@ -22,17 +22,17 @@ export function systemStatements(sql: string, isDump: boolean): readonly string[
   const table = INSERT.exec(sql)?.[1].toLowerCase();
   const insert = table === undefined ? undefined : insertValues(sql);
   if (insert === undefined) return undefined;
-  // The rows are new here, but .dump --preserve-rowids writes their old numbers before them.
+  // Drop the rowids that `.dump --preserve-rowids` writes, because the rows get new ones here.
   const isNumbered = /^\(\s*["'`[]?(?:_?rowid_?|oid)\b/i.test(insert.columns);
   const columns = isNumbered ? '' : insert.columns;
   const rows = isNumbered ? insert.rows.map((row) => row.replace(/^\([^,]*,/, '(')) : insert.rows;
   const stored = `INSERT INTO ${table}${columns} VALUES${rows.join(',')}`;
   if (table === 'sqlite_sequence') {
-    // The counters in the dump replace those that its rows have caused.
+    // The dump's counters replace those that were created by inserting its rows.
     const names = `SELECT column1 FROM (VALUES${rows.join(',')})`;
     const made = `DELETE FROM sqlite_sequence WHERE name IN (${names})`;
     return isDump ? [made, stored] : [stored];
   }
-  // The other tables have samples of values, which only some builds of SQLite collect.
+  // Skip sqlite_stat2 to sqlite_stat4. They hold samples, which only some builds of SQLite collect.
   return table === 'sqlite_stat1' ? [...STATISTICS_MADE, stored] : [];
 }

@@ -11,7 +11,7 @@ import {
 
 const NAME = `"(?:[^"]|"")*"|'(?:[^']|'')*'|\`(?:[^\`]|\`\`)*\`|\\[[^\\]]*\\]|[^\\s('"\`[]+`;
 const WRITABLE = /^pragma\s+writable_schema\s*=\s*"?(\w+)"?\s*;?$/i;
-/** Statement with which a dump creates a virtual table, as a row of the schema. */
+/** Matches the INSERT into sqlite_schema with which a dump creates a virtual table. */
 const SCHEMA_ROW =
   /^insert\s+into\s+"?sqlite_(?:schema|master)"?\s*\([\w\s,]*\)\s*values\s*\(\s*'table'\s*,\s*'(?:[^']|'')*'\s*,\s*'(?:[^']|'')*'\s*,\s*0\s*,\s*('create virtual table (?:[^']|'')*')\s*\)\s*;?$/i;
 const VIRTUAL = new RegExp(
@@ -20,13 +20,13 @@ const VIRTUAL = new RegExp(
 );
 const TABLE = new RegExp(`^create\\s+table\\s+(?:if\\s+not\\s+exists\\s+)?(${NAME})`, 'i');
 const END = /^(?:commit|end)\b/i;
-/** Rows of docs_data that every FTS5 table has: averages and structure. */
+/** Matches the two rows of NAME_data that even an empty FTS5 table has: averages and structure. */
 const FTS5_OWN_ROWS = /^\((?:1|10),/;
 const ROW_OF_TWO = /^\(\s*('(?:[^']|'')*'|-?\d+)\s*,\s*([\s\S]*)\)$/;
 const LEAF_ROW = /^\(\s*(-?\d+)\s*,\s*(-?\d+)\s*(?:,\s*([\s\S]*))?\)$/;
 const NODE_ROW = /^\(\s*(-?\d+)\s*,\s*x'([0-9a-f]*)'\s*\)$/i;
 
-/** A virtual table whose content a dump has in other tables, named `NAME_…`. */
+/** A virtual table whose content appears in a dump as shadow tables, named `NAME_…`. */
 interface ShadowedTable {
   /** Returns what to run instead of an INSERT into `NAME_suffix`. */
   insert(suffix: string, insert: InsertValues): readonly string[];
@@ -34,19 +34,19 @@ interface ShadowedTable {
 }
 
 /**
- * A dump contains the tables in which a virtual table keeps its content, with their rows, and rows of the schema
- * itself. Those tables cannot be written here, so the rows are inserted into the virtual table instead, which builds
- * its index again.
+ * Translates the statements with which a dump restores virtual tables. A dump writes directly to sqlite_schema and to
+ * the shadow tables, which is not allowed here. So the rows are inserted into the virtual table instead, which rebuilds
+ * its index.
  */
 export class VirtualTables {
   readonly #tables = new Map<string, ShadowedTable>();
-  /** Tables that belong to these, by name. Other tables may have similar names. */
+  /** Shadow tables of `#tables`, by name. The prefix alone is not enough: ordinary tables may have it too. */
   readonly #shadows = new Map<string, { readonly owner: string; readonly suffix: string }>();
-  /** Virtual tables that the dump has created as rows of the schema. Their other tables and rows follow later. */
+  /** Virtual tables that the dump created through sqlite_schema and whose shadow tables it has not reached yet. */
   readonly #bare = new Set<string>();
   readonly #connection: () => Promise<Executor>;
 
-  /** `connection` returns it after earlier statements have run. */
+  /** `connection` resolves to the shell's connection once all earlier statements have run. */
   constructor(connection: () => Promise<Executor>) {
     this.#connection = connection;
   }
@@ -72,7 +72,7 @@ export class VirtualTables {
     const shadow = this.#shadows.get(plainName(table ?? insert?.table ?? ''));
     if (shadow === undefined) return undefined;
     if (insert !== undefined) return this.#tables.get(shadow.owner)?.insert(shadow.suffix, insert);
-    // This table was created with the virtual one. DB Browser creates all of them again before it inserts rows.
+    // Skip the CREATE: the virtual table made its shadow tables. DB Browser creates them all again before any rows.
     this.#bare.delete(shadow.owner);
     return [];
   }
@@ -120,12 +120,12 @@ function plainName(written: string): string {
   return nameIn(written).toLowerCase();
 }
 
-/** DB Browser writes the same rows twice: into the virtual table, then with their numbers into its other tables. */
+/** Clears a virtual table, because DB Browser dumps rows twice: for the table, then for its shadow tables. */
 function emptied(table: string): string {
   return `DELETE FROM ${table}`;
 }
 
-/** Returns where the texts of an FTS5 table are: in itself, in another table, or nowhere. */
+/** Returns where an FTS5 table stores its content: in itself, in an external table, or nowhere (contentless). */
 export function searchContent(create: string): 'own' | 'other' | 'none' {
   const content = /[(,]\s*content\s*=\s*(''|""|[^\s,)])/i.exec(create)?.[1];
   if (content === undefined) return 'own';
@@ -179,9 +179,9 @@ function searchTable(name: string, columns: readonly string[], create: string): 
 function spaceTable(name: string, coordinates: number, isInteger: boolean): ShadowedTable {
   const table = quoteIdentifier(name);
   const nodes = new Map<string, string>();
-  /** Only these hold rows, others hold nodes. */
+  /** Ids of the leaf nodes. Only leaves hold rows; other nodes point to child nodes. */
   const leaves = new Set<string>();
-  /** Values of further columns by the id of the row. */
+  /** Values of the auxiliary columns, by rowid. */
   const further = new Map<string, string>();
   const rowsOf = (node: Buffer): string[] =>
     Array.from({ length: node.readUInt16BE(2) }, (_, i) => {

@@ -10,17 +10,17 @@ import { UsageError } from '../../command.ts';
 import { fileFailure, writeAll } from '../../output.ts';
 import { ProgressLine } from '../../progress-line.ts';
 
-/** Rows that are made one text at a time, where the width of a column does not depend on all of them. */
+/** Number of rows that are formatted at a time, in modes where column widths do not depend on all rows. */
 const GROUP_ROWS = 5_000;
 const ROW_BY_ROW: ReadonlySet<TableMode> = new Set(['csv', 'list', 'tabs', 'quote', 'insert']);
 export const BYTE_ORDER_MARK = '\ufeff';
 
 export interface FileOptions {
-  /** Spreadsheets know UTF-8 by a byte-order mark. */
+  /** Whether to write a byte-order mark, which spreadsheets need to recognize UTF-8. */
   readonly hasMark: boolean;
   /** Whether to write CSV in which cells that look like formulas stay texts. */
   readonly isForSpreadsheet: boolean;
-  /** For the next result only. */
+  /** Whether only the next result goes to the file (`.once`). */
   readonly isOnce: boolean;
 }
 
@@ -35,7 +35,7 @@ export function shellMode(text: string): TableMode {
 export class Output {
   settings: TableOptions;
   readonly #standard: (text: string) => void;
-  /** The progress line of long work on a terminal, until something else is printed. */
+  /** Progress line for long work on a terminal. It is erased when anything else is printed. */
   readonly progress = new ProgressLine();
   #file: (FileOptions & { readonly file: number; readonly path: string }) | undefined;
 
@@ -72,7 +72,7 @@ export class Output {
     else writeAll(this.#file.file, this.#file.path, text);
   }
 
-  /** Sends what follows into a new file; one that exists is replaced, as SQLite's shell does it. Throws FILE_FAILED. */
+  /** Redirects the output to a file, replacing an existing one as SQLite's shell does. Throws FILE_FAILED. */
   open(path: string, options: FileOptions): void {
     this.close();
     try {
@@ -83,12 +83,12 @@ export class Output {
     if (options.hasMark) this.#write(BYTE_ORDER_MARK);
   }
 
-  /** The next result goes into a file, and no further one. */
+  /** Whether the output is redirected to a file for the next result only (`.once`). */
   get isOnce(): boolean {
     return this.#file?.isOnce === true;
   }
 
-  /** Back to standard output after what was meant for one file. */
+  /** Ends a `.once` redirection, so that results go to standard output again. */
   endOnce(): void {
     if (this.isOnce) this.close();
   }
