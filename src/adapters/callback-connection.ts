@@ -5,17 +5,17 @@ import {
   type Parameters,
 } from './connection.ts';
 
-/** A callback in the style of the package `sqlite3`, whose `this` has the counters. */
+/** A callback in the style of the package `sqlite3`: its `this` has the last rowid and the number of changed rows. */
 type Callback = (
   this: { readonly lastID: number; readonly changes: number } | undefined,
   error: unknown,
   answer?: unknown,
 ) => void;
 
-/** Parameters, separately or in one value, and the callback, which may be missing. */
+/** Arguments after the SQL: its parameters (one by one, or in one array or object), then an optional callback. */
 type Rest = readonly unknown[];
 
-/** A connection with the methods of the package `sqlite3`. They run in order, and report their results to callbacks. */
+/** A connection with the methods of the package `sqlite3`. Calls run in order and pass their results to callbacks. */
 export class CallbackConnection extends AdapterConnection {
   #last: Promise<void> = Promise.resolve();
 
@@ -60,7 +60,7 @@ export class CallbackConnection extends AdapterConnection {
     throw error;
   }
 
-  /** Waits until nothing runs. Callbacks may have made further calls. */
+  /** Waits until all calls have finished, including those that their callbacks have made meanwhile. */
   protected async settled(): Promise<void> {
     let last: unknown;
     while (last !== this.#last) {
@@ -75,7 +75,7 @@ export function callbackOf(rest: Rest): Callback | undefined {
   return typeof last === 'function' ? (last as Callback) : undefined;
 }
 
-/** Returns the values that the package stores: a `Date` as its milliseconds, and NULL for a missing value. */
+/** Converts parameters as the package `sqlite3` does: a `Date` becomes milliseconds, and a missing value NULL. */
 function parametersOf(given: Rest): Parameters {
   const [first] = given;
   const isAll = given.length === 1 && typeof first === 'object' && first !== null;

@@ -15,8 +15,8 @@ import { QuorateError, type Value, withResolvers } from '../common/base/index.ts
 import { copiedTable, droppedTable } from './copied-table.ts';
 
 /**
- * Where the statements of a query builder may run. Within a transaction, the transactions that it begins are
- * savepoints.
+ * Where the statements of a query builder may run. If this is a transaction, the transactions that the builder begins
+ * are savepoints.
  */
 export type AdapterPlace = Transactional | Transaction;
 
@@ -32,8 +32,8 @@ export interface AdapterResult<R = Record<string, Value>> {
 }
 
 /**
- * Matches a text that only begins a transaction. A text with anything else goes to the client, which refuses several
- * statements in one.
+ * Matches SQL that is a single BEGIN statement. SQL that contains anything else is passed to the client, which refuses
+ * several statements in one text.
  */
 const BEGIN =
   /^\s*begin(?:\s+(deferred|immediate|exclusive))?(?:\s+transaction)?(\s+readonly)?\s*;?\s*$/i;
@@ -43,18 +43,18 @@ const RELEASE = /^\s*release(?:\s+savepoint)?\s+(\w+)\s*;?\s*$/i;
 const INDEXED = { rows: 'indexed' } as const;
 const KEYS_ON = /^\s*pragma\s+foreign_keys\s*=\s*(?:on|1|true|yes)\s*;?\s*$/i;
 /**
- * Statements that set something on the connection. Questions about counters are not included, since a new connection
- * has other counters.
+ * Statements that may set state on the connection. Reads of counters such as `changes()` are not included, since a new
+ * connection would have different counters.
  */
 const SETS = /^\s*(?:pragma|attach|create)\b/i;
 const SETS_KEYS = /^\s*pragma\s+foreign_keys\s*=/i;
-/** Settings other than foreign keys that last on a connection. */
+/** Statements that leave lasting state on a connection, other than the setting `foreign_keys`. */
 const LASTS = /^\s*(?:pragma\s(?!\s*foreign_keys\b)[^(]*=|attach\b|create\s+temp)/i;
 
 /**
- * What a query builder takes for one connection of SQLite. Statements run where the database runs them, also on the
- * copy in the process. BEGIN opens a transaction of the client. A connection at the leader is held only from the first
- * statement about its own state, as `PRAGMA foreign_keys = OFF`, until they are on again or the builder returns it.
+ * Acts as one SQLite connection for a query builder. Statements are routed as usual, possibly to the in-process
+ * replica, and BEGIN opens a client transaction. A connection to the leader is held only from the first statement that
+ * sets connection state, such as `PRAGMA foreign_keys = OFF`, until the keys are on again or the builder releases it.
  */
 export class AdapterConnection {
   readonly #database: AdapterPlace;
@@ -62,21 +62,21 @@ export class AdapterConnection {
   #held: DatabaseConnection | undefined;
   /** Whether something other than foreign keys was set on the held connection. */
   #isHeldForMore = false;
-  /** Whether foreign keys are on again there, and nothing was set since. */
+  /** Whether foreign keys were switched on again on the held connection, which may then be released. */
   #isSpent = false;
-  /** Number of calls that may run on the held connection, since Knex does not wait for each one before the next. */
+  /** Number of calls that may be running on the held connection. Knex can start one before the last has ended. */
   #callsOnHeld = 0;
   #transaction: Transaction | undefined;
   /** Name of the savepoint that has begun the transaction, if one has. */
   #outermost: string | undefined;
-  /** Error that tells what the program loses if the connection is given back now. */
+  /** Error that describes the state (transaction or settings) that is lost if the connection is released now. */
   #loses: QuorateError | undefined;
   /** Table that is being rebuilt, within the open transaction if there is one. */
   #copied: string | undefined;
   #running: AbortController | undefined;
-  /** Resolves at the end of the newest query. */
+  /** Resolves when the most recent query has finished. */
   #newest: Promise<unknown> = Promise.resolve();
-  /** Why the connection runs nothing any more; '' while it does. */
+  /** The event that ended the connection, for error messages; '' = the connection is still open. */
   #end = '';
 
   constructor(database: AdapterPlace, options: TransactionOptions = {}) {
@@ -105,7 +105,7 @@ export class AdapterConnection {
     isCancellable = false,
   ): Promise<AdapterResult<R>> {
     this.#running = isCancellable ? new AbortController() : undefined;
-    // With another listener on the query's promise, errors would not name the lines of the program.
+    // Use a separate promise: with a second listener on the query's own, stack traces would lack the caller's lines.
     const ended = withResolvers<void>();
     this.#newest = ended.promise;
     try {
@@ -182,8 +182,8 @@ export class AdapterConnection {
   }
 
   /**
-   * Carries out a statement that begins or ends a transaction, or drops a table that is being rebuilt. Returns
-   * undefined for others. Those reach the client at once, so that nothing overtakes them.
+   * Handles a statement that begins or ends a transaction, or drops a table that is being rebuilt. Returns undefined
+   * for other statements, which must reach the client synchronously so that later calls cannot overtake them.
    */
   #control(sql: string): Promise<void> | undefined {
     const begin = BEGIN.exec(sql);
@@ -209,13 +209,13 @@ export class AdapterConnection {
     this.#loses = undefined;
     this.#outermost = undefined;
     this.#copied = undefined;
-    // A transaction that cannot be committed waits for its rollback.
+    // If the commit fails, keep the transaction so that the builder can still roll it back.
     if (keep) await transaction.commit();
     this.#transaction = undefined;
     if (!keep) await transaction.rollback();
   }
 
-  /** As in SQLite, a savepoint outside of a transaction begins one, and ends it. */
+  /** As in SQLite, a savepoint outside of a transaction begins one, and releasing that savepoint commits it. */
   async #beginWith(savepoint: string): Promise<void> {
     await this.#begin('write');
     this.#outermost = savepoint;
@@ -243,7 +243,7 @@ export class AdapterConnection {
     );
   }
 
-  /** Returns the rows of a statement without keeping its changes, which nobody else sees. */
+  /** Runs a statement, returns its rows and rolls back its changes, so that nobody else sees them. */
   async tryOut<R>(sql: string, values: readonly unknown[]): Promise<R[]> {
     const place = this.#place();
     let rows: R[] = [];
@@ -270,7 +270,7 @@ export class AdapterConnection {
     for await (const row of place.stream(sql, toArguments(values), { ...options, ...INDEXED })) {
       if (columns === undefined) {
         const names = Object.keys(row);
-        // Names that several columns share occur only once in a row, and names that are numbers come first.
+        // A row's keys may differ from its columns: duplicate names occur only once, and numeric names come first.
         const isComplete =
           names.length === [...row].length && !names.some((name) => /^\d+$/.test(name));
         columns = isComplete ? names : (await place.prepare(sql).describe()).columns;
@@ -280,8 +280,8 @@ export class AdapterConnection {
   }
 
   /**
-   * Begins anew if the held connection was lost with its leader. Call this when the program is being told of the loss,
-   * so that it knows that its settings are gone.
+   * Resets this connection if the held connection was lost together with its leader. Call this only while reporting
+   * that loss to the program, so that the program knows that its settings are gone.
    */
   async recover(): Promise<void> {
     if (this.isLost && !this.inTransaction) await this.release();
@@ -293,8 +293,8 @@ export class AdapterConnection {
   }
 
   /**
-   * Drops everything that is kept on the connection, also an open transaction, and returns what the program loses by
-   * that. The connection begins anew or, with an `end`, refuses later calls.
+   * Drops all state of the connection, including an open transaction, and returns an error that describes what was
+   * lost, if anything. The connection can then be reused, unless `end` gives a reason to refuse later calls.
    */
   async release(end = ''): Promise<QuorateError | undefined> {
     if (this.#end !== '') return undefined;
@@ -318,8 +318,8 @@ export class AdapterConnection {
 }
 
 /**
- * A transaction writes unless its BEGIN says otherwise, since one that began by reading would fail if another one wrote
- * meanwhile. READONLY is libSQL's keyword.
+ * The default mode is 'write', since a transaction that began by reading would fail if another one wrote meanwhile.
+ * READONLY is libSQL's keyword.
  */
 function modeOf([, kind, readonly]: RegExpExecArray): TransactionMode {
   if (readonly !== undefined) return 'read';
@@ -331,8 +331,8 @@ function canHold(place: AdapterPlace): place is Database {
 }
 
 /**
- * Returns a savepoint whose `commit` and `rollback` end only the savepoint. It lasts as long as its function runs, so
- * the function waits for the end that the builder asks for.
+ * Opens a savepoint and returns it with a `commit` and `rollback` that end only the savepoint. A savepoint lasts as
+ * long as its callback runs, so the callback waits until the builder calls one of those two methods.
  */
 function openSavepoint(outer: Transaction): Promise<Transaction> {
   const opened = withResolvers<Transaction>();
@@ -353,9 +353,7 @@ function openSavepoint(outer: Transaction): Promise<Transaction> {
   return opened.promise;
 }
 
-/**
- * Replaces undefined by NULL, as SQLite drivers do, for example for a row without a key. The client would refuse it.
- */
+/** Replaces undefined (such as a key that a row lacks) by NULL, as SQLite drivers do. The client refuses undefined. */
 function toArguments(values: Parameters): Args {
   return mapParameters(values, (value) => (value ?? null) as InValue);
 }
@@ -383,8 +381,8 @@ function adapterResult<R>({
 }
 
 /**
- * Returns a row as a plain object. Of several columns with one name the last one counts, and blobs are buffers, as in
- * SQLite drivers.
+ * Returns a row as a plain object. As in SQLite drivers, the last of several columns with the same name wins, and blobs
+ * are Buffers.
  */
 function plainRow(row: Row, columns: readonly string[]): unknown {
   return Object.fromEntries(Array.from(row, (value, index) => [columns[index], plainValue(value)]));

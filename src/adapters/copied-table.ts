@@ -4,14 +4,14 @@ const DROP = /^DROP TABLE (["`])([^"`]+)\1;?$/;
 const TEMPORARY = /^(?:_knex_temp_alter\d+|temporary_.+)$/;
 
 /**
- * The table whose rows a statement copies because Knex, TypeORM or Sequelize builds it anew; undefined for all other
- * statements. The tool drops that table next. Knex in a transaction, TypeORM outside of its migrations, and Sequelize
- * always do so with foreign keys on, and SQLite would delete the rows that refer to the table.
+ * Returns the source table if the statement copies rows for a table rebuild by Knex, TypeORM or Sequelize; otherwise
+ * undefined. The tool drops that table next. With foreign keys on, SQLite would then delete the rows that refer to it.
+ * The keys are on for Knex in a transaction, for TypeORM outside of its migrations, and always for Sequelize.
  */
 export function copiedTable(sql: string): string | undefined {
   const [, , to = '', , from = ''] = COPY.exec(sql) ?? [];
   const isTemporary = TEMPORARY.test(to) || TEMPORARY.test(from);
-  // Sequelize copies to the first table and back.
+  // Sequelize copies the rows to `<table>_backup`, and then back.
   return isTemporary || to === `${from}_backup` || from === `${to}_backup` ? from : undefined;
 }
 

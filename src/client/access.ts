@@ -19,16 +19,16 @@ export interface SchemaAccess {
   /** Sends a request to the leader (room `migration-rules`, as JSON). Throws QuorateError. */
   schemaRequest(json: string, options?: CallOptions): Promise<string>;
   /**
-   * Tries migrations on a copy at one node (`DryRunRequest` of room `migration-rules`, as JSON). Throws QuorateError.
+   * Tries migrations on one node's copy of the data (JSON `DryRunRequest` of `migration-rules`). Throws QuorateError.
    */
   dryRun(json: string, options?: CallOptions): Promise<string>;
-  /** From now on, all sessions of the database declare that their code knows this; '' = nothing. */
+  /** Sets the declaration that all sessions send from now on: which schema their code knows; '' = none. */
   declare(declaration: string): void;
   readonly declared?: DeclaredCode | undefined;
   openMigration(json: string, options: TransactionOptions): Promise<OpenMigration>;
   /**
-   * Returns a handle whose sessions declare nothing. It can read the tables of the schema while the program may not use
-   * the database.
+   * Returns a handle that declares no schema version. The handle can read the migration tables even while the program
+   * itself is not allowed to use the database.
    */
   observer(): Database;
 }
@@ -39,8 +39,8 @@ export function schemaAccess(database: AnyDatabase): DatabaseHandle {
 }
 
 /**
- * Runs statements for a server of other protocols: values keep their exact types, and rows go on as they arrive. Returns
- * a result for each statement, but none for a script. Throws QuorateError.
+ * Runs statements on behalf of a server for another protocol: values keep their exact types, and rows are forwarded as
+ * they arrive. Returns a result for each statement, but none for a script. Throws QuorateError.
  */
 export function runRaw(
   place: Database | DatabaseConnection,
@@ -50,7 +50,7 @@ export function runRaw(
   return ours(place, ExecutorBase).runRaw(request, options);
 }
 
-/** The database of a session or connection that this library has opened, with its locks. */
+/** Returns the database that a session or connection of this library belongs to, which gives access to locks. */
 export function wholeDatabase(place: Transactional): DatabaseHandle {
   return ours(place, TransactionalHandle).whole;
 }

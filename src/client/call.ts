@@ -13,24 +13,24 @@ export interface EndListener {
   callEnded(reason: QuorateError): void;
 }
 
-/** One call of the program, with its time limit and signal, for all attempts together. */
+/** One API call of the program. Its deadline and abort signal cover all attempts together. */
 export class Call implements Limited {
   readonly clock: Clock;
   readonly deadline: number;
   readonly #deadlines: Deadlines;
   deadlineNumber = 0;
   readonly #signal: AbortSignal | undefined;
-  /** Called when the call ends, unless they have been removed before. */
+  /** Listeners that are called if `end` ends the call before it has a result. */
   readonly listeners = new Set<EndListener>();
   readonly #timeoutMs: number;
   #unlisten: (() => void) | undefined;
   /** Reason why the call is over; undefined while it runs. Only `end` sets it. */
   ended: QuorateError | undefined;
-  /** Number by which its owner finds it. */
+  /** Number under which the call's owner tracks it. */
   number = 0;
   /** Error of the last attempt, for the message of a timeout. */
   lastFailure: unknown;
-  /** Returns why there is no leader, while the call waits for one. For the same message. */
+  /** Explains why there is no leader, while the call waits for one. Used in the message of a timeout. */
   explain: (() => string) | undefined;
   /** Describes what the call is waiting for, other than a leader. Used in the message of a timeout. */
   obstacle: (() => string) | undefined;
@@ -48,8 +48,8 @@ export class Call implements Limited {
   }
 
   /**
-   * Returns a call for the same work that continues for `extraMs` after this one is given up. It must be finished
-   * separately.
+   * Returns a second call for the same work, whose deadline is `extraMs` later and which ignores this call's signal.
+   * The new call must be finished separately.
    */
   outliving(extraMs: number): Call {
     return new Call(this.#deadlines, this.remainingMs + extraMs);
@@ -59,7 +59,7 @@ export class Call implements Limited {
     this.end(new QuorateError('ABORTED', 'the call was aborted', { cause: this.#signal?.reason }));
   };
 
-  /** Called when the time is over. */
+  /** Ends the call with TIMEOUT. Called when the deadline has passed. */
   expire(): void {
     const last = this.lastFailure;
     const failure = last instanceof Error ? `; last: ${last.message}` : '';
@@ -79,7 +79,7 @@ export class Call implements Limited {
     return Math.max(1, Math.ceil(this.deadline - this.clock.now()));
   }
 
-  /** Ends the call for a reason. Only the first reason counts. */
+  /** Ends the call with an error. If called several times, only the first error counts. */
   end(reason: QuorateError): void {
     if (this.ended !== undefined) return;
     this.ended = reason;
@@ -124,7 +124,7 @@ export class Call implements Limited {
     });
   }
 
-  /** Like `race`. If the time is over first, the error names the obstacle. */
+  /** Like `race`. If the deadline passes first, the error's message includes the text of `obstacle`. */
   async waitFor(promise: Promise<void>, obstacle: () => string): Promise<void> {
     const before = this.obstacle;
     this.obstacle = obstacle;
@@ -151,7 +151,7 @@ function notSent(reason: QuorateError): NotAnswered {
   return new NotAnswered(reason.message, false, reason);
 }
 
-/** Waits for a time, outside of any call. */
+/** Waits for `delayMs`. Unlike `Call.sleep`, no deadline or signal ends the wait. */
 export function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(delayMs, resolve));
 }

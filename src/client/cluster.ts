@@ -37,7 +37,7 @@ const TIMEOUT_MS = 30_000;
 /** How long to look for a leader before reporting that there is none. */
 const LEADER_MS = 3_000;
 
-/** Requests about the cluster in dqlite's own protocol, which nodes of both kinds understand. */
+/** Sends cluster requests in dqlite's own protocol, which both Quorate nodes and C nodes understand. */
 export class ClusterHandle implements Cluster {
   readonly #context: ClientContext;
   readonly tokens: Tokens;

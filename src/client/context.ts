@@ -15,13 +15,13 @@ export interface ClientOptions {
   readonly network: Pick<Network, 'dial'>;
   readonly clock: Clock;
   readonly random: Random;
-  /** HOST:PORT of some members. The client learns the others. */
+  /** HOST:PORT of some members. The client discovers the other members by itself. */
   readonly servers: readonly string[];
-  /** The node in this process, which gets reads first. */
+  /** The node in this process. Reads are sent to this node first. */
   readonly localServer?: LocalServer | undefined;
-  /** Pages of that node, for `Database.local`. */
+  /** Pages of the node in this process, for `Database.local`. */
   readonly localPages?: LocalPages | undefined;
-  /** That node's interface for short reads of other consistency levels, and for write transactions. */
+  /** Direct access to the node in this process, for write transactions and short reads outside `Database.local`. */
   readonly inProcess?: InProcessNode | undefined;
   /** Starts taking part in the migrations of a database (room `migrations`), for the option `schema`. */
   readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
@@ -31,19 +31,19 @@ export interface ClientOptions {
   readonly keepsAlive?: boolean | undefined;
   /** Name of this program, which is shown as the holder of its locks. */
   readonly who?: string | undefined;
-  /** Called for mistakes in a program that are not errors. */
+  /** Called with warnings: likely mistakes in the program that do not make a call fail. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }
 
 /** What a program that takes part in migrations reports about its code. */
 export interface DeclaredCode {
-  /** What its sessions declare to know. */
+  /** The schema that the program's code knows, as its sessions declare it to the server. */
   readonly declaration: string;
-  /** Undefined for tools, whose statements belong to no release. */
+  /** The program's recent statements. Undefined for tools, whose statements belong to no release of the program. */
   readonly sent: SentStatements | undefined;
 }
 
-/** Common parts of databases and cluster: connections to the servers, and the knowledge of the leader. */
+/** State shared by a client's databases and cluster handle, such as the connections and the known leader. */
 export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly deadlines: Deadlines;
   readonly pool: LinkPool;

@@ -14,7 +14,7 @@ export class DatabaseEmitter {
     return () => set.delete(listener);
   }
 
-  /** Calls all listeners of an event, and `last`. Afterwards rejects with their errors. */
+  /** Calls all listeners of an event, and then `last`. Waits for all of them, and rejects if any has failed. */
   async tell(event: SchemaEvent, last: (event: SchemaEvent) => unknown): Promise<void> {
     const calls: (() => unknown)[] = [];
     if (event.kind === 'registered') {

@@ -16,7 +16,7 @@ export function failureDetails(error: QuorateError): FailureDetails | undefined 
   return details.get(error);
 }
 
-/** Returns the same error with the detail that the transaction of its statement no longer exists. */
+/** Marks the error as having ended its statement's transaction, and returns it. */
 export function withoutTransaction(error: QuorateError): QuorateError {
   details.set(error, { inTransaction: false, statementsInEffect: 0 });
   return error;
@@ -26,7 +26,7 @@ const CODE = /^[A-Z][A-Z0-9_]{0,63}$/;
 
 /** Converts a failure from the server into the error for the caller. */
 export function failureError(failure: ExtensionFailure): QuorateError {
-  // Later servers may send new codes. A text that does not look like a code is replaced.
+  // Newer servers may send unknown codes, which are kept. A text that does not look like a code becomes PROTOCOL.
   const code = CODE.test(failure.code) ? failure.code : 'PROTOCOL';
   const rawCode = failure.rawCode === 0 ? undefined : failure.rawCode;
   const error = new QuorateError(code, failure.message, { ...failure, rawCode });
@@ -37,7 +37,7 @@ export function failureError(failure: ExtensionFailure): QuorateError {
   return error;
 }
 
-/** Codes with which a server reports that it stopped a request on demand. */
+/** Codes with which a server reports that it stopped a request as the client asked. */
 const INTERRUPTED: ReadonlySet<string> = new Set([
   'SQLITE_INTERRUPT',
   'INTERRUPTED',
@@ -59,19 +59,19 @@ export function withOutcome(
   return changed(error, { outcome, retryable });
 }
 
-/** Returns the same error as the error of one statement of a batch. */
+/** Returns a copy of the error that says which statement of a batch has failed. */
 export function atStatement(error: QuorateError, statementIndex: number): QuorateError {
   return changed(error, { statementIndex });
 }
 
-/** Returns the error of a call that ended and may have changed data. */
+/** Returns the error for a call that timed out or was aborted after it may have changed data: outcome 'unknown'. */
 export function undecided(ended: QuorateError): QuorateError {
   const changes = { outcome: 'unknown', retryable: false } as const;
   const text = 'it may be in effect all the same: look before you repeat it';
   return changed(ended, changes, `${ended.message}; ${text}`);
 }
 
-/** The call ended before the write reached a server that would have executed it. */
+/** Returns the error for a call that ended before any server executed it. A write gets the outcome 'rolled-back'. */
 export function notExecuted(ended: QuorateError, write: boolean): QuorateError {
   return write ? withOutcome(ended, 'rolled-back') : ended;
 }
@@ -110,7 +110,7 @@ export class NotAnswered extends Error {
   override readonly name = 'NotAnswered';
   /** False if the server has not seen the request. */
   readonly sent: boolean;
-  /** The call's own end (TIMEOUT, ABORTED, CLOSED); undefined if the connection was lost. */
+  /** The error that ended the call (TIMEOUT, ABORTED, CLOSED); undefined if the connection was lost. */
   readonly ended: QuorateError | undefined;
 
   constructor(message: string, sent: boolean, ended?: QuorateError, cause?: unknown) {
@@ -131,8 +131,8 @@ export class NotAnswered extends Error {
 }
 
 /**
- * Returns the reason if further attempts cannot reach the server either: only one side uses TLS, or a certificate is
- * not accepted.
+ * Returns the TLS_REFUSED error behind `error`, if there is one. Retrying cannot help then: only one side uses TLS, or
+ * a certificate is not accepted.
  */
 export function tlsRefusal(error: unknown): QuorateError | undefined {
   const cause = error instanceof NotAnswered ? error.cause : error;
@@ -156,8 +156,8 @@ export function invalidArgument(message: string): QuorateError {
 }
 
 /**
- * Converts any thrown value to a QuorateError, for places where only these may be thrown. If a call ended while it
- * waited, that is the reason why.
+ * Converts any thrown value to a QuorateError, for places that may throw nothing else. For a call that ended while it
+ * was waiting, returns the error that ended the call.
  */
 export function asQuorateError(error: unknown): QuorateError {
   if (error instanceof NotAnswered && error.ended !== undefined) return error.ended;

@@ -23,7 +23,7 @@ const MILLISECONDS: OptionRule = [
 
 /** All options for calls and databases together, since one object may be passed to several of them. */
 const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions> = {
-  // A wrong signal that is noticed later would throw in a timer, where nobody can catch the error.
+  // Check the signal now: a bad one would otherwise throw later in a timer, where nobody can catch the error.
   signal: ['an AbortSignal', (value) => typeof Object(value).addEventListener === 'function'],
   timeoutMs: MILLISECONDS,
   consistency: oneWord('linearizable', 'lease', 'session', 'local'),
@@ -81,9 +81,7 @@ export function checkOptions(options: CallOptions): void {
   if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader') checkPlace(readFrom);
 }
 
-/**
- * Error for a key in a call that does not support one. Other calls remove the key from their options before this check.
- */
+/** Error for the option `key` in a call that does not support it. Calls that do remove `key` before `checkOptions`. */
 export function keyMisplaced(): QuorateError {
   return invalidArgument(
     'key: only execute, query, first and batch of a database, session or connection take one, outside of transactions',

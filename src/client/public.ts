@@ -1,2 +1,2 @@
-// What the package shows of this room.
+// The part of the client that the package exports.
 export type * from './types.ts';

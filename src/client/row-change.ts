@@ -10,7 +10,7 @@ export interface RowChangesOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** One changed row. A value of more than 1 MB is missing in it. */
+/** One changed row. Values larger than 1 MB are left out of `old` and `new`. */
 export interface RowChange {
   /** Pass this as `after` to continue after this change. 0 while existing rows are being reported. */
   readonly index: number;

@@ -2,24 +2,24 @@ import { statementShape } from '../common/sql/index.ts';
 
 const STATEMENTS_MAX = 500;
 /**
- * Number of texts that are remembered in one round. Programs that write values into their texts send a new one each
- * time.
+ * Maximum number of SQL texts that are remembered per round (`ROUND_MS`). A limit is needed because programs that
+ * inline their values send a new text each time.
  */
 const TEXTS_MAX = 1000;
 const CHARACTERS_MAX = 8192;
-/** Length of a round. A text that is sent again and again is recorded once in each round. */
+/** Length of a round, after which the set of seen SQL texts is cleared. A repeated text is recorded once per round. */
 const ROUND_MS = 60_000;
 
-/** A statement without its data, and the time since it was sent. */
+/** A statement with its literal values removed, and the time since it was sent. */
 export interface OwnStatement {
   readonly sql: string;
   readonly ageMs: number;
 }
 
 /**
- * Statements that a program which takes part in migrations has recently sent. With them, the leader judges what a
- * migration would do to this program. Recording a statement costs one lookup in a set; the data is removed when the
- * statements are reported.
+ * Statements recently sent by a program that takes part in migrations. The leader uses them to judge whether a
+ * migration would break this program. Recording a statement costs one lookup in a set; literal values are removed only
+ * when the statements are reported.
  */
 export class SentStatements {
   readonly release: string;
@@ -27,7 +27,7 @@ export class SentStatements {
   readonly #texts = new Set<string>();
   #new: string[] = [];
   #roundBegan: number;
-  /** Time of the last record of each statement, the oldest first. */
+  /** When each statement was last recorded, the oldest first. */
   readonly #statements = new Map<string, number>();
 
   constructor(release: string, clock: { now(): number }) {

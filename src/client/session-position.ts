@@ -8,7 +8,7 @@ const TOKEN = /^1\.([0-9a-z]{1,11})(-?)$/;
  * index (S15).
  */
 export class Position {
-  /** Only this class changes it. */
+  /** Newest log index that the session has seen. Only this class changes it. */
   index: LogIndex;
   /**
    * `untold` counts the results that came without a log index. `#covered` counts how many of those results were
@@ -31,8 +31,8 @@ export class Position {
   }
 
   /**
-   * Records a result with this index; 0 = without one. A linearizable read also saw everything before it: `before` is
-   * the value of `untold` when the read began.
+   * Records a result with this log index; 0 = it has none. For a linearizable read, pass as `before` the value that
+   * `untold` had when the read began, since the read's index covers all those earlier results.
    */
   saw(index: LogIndex, before = 0): void {
     if (index === 0) this.untold++;

@@ -23,7 +23,7 @@ import type { NodeStatusReport } from './types.ts';
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
 
 const index: Shape<ReturnType<typeof logIndex>> = (value, name) => logIndex(count(value, name));
-/** Ids above 2^53 travel as text. */
+/** Parses a node id. Ids above 2^53 are sent as text, since a JSON number would lose precision. */
 const id: Shape<NodeId> = (value, name) => {
   return BigInt(typeof value === 'string' && /^\d{1,20}$/.test(value) ? value : count(value, name));
 };
@@ -86,17 +86,17 @@ const STATUS = objectOf({
   profile: optional(PROFILE),
 });
 
-/** Reads a node's status from JSON, without properties of later versions. Throws QuorateError PROTOCOL. */
+/** Parses a node's status from JSON, ignoring properties that newer versions add. Throws QuorateError PROTOCOL. */
 export function parseStatusReport(json: string): NodeStatusReport {
   return readJson(json, STATUS, refusal);
 }
 
-/** Reads only the members, since nodes of other versions may send less. Throws QuorateError PROTOCOL. */
+/** Parses only the members of a status, since other versions may omit other fields. Throws QuorateError PROTOCOL. */
 export function parseMembers(json: string): readonly Member[] {
   return readJson(json, objectOf({ members: listOf(MEMBER) }), refusal).members;
 }
 
-/** Reads what a starting node is doing. Throws QuorateError PROTOCOL. */
+/** Parses the progress report of a node that is starting. Throws QuorateError PROTOCOL. */
 export function parseWork(json: string): readonly WorkProgress[] {
   return readJson(json, listOf(WORK), refusal);
 }

@@ -17,7 +17,7 @@ export interface TokenInfo extends Required<TokenOptions> {
   readonly created: Date;
 }
 
-/** Tokens for the HTTP ports of all nodes, besides those given at a start. The cluster stores only checksums. */
+/** Tokens for the HTTP ports of all nodes, besides those that a node gets at startup. Only checksums are stored. */
 export interface Tokens {
   /** Makes a token and returns its text, which cannot be read again. Throws TOKEN_EXISTS. */
   add(name: string, options: TokenOptions, call?: TokenCall): Promise<string>;

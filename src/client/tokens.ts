@@ -26,7 +26,7 @@ const FIND = 'select digest, databases, read_only from token where id = ?';
 const REMOVE = 'delete from token where name = ?';
 const ID_BYTES = 8;
 const SECRET_BYTES = 32;
-/** A token is looked up by the id in its text. So only checksums are compared, which can be done in constant time. */
+/** A token is an id and a secret. Lookup is by id, so the secret is only compared as a checksum, in constant time. */
 const TEXT = /^quorate_([0-9a-f]{16})_[0-9a-f]{64}$/;
 const NAME = /^[^\p{C}]{1,100}$/u;
 const FIND_MS = 5_000;
@@ -34,7 +34,7 @@ const FIND_MS = 5_000;
 export interface StoredToken {
   /** SHA-256 of the text, in hexadecimal digits. */
   readonly digest: string;
-  /** Name or pattern. */
+  /** Name or pattern of the databases that the token gives access to. */
   readonly databases: string;
   readonly readOnly: boolean;
 }
@@ -87,7 +87,7 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
   };
 }
 
-/** Returns the token with the id in this text, whose checksum may differ, from TOKENS_DATABASE; undefined = none. */
+/** Looks up a token in TOKENS_DATABASE by the id in `text`; undefined = none. The caller must check the checksum. */
 export async function findToken(
   database: Database,
   text: string,
@@ -102,7 +102,7 @@ function rightsOf(row: Row): Omit<StoredToken, 'digest'> {
   return { databases: String(row.databases), readOnly: Number(row.read_only) === 1 };
 }
 
-/** Returns no rows if there has never been a token. */
+/** Queries the token table. Returns no rows if the table is missing because no token was ever added. */
 async function rowsOf(
   from: Database,
   sql: string,
@@ -110,7 +110,7 @@ async function rowsOf(
   call?: CallOptions,
 ): Promise<Row[]> {
   try {
-    // This node's data may be behind, and a revoked token would remain valid for a moment.
+    // The read is linearizable, since a lagging replica would still accept a revoked token for a moment.
     return await from.query(sql, ids, { ...call, consistency: 'linearizable' });
   } catch (error) {
     const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);

@@ -33,8 +33,8 @@ export type InValue = Value | boolean | Date | ArrayBuffer;
 export type Args = readonly InValue[] | Readonly<Record<string, InValue>> | NamedObject;
 
 /**
- * An object whose type is an interface, which TypeScript does not accept as a Record. Its values are checked when it is
- * used. The symbols exclude arrays, dates, maps, buffers and functions, which have no names for parameters.
+ * Named parameters in an object whose type is an interface, which TypeScript does not accept as a Record. Its values
+ * are checked at run time. The symbols rule out arrays, dates, maps, buffers and functions.
  */
 export type NamedObject = object & {
   readonly [Symbol.iterator]?: never;
@@ -43,7 +43,7 @@ export type NamedObject = object & {
   readonly [Symbol.hasInstance]?: never;
 };
 
-/** SQL alone, or with its arguments; the tag `sql` makes the latter. */
+/** SQL text, or an object with SQL and its arguments, such as the template tag `sql` returns. */
 export type Statement = string | { readonly sql: string; readonly args?: Args | undefined };
 
 /** A statement of a batch. It can also be a pair of text and parameters. */
@@ -52,9 +52,9 @@ export type BatchStatement = Statement | readonly [sql: string, args?: Args | un
 /**
  * A row has an own enumerable property for each column name. Indices, an iterator over all values and `length` are on
  * the prototype, which all rows of a statement share. Some column names need care:
- * - a column named `length` or by a number has that property: in `select a, b as "0"`, `row[0]` is `b`. The iterator
- *   always yields all values in order, and `columns` of the result has their number
- * - of several columns with one name the first has it; the others are reached by index
+ * - a column named `length` or named by a number hides that property: in `select a, b as "0"`, `row[0]` is `b`. The
+ *   iterator always yields all values in order, and the result's `columns` gives their number
+ * - if several columns have the same name, the name refers to the first; the others are reached by index
  */
 export interface Row {
   readonly length: number;
@@ -65,8 +65,8 @@ export interface Row {
 
 /**
  * A row with the option `rows: 'plain'`: an object with only its columns. React's server components, SvelteKit and Nuxt
- * accept it, and `node:assert` compares it. If several columns have the same name, the first one gets it, and the
- * others are `name:1`, `name:2`, as SQLite names them in a subquery.
+ * can serialise it, and `node:assert` can compare it. If several columns have the same name, the first keeps the name,
+ * and the others become `name:1`, `name:2`, as SQLite names them in a subquery.
  */
 export interface PlainRow {
   [name: string]: Value;
@@ -75,7 +75,7 @@ export interface PlainRow {
 /** Form of rows: 'indexed' gives `Row`, 'plain' gives `PlainRow`. */
 export type RowForm = 'indexed' | 'plain';
 
-/** Part of options: the rows of the result are plain objects. */
+/** Options that select plain rows. Overloads use this type to return `PlainRow`. */
 export interface PlainRows {
   readonly rows: 'plain';
 }
@@ -83,7 +83,7 @@ export interface PlainRows {
 /** The node that executed a statement. */
 export interface ExecutedBy {
   readonly id: NodeId;
-  /** HOST:PORT, as the node itself names it. */
+  /** HOST:PORT that the node advertises. */
   readonly address: string;
 }
 
@@ -113,7 +113,7 @@ export interface ResultSet<R = Row> {
  */
 export type Consistency = 'linearizable' | 'lease' | 'session' | 'local';
 
-/** Type of integers in results. 'auto' gives a bigint only for large ones; for these 'number' throws INTEGER_RANGE. */
+/** Type of integers in results. Beyond a number's range, 'auto' gives a bigint and 'number' throws INTEGER_RANGE. */
 export type Integers = 'auto' | 'number' | 'bigint';
 
 /** Server for reads: the leader, any server, or the server with this address. */
@@ -163,7 +163,7 @@ export interface TransactionOptions extends CallOptions {
   readonly mode?: TransactionMode | undefined;
   /** The server rolls the transaction back when nothing arrives for this long, in milliseconds. Default 5 000. */
   readonly idleMs?: number | undefined;
-  /** How often the function may run again after a temporary problem has rolled the transaction back. Default 0. */
+  /** Maximum number of times that the function is run again after a transient error caused a rollback. Default 0. */
   readonly retries?: number | undefined;
 }
 
@@ -272,14 +272,14 @@ export interface Prepared<R extends object = Row> extends Disposable {
 }
 
 /**
- * An open transaction. It is rolled back when it is disposed or closed before its end. Several tasks may use it: their
- * statements run one after another, but none inside a batch or savepoint. During and after its end, calls fail with
- * TX_CLOSED.
+ * An open transaction. It is rolled back if it is disposed or closed before a commit. Several async tasks may share it:
+ * their statements run one after another, and never inside another task's batch or savepoint. Once a commit or rollback
+ * has begun, calls fail with TX_CLOSED.
  */
 export interface Transaction<D extends object = Row> extends Executor<D>, AsyncDisposable {
   /**
-   * Commits after all earlier calls. If one of them was not awaited and fails, or its task makes further calls, the
-   * transaction is rolled back and this throws TX_UNFINISHED. A second call has the same result.
+   * Commits after all earlier calls. If an earlier call was not awaited and fails, or its async task makes further
+   * calls, this rolls back and throws TX_UNFINISHED. Calling `commit` again gives the same result.
    */
   commit(): Promise<void>;
   /** Rolls the transaction back if it is still open. */
@@ -288,15 +288,15 @@ export interface Transaction<D extends object = Row> extends Executor<D>, AsyncD
   close(): void;
   readonly closed: boolean;
   /**
-   * Runs a function, and undoes its statements if it fails. Savepoints of several tasks run one after another. Calls on
-   * the outer transaction by the function belong to the savepoint, too. The inner one works until the function returns;
-   * a timer or worker may continue with the outer one, unless the savepoint was undone.
+   * Runs a function, and undoes its statements if it fails. Savepoints of several tasks run one after another. Calls
+   * that the function makes on the outer transaction belong to the savepoint, too. The inner handle is valid until the
+   * function returns; a timer or worker that it started may then use the outer one, unless the savepoint was undone.
    * @example await tx.savepoint(async (inner) => { await inner.execute('delete from item'); });
    */
   savepoint<T>(run: (transaction: Transaction<D>) => Promise<T>): Promise<T>;
 }
 
-/** Common calls of a database, a session and a connection, which can begin a transaction. */
+/** Methods that a database, a session and a connection have in common. All three can begin a transaction. */
 export interface Transactional<D extends object = Row> extends Executor<D>, AsyncDisposable {
   /**
    * Runs a function in a transaction, which commits when the function returns, and is rolled back when it throws.
@@ -354,11 +354,11 @@ export type LocalOptions = Pick<CallOptions, 'maxStaleness' | 'integers' | 'rows
 
 /** How current the data of a replica is. */
 export interface LocalState {
-  /** Log index of the newest published change of this database. */
+  /** Log index of the newest change of this database that this replica has applied. */
   readonly index: LogIndex;
   /**
-   * Maximum age of the data, in milliseconds: everything committed at least this long ago is here. Infinity before the
-   * node has heard a leader.
+   * Maximum age of the data, in milliseconds: the replica has everything that was committed at least this long ago.
+   * Infinity until the node has heard from a leader.
    */
   readonly ageMs: number;
   /** Number of log entries that the node knows to be committed and has not applied. */
@@ -366,9 +366,9 @@ export interface LocalState {
 }
 
 /**
- * Reads the published data of the replica in this process, on the caller's thread, without network or promise. A write
- * may be acknowledged a moment before it is published, even on this node; use a session to see your own writes. A long
- * query blocks the caller's thread.
+ * Reads the replica in this process synchronously, on the caller's thread and without the network. A write may be
+ * acknowledged a moment before it is visible here, even if this node made it; use a session to see your own writes. A
+ * long query blocks the caller's thread.
  */
 export interface LocalReader<D extends object = Row> {
   /**
@@ -396,7 +396,7 @@ export interface LocalReader<D extends object = Row> {
    * @example const sums = db.local?.snapshot((r) => [r.get('select sum(x) from a'), r.get('select sum(x) from b')]);
    */
   snapshot<T>(run: (reader: LocalReader<D>) => T): T;
-  /** State of the newest published version; inside a snapshot, of the snapshot's version. Throws DATABASE_NOT_FOUND. */
+  /** State of the newest applied version; inside a snapshot, of the snapshot's version. Throws DATABASE_NOT_FOUND. */
   readonly state: LocalState;
 }
 
@@ -423,7 +423,7 @@ export interface BackupResult {
 
 /** Options of `Database.lock`. */
 export interface LockOptions {
-  /** Ends the wait for the lock; later it aborts the signal of the held lock. */
+  /** Aborting this signal ends the wait for the lock or, once the lock is held, aborts `Lock.signal`. */
   readonly signal?: AbortSignal | undefined;
   /** Time limit for getting the lock, in milliseconds. 0 takes the lock only if it is free. Default 30 000. */
   readonly timeoutMs?: number | undefined;
@@ -443,7 +443,7 @@ export interface Lock<D extends object = Row> {
   /** Aborted when the lock may be lost, when the database is closed, or when the given signal is aborted. */
   readonly signal: AbortSignal;
   /**
-   * The statement that fails unless the lock is held, as the first one of a transaction that a query builder begins.
+   * A statement that fails unless the lock is held. Run it first in a transaction that a query builder begins.
    * @example await trx.execute(lock.fence);
    */
   readonly fence: { readonly sql: string; readonly args: readonly InValue[] };
@@ -491,7 +491,7 @@ export interface ChangesOptions extends Pick<CallOptions, 'signal'> {
   readonly after?: LogIndex | number | undefined;
 }
 
-/** Changes by transactions since the previous change. */
+/** The tables that transactions have changed since the previously reported `Change`. */
 export interface Change {
   /** All changes up to this log index have been reported. */
   readonly index: LogIndex;
@@ -509,7 +509,7 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    */
   session(token?: string): Session<D>;
   /**
-   * Holds one connection, for everything that SQLite keeps there. The calls of a database run on changing connections.
+   * Holds one SQLite connection, so that its state lasts between calls. A database's own calls may use any connection.
    * @example
    * await using connection = await db.connection();
    * await connection.execute('PRAGMA foreign_keys = OFF');
@@ -540,8 +540,8 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    */
   lock<T>(name: string, options: LockOptions, run: (lock: Lock<D>) => Promise<T>): Promise<T>;
   /**
-   * Runs a function at regular times, each time in one of the programs that have called this with the same name. No
-   * time is started twice. If a program dies during a run, another one continues with the next time.
+   * Runs a function on a schedule, each time in one of the programs that have called this with the same name. No
+   * scheduled run starts twice. If a program dies during a run, another program takes over from the next run.
    * @example db.once('newsletter', { every: '1h' }, async (lock, time) => { await send(time, lock.signal); });
    */
   once(name: string, options: JobOptions, run: (lock: Lock<D>, time: Date) => Promise<void>): Job;
@@ -592,7 +592,7 @@ export interface FollowerReport {
   readonly id: NodeId;
   /** The follower is known to have the log up to this index. */
   readonly match: LogIndex;
-  /** 'probe', 'pipeline' or 'snapshot'; 'silent' = the leader does not hear it. */
+  /** 'probe', 'pipeline' or 'snapshot'; 'silent' = the follower does not answer the leader. */
   readonly state: string;
   /** Number of entries that the follower lacks. */
   readonly lag: number;
@@ -608,7 +608,7 @@ export interface NodeStatusReport {
   readonly term: Term;
   readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
   readonly members: readonly Member[];
-  /** Last entry of the log; then the last entries on disk, known to be committed, and applied to the databases. */
+  /** This and the next three: last index in the log, on disk, known to be committed, and applied to the databases. */
   readonly lastIndex: LogIndex;
   readonly stored: LogIndex;
   readonly commit: LogIndex;
@@ -618,8 +618,8 @@ export interface NodeStatusReport {
   /** True if the node may have lost data that it had acknowledged, so that it neither votes nor acknowledges. */
   readonly quarantined: boolean;
   /**
-   * True if its disk is full, so that it stores no writes until there is space. Nodes of earlier releases do not report
-   * this.
+   * True if the node's disk is full, so that it stores no writes until there is space. Nodes of earlier releases do not
+   * report this.
    */
   readonly diskFull: boolean;
   /** Counts since the start of the node, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
@@ -630,7 +630,7 @@ export interface NodeStatusReport {
   readonly followers: readonly FollowerReport[];
   /** Undefined if the node does not make backups. */
   readonly backup?: BackupReport | undefined;
-  /** Readiness of its program, if that declares a schema. */
+  /** Readiness of the program that runs the node, if that program takes part in migrations. */
   readonly readiness?: Readiness | undefined;
   /** Long operations in progress. Nodes of earlier releases do not report them. */
   readonly work: readonly WorkProgress[];
@@ -666,10 +666,10 @@ export interface DatabaseDigest {
   readonly sha256: string;
 }
 
-/** Reads and changes the list of members, and asks single nodes. */
+/** Reads and changes the cluster's membership, and queries the state of individual nodes. */
 export interface Cluster {
   readonly tokens: Tokens;
-  /** Returns the names of all databases, or of those that match, as `'customer-*'`. Not available from C nodes. */
+  /** Returns the names of all databases, or those matching a pattern like `'customer-*'`. C nodes do not support it. */
   databases(pattern?: string, options?: CallOptions): Promise<string[]>;
   /** Returns the leader, or undefined if there is none at the moment. */
   leader(options?: CallOptions): Promise<Member | undefined>;

@@ -11,7 +11,7 @@ export interface RunResult {
   readonly changes: number;
   /** A bigint only if a number would lose precision. */
   readonly lastInsertRowid: number | bigint | undefined;
-  /** db0 also runs queries that begin with WITH or VALUES this way. */
+  /** The returned rows, since db0 also calls `run` for queries that begin with WITH or VALUES. */
   readonly rows: PlainRow[];
 }
 
@@ -80,7 +80,7 @@ function prepared(database: AnyDatabase, sql: string): Statement {
   return statement;
 }
 
-/** db0 accepts undefined for NULL, like its other connectors. */
+/** Replaces undefined by NULL, as the other connectors of db0 do. */
 function toArgs(params: readonly Primitive[]): InValue[] {
   return params.map((value) => value ?? null);
 }

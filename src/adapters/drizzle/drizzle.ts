@@ -11,7 +11,7 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
   readonly database: AnyDatabase;
 }
 
-/** A Drizzle database. `$client` is the database of Quorate below it. */
+/** A Drizzle database. `$client` is the underlying Quorate database. */
 export interface QuorateDrizzle<T extends Tables = Record<string, never>>
   extends BaseSQLiteDatabase<'async', ResultSet, T> {
   /** Runs several queries as one transaction, in one round trip. */
@@ -22,15 +22,15 @@ export interface QuorateDrizzle<T extends Tables = Record<string, never>>
 }
 
 /**
- * The function that `drizzle()` of drizzle-orm/libsql calls. The declarations omit it, and that module needs a package
- * with native code.
+ * The function that `drizzle()` of drizzle-orm/libsql calls. Drizzle's type declarations omit this function, and
+ * drizzle-orm/libsql itself cannot be used because it needs a package with native code.
  */
 const { construct } = driver as unknown as {
   construct<T extends Tables>(client: Client, config: DrizzleConfig<T>): QuorateDrizzle<T>;
 };
 
 /**
- * Returns a database of Drizzle on one of Quorate.
+ * Returns a Drizzle database that runs on a Quorate database.
  * @example const db = drizzle({ database: node.database('app'), schema });
  */
 export function drizzle<T extends Tables = Record<string, never>>({

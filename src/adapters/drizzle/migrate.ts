@@ -11,12 +11,12 @@ export interface MigrateConfig extends Omit<SchemaOptions, 'migrations'> {
   readonly migrationsTable?: string | undefined;
 }
 
-/** Databases that `migrate` has opened, to be closed when it is called again. */
+/** The `Schema` that `migrate` has opened for each database. The next call of `migrate` closes it. */
 const opened = new WeakMap<AnyDatabase, Schema>();
 
 /**
- * Applies the missing migrations of a drizzle-kit folder, each once, however many copies of the program start at a
- * time. Resolves when this program may use the database. It takes part in migrations until its database is closed
+ * Applies each missing migration of a drizzle-kit folder once, even if several instances of the program start together.
+ * Resolves when this program may use the database. The program takes part in migrations until the database is closed
  * (docs/migrations.md). Migrations that Drizzle itself has applied count as applied. Throws QuorateError.
  * @example await migrate(db, { migrationsFolder: 'drizzle' });
  */
@@ -39,7 +39,7 @@ export async function migrate(
   await schema.ready();
 }
 
-/** Adopts the history unless this one has begun: another copy may have been first. */
+/** Adopts Drizzle's migration history, unless Quorate already has one: another instance may have been first. */
 async function takeOver(
   database: AnyDatabase,
   migrations: Migrations,

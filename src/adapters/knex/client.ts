@@ -20,17 +20,17 @@ export function quorateClient({
   database,
   transaction = {},
 }: QuorateClientConfig): typeof Knex.Client {
-  // By this name, and by `client` in the settings, programs and libraries recognise SQLite.
+  // Programs and libraries recognise SQLite by this class name and by `client` in the configuration.
   return class Client_SQLite3 extends Dialect {
     override readonly canCancelQuery = true;
 
     constructor(config: Knex.Config) {
-      // Without settings of a connection Knex would have no pool.
+      // Knex creates a pool only if the configuration has connection settings, so pass dummy ones.
       const connection = { filename: 'quorate' };
       super({ useNullAsDefault: true, ...config, client: 'sqlite3', connection });
     }
 
-    /** There is no package to load. */
+    /** Knex loads its driver package here. Quorate needs none. */
     override _driver(): object {
       return {};
     }
@@ -43,14 +43,14 @@ export function quorateClient({
       await connection.release('destroy()');
     }
 
-    /** Many connections, since readers do not wait for each other, and writers wait at the leader. */
+    /** The pool can be large, since readers do not block each other and writers queue at the leader. */
     override poolDefaults(): ReturnType<Dialect['poolDefaults']> {
       return { min: 0, max: 50, propagateCreateError: true };
     }
 
     /**
-     * Resets the connection, so that no setting reaches another user of the pool. In a pool of one it keeps its
-     * settings, as expected by programs that were written for a single connection to a file.
+     * Resets the connection, so that no setting leaks to another user of the pool. If the pool's size is 1, the
+     * connection keeps its settings, as expected by programs that were written for a single connection to a file.
      */
     override async releaseConnection(connection: KnexConnection): Promise<void> {
       const loses = this.config.pool?.max === 1 ? undefined : await connection.release();
@@ -75,7 +75,7 @@ export function quorateClient({
     }
 
     override async _query(connection: KnexConnection, query: KnexQuery): Promise<KnexQuery> {
-      // All clients of Knex say this, for example for an insert of no rows.
+      // All Knex clients throw this error, for example for an insert of no rows.
       if (query.sql === '') throw new Error('The query is empty');
       const bindings = this._formatBindings(query.bindings);
       const result = await connection.execute<Record<string, Value>>(query.sql, bindings);

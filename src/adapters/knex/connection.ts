@@ -3,8 +3,8 @@ import { CallbackConnection } from '../callback-connection.ts';
 import type { AdapterResult, Parameters } from '../connection.ts';
 
 /**
- * A connection in Knex's pool. Programs that take one out of it, such as rate-limiter-flexible, find the methods of the
- * package `sqlite3`. They call these one after another, also from callbacks after they have given the connection back.
+ * A connection in Knex's pool. It has the methods of the package `sqlite3` for libraries that use the pool directly,
+ * such as rate-limiter-flexible. Those libraries chain calls in callbacks, even after releasing the connection.
  */
 export class KnexConnection extends CallbackConnection {
   override async execute<R>(sql: string, bindings: Parameters): Promise<AdapterResult<R>> {
@@ -31,20 +31,20 @@ export class KnexConnection extends CallbackConnection {
     return super.release(end);
   }
 
-  /** Without a callback nobody needs the result. */
+  /** Ignores the error: a caller that passes no callback does not need the result. */
   protected override unheard(): void {}
 }
 
 /**
- * Knex creates the two tables of its migrations, and the row of the lock, after it has seen that they are missing.
- * Copies of a program that start at the same time all see that. These are the statements, as Knex 3 writes them, that
- * would fail the second time, or add a second row, which locks the migrations for ever.
+ * Knex creates its two migration tables and its lock row after checking that they are missing. Instances of a program
+ * that start together all find them missing. These patterns match the statements, as Knex 3 writes them, that would
+ * fail when run twice, or add a second lock row, which blocks migrations for ever.
  */
 const TABLE =
   /^create table (`[^`]+`) \((?:`id` integer not null primary key autoincrement, `name` varchar\(255\), `batch` integer, `migration_time` datetime|`index` integer not null primary key autoincrement, `is_locked` integer)\)$/;
 const LOCK_ROW = /^insert into (`[^`]+_lock`) \(`is_locked`\) values \(\?\)$/;
 
-/** Returns the statement in a form that several copies may run at once. */
+/** Rewrites Knex's migration setup statements so that several instances of a program can run them at once. */
 function togetherText(sql: string): string {
   if (TABLE.test(sql)) return sql.replace('create table', 'create table if not exists');
   return sql.replace(
@@ -53,7 +53,7 @@ function togetherText(sql: string): string {
   );
 }
 
-/** The error of better-sqlite3. Libraries on Knex recognise a violated constraint by its name and code. */
+/** Imitates better-sqlite3's error. Libraries built on Knex recognise a violated constraint by name and code. */
 class SqliteError extends Error {
   override readonly name = 'SqliteError';
   /** The exact code, such as `SQLITE_CONSTRAINT_UNIQUE`. */

@@ -19,7 +19,7 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
   /** Called before each query to check whether migrations may continue. */
   guard: (() => Promise<void>) | undefined;
 
-  /** An aborted `signal` alone leaves the query running, as Kysely defines it. `cancelQuery` ends it. */
+  /** As Kysely specifies, aborting `signal` does not stop the query. Only `cancelQuery` does. */
   async executeQuery<R>(query: CompiledQuery, options?: Abortable): Promise<QueryResult<R>> {
     if (!this.inTransaction) await this.guard?.();
     const { columns, rows, rowsAffected, lastInsertRowid } = await this.execute<R>(
@@ -49,14 +49,14 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
         rows = [];
       }
     } catch (error) {
-      // Kysely has already told its caller, and would print a later error to the console.
+      // After an abort, Kysely has already rejected its caller and would print a later error to the console.
       if (signal?.aborted !== true) await this.#failed(error);
       return;
     }
     if (rows.length > 0) yield { rows };
   }
 
-  /** Tells Kysely if the error has ended its transaction. Since version 0.29 it then sends no ROLLBACK. */
+  /** Rethrows the error, marked if it has ended the transaction. Kysely 0.29 and later then sends no ROLLBACK. */
   async #failed(error: unknown): Promise<never> {
     const mark: unknown = Reflect.get(kysely, 'markAsAbortedTransactionErrorOrThrow');
     const isEnded = error instanceof QuorateError && error.outcome === 'rolled-back';
@@ -71,14 +71,14 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
     this.cancel();
   }
 
-  /** Also drops the transaction, and anything else that is kept on the connection. */
+  /** Cancels the running query, and drops the transaction and all other state of the connection. */
   async killSession(): Promise<void> {
     this.cancel();
     await this.release('its connection was ended');
   }
 }
 
-/** In SQL that the program has written itself, names have SQLite's meaning. */
+/** Backquotes the names in SQL that Kysely has generated. The program's raw SQL keeps SQLite's quoting rules. */
 function textOf({ sql, query }: CompiledQuery): string {
   return query.kind === 'RawNode' ? sql : exactNames(sql);
 }

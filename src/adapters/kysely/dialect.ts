@@ -48,7 +48,7 @@ export class QuorateDialect implements Dialect {
     return new QuorateDriver(database, transaction);
   }
 
-  /** The parameter has the type in Kysely's own declaration, since some versions accept no other. */
+  /** The parameter's type is taken from Kysely's own declaration, since some Kysely versions accept no other. */
   createIntrospector(db: Parameters<Dialect['createIntrospector']>[0]): DatabaseIntrospector {
     return new QuorateIntrospector(db);
   }
@@ -67,22 +67,20 @@ class QuorateAdapter extends SqliteAdapter {
     this.#database = database;
   }
 
-  // Kysely asks for this since version 0.29. Otherwise it would make queries of a single connection wait for each
-  // other.
+  // Kysely reads this property since version 0.29. If it were false, Kysely would assume a single connection and run
+  // only one query at a time.
   get supportsMultipleConnections(): boolean {
     return true;
   }
 
-  /**
-   * With this transaction, copies that start at the same time wait for each other, and a failure leaves nothing behind.
-   */
+  /** Kysely then migrates in a transaction: instances that start together take turns, and a failure changes nothing. */
   override get supportsTransactionalDdl(): boolean {
     return true;
   }
 
   /**
-   * Before version 0.29 `db` is already the transaction, which is lock enough. Since then it is a connection on which a
-   * transaction may follow.
+   * Before Kysely 0.29, `db` is already the migration's transaction, so no further lock is needed. Since 0.29, `db` is
+   * a connection on which a transaction may follow.
    */
   override async acquireMigrationLock(
     db: Kysely<unknown>,
@@ -110,7 +108,7 @@ async function guard(db: Kysely<unknown>, ask: (() => Promise<void>) | undefined
 }
 
 class QuorateIntrospector extends SqliteIntrospector {
-  /** Leaves out the tables of the engine itself. */
+  /** Leaves out Quorate's internal tables. */
   override async getTables(options?: DatabaseMetadataOptions): Promise<TableMetadata[]> {
     const tables = await super.getTables(options);
     return tables.filter(({ name }) => !name.startsWith('__quorate_'));

@@ -45,7 +45,7 @@ export class QuorateDriver extends SqliteDriver {
     if (loses !== undefined) throw loses;
   }
 
-  /** Rolls back open transactions. The database belongs to the program. */
+  /** Rolls back open transactions. The database stays open, since the program owns it. */
   override async destroy(): Promise<void> {
     for (const connection of this.#connections) await connection.release('destroy()');
     this.#connections.clear();

@@ -5,8 +5,8 @@ const TEXTS_MAX = 512;
 const known = new Map<string, string>();
 
 /**
- * Returns the statement with backquotes around its names. SQLite reads an unknown name in double quotes as a text, so a
- * misspelt column would be compared, or sorted by, as a text.
+ * Replaces the double quotes around names by backquotes. SQLite reads an unknown name in double quotes as a string
+ * literal, so a query would silently compare with, or sort by, the text of a misspelt column name.
  */
 export function exactNames(sql: string): string {
   let exact = known.get(sql);

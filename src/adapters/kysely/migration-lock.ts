@@ -3,21 +3,21 @@ import { type Lock, mayPass, type Transactional, wholeDatabase } from '../../cli
 import { onAbort, QuorateError, withResolvers } from '../../common/base/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
-/** A program of an earlier release has lost the lock if its number has not changed for this long. */
+/** A holder that runs an earlier release counts as dead if its counter in the lock row is unchanged for this long. */
 const DEAD_MS = 15_000;
-/** Pause between two changes of the own number. */
+/** Interval at which the holder changes its counter in the lock row, to show that it is alive. */
 const RENEW_MS = 3_000;
 
 type WholeDatabase = ReturnType<typeof wholeDatabase>;
 
-/** The lock of Kysely's Migrator: a lock of the database, held until `release`. */
+/** The lock of Kysely's Migrator. It is built on `Database.lock`, and is held until `release`. */
 export interface MigrationLock {
-  /** Called before each statement outside a transaction. Throws if another copy may have the lock by now. */
+  /** Called before each statement outside a transaction. Throws if another instance may have the lock by now. */
   check(): Promise<void>;
   release(): Promise<void>;
 }
 
-/** Waits until no other copy has the lock. */
+/** Waits until no other instance of the program has the migration lock, and takes it. */
 export async function takeMigrationLock(
   place: Transactional,
   options: MigrationLockOptions,
@@ -35,7 +35,7 @@ export async function takeMigrationLock(
   const ended = database
     .lock(`migrations of ${options.lockTable}`, { timeoutMs: Number.POSITIVE_INFINITY }, hold)
     .catch((error: unknown) => {
-      // The leader runs a release without locks. There all copies use the table alone.
+      // The leader runs a release without `Database.lock`, so all instances use only the row in Kysely's lock table.
       if (error instanceof QuorateError && error.code === 'NOT_SUPPORTED') return hold();
       throw error;
     })
@@ -61,10 +61,10 @@ function explainLoss(cause: unknown): never {
 }
 
 /**
- * Takes the lock of earlier releases too, so that their programs can run during a rolling upgrade. It is the row in
- * Kysely's own table, with a number that the owner changes every few seconds. The holder of `lock` writes numbers below
- * 0, and takes over all of those, since no other copy has the lock. A copy without the lock writes numbers above 0, as
- * earlier releases do. The returned function releases the row.
+ * Also takes the lock that earlier releases use, so that they can run during a rolling upgrade. That lock is the row in
+ * Kysely's lock table, with a counter that the owner changes every few seconds. The holder of `lock` writes negative
+ * counters, and takes over a negative row at once, since its writer has lost `lock`. An instance without `lock` writes
+ * positive counters, as earlier releases do. The returned function releases the row.
  */
 async function takeRow(
   database: WholeDatabase,
@@ -84,7 +84,7 @@ async function takeRow(
     try {
       isTaken = (await database.execute(take, [lockRowId, Number(row?.n ?? 0)])).rowsAffected === 1;
     } catch (error) {
-      // The write may have waited for a long transaction of the owner.
+      // Retry: the write may have timed out behind a long transaction of the row's owner.
       if (!mayPass(error)) throw error;
     }
   }
@@ -96,7 +96,7 @@ async function takeRow(
   let timer = clock.after(RENEW_MS, renew);
   return () => {
     timer.cancel();
-    // Fails if the lock was lost: then the row belongs to the next copy.
+    // This write fails if the lock was lost, because the row then belongs to the next holder.
     return (lock ?? database).execute(set('0'), [lockRowId]);
   };
 }

@@ -1,8 +1,8 @@
 import { QuorateError } from '../../common/base/public.ts';
 
 /**
- * An error of `@libsql/client`. `cause` is the error of Quorate, which says whether a write took effect and may be
- * repeated.
+ * An error in the form of `@libsql/client`. `cause` is the QuorateError, which says whether a write took effect and may
+ * be retried.
  */
 export class LibsqlError extends Error {
   override name = 'LibsqlError';
@@ -31,7 +31,7 @@ export class LibsqlBatchError extends LibsqlError {
   }
 }
 
-/** Codes of the other client for errors of Quorate. */
+/** Maps Quorate's error codes to those of `@libsql/client`. */
 const CODES: Readonly<Record<string, string>> = {
   CLOSED: 'CLIENT_CLOSED',
   TX_CLOSED: 'TRANSACTION_CLOSED',
@@ -39,7 +39,7 @@ const CODES: Readonly<Record<string, string>> = {
   BATCH_TRANSACTION: 'TRANSACTION_CLOSED',
 };
 
-/** Returns an error of Quorate in the form of this client. Other errors are returned as they are. */
+/** Converts a QuorateError to a LibsqlError. Other errors are returned as they are. */
 export function toLibsqlError(error: unknown, statementIndex?: number): unknown {
   if (!(error instanceof QuorateError)) return error;
   const code = CODES[error.code] ?? error.code;
@@ -49,7 +49,7 @@ export function toLibsqlError(error: unknown, statementIndex?: number): unknown 
     : new LibsqlBatchError(error.message, index, code, error);
 }
 
-/** Returns the result of a call, or throws its error in the form of this client. */
+/** Returns the result of a call, or throws its error as a LibsqlError. */
 export async function translated<T>(call: Promise<T>, statementIndex?: number): Promise<T> {
   try {
     return await call;

@@ -9,8 +9,8 @@ import type { Value as QuorateValue } from '../../common/base/public.ts';
 import type { IntMode, ResultSet, Row, Value } from './types.ts';
 
 /**
- * A result in the form of the other client. The constructor throws RangeError for an integer that a number cannot hold,
- * if numbers are requested.
+ * A result in the form of `@libsql/client`. With `intMode` 'number', the constructor throws RangeError for an integer
+ * that a number cannot hold.
  */
 export class Result implements ResultSet {
   columns: string[];
@@ -38,7 +38,7 @@ export class Result implements ResultSet {
   }
 }
 
-/** Returns the options with which the client provides what `Result` needs. */
+/** Returns the call options that make Quorate return rows and integers in the form that `Result` needs. */
 export function optionsFor(intMode: IntMode): CallOptions & PlainRows {
   return { rows: 'plain', integers: intMode === 'number' ? 'auto' : 'bigint' };
 }
@@ -48,9 +48,9 @@ function toJson(value: Value): unknown {
 }
 
 /**
- * Creates the rows of one result. They are plain objects with a property for each name, and hidden ones for `length`
- * and each index, which no column of that name replaces, because Drizzle and others read rows by position. JSON has all
- * columns by name.
+ * Creates the rows of one result: plain objects with a property for each column name. Drizzle and others read rows by
+ * position, so `length` and each index are non-enumerable properties, which win over a column with the same name. A
+ * row's JSON still has all columns by name.
  */
 function rowFactory(columns: readonly string[], intMode: IntMode): (row: PlainRow) => Row {
   const sourceNames = plainNames(columns);
@@ -81,6 +81,6 @@ function toValue(value: QuorateValue, intMode: IntMode): Value {
       `the integer ${value} does not fit into a number; use another intMode, or read it as a text: cast(column as text)`,
     );
   }
-  // The bytes of a result are a part of the message that contained them.
+  // Copy the blob, since its bytes are a view into the buffer of the whole message.
   return value instanceof Uint8Array ? new Uint8Array(value).buffer : value;
 }

@@ -8,8 +8,8 @@ export interface Statement {
 }
 
 /**
- * Returns a statement from any of its forms. Throws RangeError and TypeError for values that SQL does not have, as the
- * other client does.
+ * Normalises a statement given in any of its forms. Like `@libsql/client`, throws RangeError or TypeError for values
+ * that SQL cannot represent.
  */
 export function toStatement(statement: InStatement | [string, InArgs?], args?: InArgs): Statement {
   if (typeof statement === 'string') return withArgs(statement, args);

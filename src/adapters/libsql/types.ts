@@ -9,8 +9,8 @@ export type InArgs = InValue[] | Record<string, InValue>;
 export type InStatement = { sql: string; args?: InArgs } | string;
 
 /**
- * The values by column name, which are enumerable, and by index. `length` is the number of columns. A column with that
- * name, or with a number as its name, is available by its index.
+ * A row's values, by column name (enumerable) and by index. `length` is the number of columns. A column that is named
+ * "length", or has a number as its name, is available by its index.
  */
 export interface Row {
   length: number;
@@ -30,7 +30,7 @@ export interface ResultSet {
 
 export interface Transaction {
   execute(statement: InStatement): Promise<ResultSet>;
-  /** Ends at the first statement that fails. What earlier ones have done stays in the transaction. */
+  /** Stops at the first statement that fails. The changes of earlier statements stay in the transaction. */
   batch(statements: InStatement[]): Promise<ResultSet[]>;
   executeMultiple(sql: string): Promise<void>;
   rollback(): Promise<void>;
@@ -49,7 +49,7 @@ export interface Client {
     statements: Array<InStatement | [string, InArgs?]>,
     mode?: TransactionMode,
   ): Promise<ResultSet[]>;
-  /** Runs all statements as one transaction without foreign keys. */
+  /** Runs all statements as one transaction, with foreign keys switched off. */
   migrate(statements: InStatement[]): Promise<ResultSet[]>;
   /** Default 'write'. */
   transaction(mode?: TransactionMode): Promise<Transaction>;

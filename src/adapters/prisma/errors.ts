@@ -64,7 +64,7 @@ function mappedError(error: QuorateError, inTransaction: boolean): MappedError |
   return { kind: 'sqlite', extendedCode: rawCode ?? 1, message };
 }
 
-/** `UNIQUE constraint failed: user.email, user.tenant` */
+/** Parses table and columns from a message such as `UNIQUE constraint failed: user.email, user.tenant`. */
 function violated(message: string): { readonly table: string; readonly fields: string[] } {
   const names = message.slice(message.lastIndexOf('constraint failed: ') + 19).split(', ');
   const table = names[0].slice(0, Math.max(0, names[0].indexOf('.')));

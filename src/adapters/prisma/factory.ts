@@ -17,7 +17,7 @@ import type {
 import { type TimestampFormat, toArguments, toPrismaResult } from './values.ts';
 
 const INFO: AdapterInfo = { provider: 'sqlite', adapterName: 'quorate' };
-/** Most parameters of an SQLite statement. */
+/** Maximum number of parameters of an SQLite statement. */
 const PARAMETERS_MAX = 32_766;
 const ISOLATION_LEVELS: ReadonlySet<string> = new Set([
   'READ UNCOMMITTED',
@@ -110,7 +110,7 @@ function transactionAdapter(
   };
   return {
     ...queryable(transaction, dates, true),
-    // Prisma only logs COMMIT and ROLLBACK, and calls `commit` and `rollback`.
+    // With this option, Prisma calls `commit` and `rollback`, and only logs the SQL for them instead of running it.
     options: { usePhantomQuery: true },
     async commit() {
       await mapped(true, () => transaction.commit());

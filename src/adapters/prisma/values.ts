@@ -5,7 +5,7 @@ import { COLUMN_TYPES, type ColumnType, type SqlQuery, type SqlResultSet } from 
 /** Format of stored dates: texts, or milliseconds, which Prisma's own engine wrote before version 7. */
 export type TimestampFormat = 'iso8601' | 'unixepoch-ms';
 
-/** Declared column types, of Prisma and of other programs. */
+/** Maps declared column types, as Prisma or other programs write them, to Prisma's types. */
 const DECLARED: Readonly<Record<string, ColumnType>> = {
   DECIMAL: COLUMN_TYPES.numeric,
   FLOAT: COLUMN_TYPES.float,
@@ -46,7 +46,7 @@ export function toPrismaResult(result: ResultSet): SqlResultSet {
   return lastInsertRowid === undefined ? set : { ...set, lastInsertId: String(lastInsertRowid) };
 }
 
-/** An expression has the type of its first value. */
+/** Infers the type of a column without a known declared type, such as an expression, from its first non-NULL value. */
 function typeOf(rows: readonly Value[][], index: number): ColumnType {
   const value = rows.find((row) => row[index] !== null)?.[index];
   switch (typeof value) {
@@ -73,7 +73,7 @@ function toPrisma(value: Value, type: ColumnType): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 
-/** Converts arguments, which are JSON values with their types beside them. */
+/** Converts Prisma's arguments to SQL values. The arguments are JSON values, and `argTypes` gives their types. */
 export function toArguments({ args, argTypes }: SqlQuery, dates: TimestampFormat): unknown[] {
   return args.map((value, index) => toArgument(value, argTypes[index]?.scalarType, dates));
 }

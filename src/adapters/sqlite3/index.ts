@@ -24,7 +24,7 @@ export interface Sqlite3Database {
   close(callback?: (error: null) => void): void;
 }
 
-/** The part of the package that programs use. */
+/** The part of the package `sqlite3` that programs use. */
 export interface Sqlite3Module {
   /** File name and mode have no effect. */
   readonly Database: new (
@@ -76,7 +76,7 @@ export function sqlite3({ database, transaction }: Sqlite3Config): Sqlite3Module
   return module;
 }
 
-/** Returns an SQLite error in the form of that package. Other errors stay as they are. */
+/** Returns an SQLite error in the form of the package `sqlite3`. Other errors stay as they are. */
 function sqlite3Error(error: unknown): unknown {
   if (!(error instanceof QuorateError) || !error.code.startsWith('SQLITE_')) return error;
   const { code, message, rawCode } = error;

@@ -8,7 +8,7 @@ import { executeWithIds } from './inserted-ids.ts';
 
 interface ExpoResult {
   readonly changes: number;
-  /** For several rows that are not consecutive: one id for each. */
+  /** An array, with one entry for each row, if the inserted rows do not have consecutive ids. */
   readonly lastInsertRowId: number | number[] | undefined;
   getAllAsync(): Promise<unknown[]>;
 }

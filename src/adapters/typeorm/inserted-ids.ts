@@ -4,8 +4,8 @@ import type { AdapterConnection, AdapterResult } from '../connection.ts';
 const IDS = 'RETURNING rowid AS "id"';
 
 /**
- * The last id that an INSERT reports to TypeORM. From a single number it derives the ids of all entities; an array has
- * one for each.
+ * The last id that an INSERT reports to TypeORM. TypeORM derives the ids of all entities from a single number; an array
+ * has one entry for each entity.
  */
 type LastIds = number | number[] | undefined;
 
@@ -25,8 +25,8 @@ export async function executeWithIds(
 }
 
 /**
- * Runs an INSERT that may find existing rows, and finds out which ones. SQLite reports only the ids of inserted rows,
- * and TypeORM treats an entity without an id as a failure. Returns undefined for every other statement.
+ * Runs an INSERT with ON CONFLICT, and finds the ids of all its rows, new or existing. SQLite reports only the ids of
+ * inserted rows, and TypeORM treats an entity without an id as a failure. Returns undefined for other statements.
  */
 async function upserted(
   connection: AdapterConnection,
@@ -45,7 +45,7 @@ async function upserted(
   }
   let { rows } = result;
   if (rows.length < found.rows) {
-    // Finds the rows that the statement has left as they are.
+    // Find the ids of the rows that the statement left unchanged, with an upsert that is rolled back.
     const finding = `${found.insert} ON CONFLICT DO UPDATE SET rowid = rowid ${IDS}`;
     rows = await connection.tryOut<{ readonly id: number }>(finding, values).catch(() => []);
   }

@@ -14,20 +14,20 @@ import { plainFailure } from '../links/plain-failure.ts';
 import type { BackupOptions } from '../types.ts';
 import { BackupFile, type FilePlace } from './file.ts';
 
-/** A node that sends nothing for this long, while this side reads, is given up. */
+/** The backup fails if the node sends nothing for this long while the connection is not paused. */
 const SILENCE_MS = 30_000;
 
 export interface BackupSource {
   readonly address: string;
   readonly database: string;
-  /** A new connection without any messages. */
+  /** A new connection on which nothing has been sent yet. */
   readonly connection: Connection;
 }
 
 /**
- * Requests a node's present copy of a database, and writes it into a file as it arrives (client-protocol.md §8.12).
- * Resolves to the number of its pages. Throws DATABASE_NOT_FOUND, CONNECTION_LOST, the errors of `BackupFile`, and the
- * reason if the call ended.
+ * Requests a node's current copy of a database, and writes it into a file as it arrives (client-protocol.md §8.12).
+ * Resolves to the number of pages. Throws DATABASE_NOT_FOUND, CONNECTION_LOST, the errors of `BackupFile`, or the
+ * reason why `call` ended.
  */
 export async function receiveBackup(
   source: BackupSource,

@@ -20,11 +20,11 @@ export interface FilePlace {
 }
 
 const RUN_PAGES = 64;
-/** Memory for the first pages. Many databases have no more. */
+/** Number of pages that a write buffer holds at first. Many databases are no larger. */
 const FIRST_PAGES = 4;
 /** With this many bytes waiting for the disk, the sender should pause. */
 const HIGH_BYTES = 4 * 1024 * 1024;
-/** Bytes of page 1 that say WAL (2) or rollback journal (1). */
+/** Offsets of the bytes in page 1 that select WAL mode (2) or a rollback journal (1). */
 const FORMAT_BYTES = [18, 19] as const;
 
 /** Consecutive pages that are written together. */
@@ -35,8 +35,8 @@ interface PageRun {
 }
 
 /**
- * Writes a database into a file, page by page. The file gets its name only when it is complete and durable. It uses a
- * rollback journal, so that it is a single file, which can be read even from a read-only place.
+ * Writes a database into a file, page by page. The file gets its name only when it is complete and durable. Its header
+ * selects a rollback journal, so the backup is a single file that can be read even in a read-only directory.
  */
 export class BackupFile {
   readonly #place: FilePlace;
@@ -44,7 +44,7 @@ export class BackupFile {
   readonly #file: DiskFile;
   #run: PageRun | undefined;
   #waitingBytes = 0;
-  /** Number of written pages; some may count twice. */
+  /** Number of pages written so far. A page that arrives twice is counted twice. */
   writtenPages = 0;
   #last: Promise<void> = Promise.resolve();
   #failure: QuorateError | undefined;
@@ -120,7 +120,7 @@ export class BackupFile {
     if (this.#failure !== undefined) throw this.#failure;
     const { disk, name } = this.#place;
     try {
-      // With a WAL, a database can be shorter than its main file.
+      // The WAL may have shrunk the database, so the dump's main file can have too many pages.
       await this.#file.truncate(pages * PAGE_SIZE_BYTES);
       await this.#file.sync();
       await this.#file.close();
@@ -140,7 +140,7 @@ export class BackupFile {
   }
 }
 
-/** A leftover journal is refused too, since SQLite would apply it to the new file. */
+/** Throws FILE_EXISTS if the name is taken, or if there is a leftover journal, which SQLite would apply to the file. */
 async function refuseExisting(place: FilePlace): Promise<void> {
   const { name } = place;
   for (const taken of [name, `${name}-wal`, `${name}-journal`]) {

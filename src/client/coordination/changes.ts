@@ -7,11 +7,11 @@ import type { Site } from './lease.ts';
 import { SCHEMA, SCHEMA_ROWS, type ToldBy, tableNames } from './table-names.ts';
 import { mayPass } from './tables.ts';
 
-/** Pause in ms before a node is asked again that did not answer, or was behind. */
+/** Pause in ms before retrying after a node did not answer or was behind. */
 const LOOK_MS = 100;
 /**
- * The function exists on the readers of nodes (`machine/reader/changed-tables.ts`). Its argument are the tables of the
- * version to check.
+ * Asks which tables have changed. Nodes define `quorate_changes` on their readers (`machine/reader/changed-tables.ts`).
+ * Its second argument lists the tables and root pages of the database version that is being read.
  */
 const LOOK = `
   select quorate_changes(?, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
@@ -19,10 +19,10 @@ const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
 
 type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
 
-/** Reports changes to all listeners of one database object. Together they send one question at a time. */
+/** Reports table changes to all listeners of one database object. Waiting listeners share one request at a time. */
 export class TableChanges {
   readonly #site: Site;
-  /** Newest change of the database, the log index at which it was looked up, and the question in progress. */
+  /** Log index of the database's newest change, log index at which that was read, and the request in progress. */
   #newest = 0;
   #seen = 0;
   #asking: Promise<void> | undefined;
@@ -44,8 +44,8 @@ export class TableChanges {
   }
 
   /**
-   * Returns a log index that is not newer than any later write. The index of any node is suitable, since no node is
-   * ahead of the cluster; 0 if none answers.
+   * Returns a log index that is lower than that of any future write. Any node's index will do, since no node is ahead
+   * of the cluster. Returns 0 if no node answers.
    */
   async #now(): Promise<number> {
     const answer = this.#site.execute('select 1', [], { consistency: 'local' });
@@ -53,8 +53,8 @@ export class TableChanges {
   }
 
   /**
-   * Each listener has a session. So no answer is older than the one before, and an index that the cluster has never had
-   * is refused.
+   * Yields the changes for one listener. The listener reads through its own session, so answers never go back in time,
+   * and a start index that the cluster has never reached is refused.
    */
   async *#follow(
     began: number | Promise<number>,
@@ -73,13 +73,13 @@ export class TableChanges {
       const isNews = change.index > after;
       if (isNews) after = change.index;
       if (tables.length > 0) yield { index: change.index, tables };
-      // This node may be behind the one that reported something newer.
+      // Pause if nothing was new: the answering node may be behind the one that reported a newer change.
       if (!isNews) await this.#rest(signal);
       await this.#until(after, signal);
     }
   }
 
-  /** Finds the tables behind names, and warns of those that lead to none: their listener would wait in silence. */
+  /** Resolves the listener's names to tables. Warns of unknown names, since the listener would never be notified. */
   async #namesOf(
     wanted: readonly string[],
     session: Session,
@@ -99,7 +99,7 @@ export class TableChanges {
     while (this.#newest <= after) {
       this.#asking ??= this.#ask();
       const asking = this.#asking;
-      // When the question fails, there may be no listener left.
+      // Avoid an unhandled rejection: all listeners may be gone by the time the request fails.
       asking.catch(() => undefined);
       await this.#within(signal, (call) => call.race(asking));
     }
@@ -121,7 +121,7 @@ export class TableChanges {
       const row = await this.patiently(signal, () =>
         session.first<{ answer: string | null }>(LOOK, [after], { signal }),
       );
-      // Without an answer, the node has published a change while the question was on its way.
+      // NULL means that the node applied another change while the query was under way, so ask again.
       if (typeof row?.answer === 'string') return JSON.parse(row.answer) as Change;
     }
   }
@@ -189,8 +189,8 @@ function explained(error: unknown): unknown {
 }
 
 /**
- * Turns a generator into a loop that can be left while it waits. The loop ends when its database is closed, since that
- * is a regular end of a program. It throws when the caller's own signal is aborted.
+ * Wraps a generator in an iterator that can be ended even while it waits. The iteration ends normally when the database
+ * is closed, since programs do that when they exit. It throws when the caller's own signal is aborted.
  */
 export function endable<T>(
   generate: (signal: AbortSignal) => AsyncGenerator<T, void, undefined>,

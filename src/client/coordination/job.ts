@@ -8,16 +8,16 @@ import type { Locks } from './lock.ts';
 import { type Schedule, scheduleOf } from './schedule.ts';
 import { mayPass, withTables } from './tables.ts';
 
-/** Pause in ms between two looks of a program that waits for the holder of a job. */
+/** Pause in ms between two checks of a job's lock while another program holds it. */
 const LOOK_MS = 1_000;
-/** Longest pause in ms before a program asks for the time again, since the leader's clock may be changed. */
+/** Longest pause in ms before a program reads the leader's clock again, since that clock may be changed. */
 const ASK_MS = 60_000;
 /**
- * Number of newest started times of each job that have a row. Older ones are stored as spans, so that none of them
- * starts again if a clock is set back.
+ * Number of each job's most recent start times that have their own row. Older start times are merged into ranges
+ * (spans), so that the job does not run for them again if a clock is set back.
  */
 const KEPT = 1_000;
-/** Longest gap within a span, in intervals of its job. A clock that ran ahead for a while leaves a longer gap. */
+/** Longest gap, in job intervals, between start times that are merged into one span. A clock jump can exceed it. */
 const GAP = 1_000;
 /** How long `close` waits for a run, in ms. */
 const CLOSE_MS = 15_000;
@@ -35,14 +35,14 @@ const IS_PAST =
   'exists (select 1 from __quorate_job_span where name = ?1 and ?2 between first and last)';
 const BEGUN = `
   select exists (select 1 from __quorate_job where name = ?1 and time = ?2) or ${IS_PAST} as begun`;
-/** The unique key of the table prevents a second start of the same time, whoever holds the lock (ONCE). */
+/** Records a start. The unique key prevents two runs for the same scheduled time, whoever holds the lock (ONCE). */
 const BEGIN = `
   insert or ignore into __quorate_job (name, time, token) select ?1, ?2, ?3 where not ${IS_PAST}`;
 const NEWEST = 'select time, token from __quorate_job where name = ? order by number desc limit 1';
 const OLD = `
   from __quorate_job where name = ?1
   and number <= (select number from __quorate_job where name = ?1 order by number desc limit 1 offset ${KEPT})`;
-/** After each run one time is too old for its row, so either a span grows or a new one begins. */
+/** Moves the start time that has dropped out of the newest `KEPT` rows into an existing span, or into a new one. */
 const prune = (everyMs: number): readonly string[] => [
   `update __quorate_job_span set last = max(last, (select max(time) ${OLD})) where name = ?1
   and exists (select 1 ${OLD} and time between first and last + ${GAP * everyMs})`,
@@ -54,7 +54,7 @@ const prune = (everyMs: number): readonly string[] => [
 type JobSite = Site & { readonly locks: Locks };
 type JobRun = (lock: Lock, time: Date) => Promise<void>;
 
-/** Runs a function at regular times. Of all programs that take part, the one that holds the job's lock runs it. */
+/** Runs a function on a schedule. Of all programs that register the job, the holder of the job's lock runs it. */
 export class ScheduledJob implements Job {
   readonly #site: JobSite;
   readonly #name: string;
@@ -89,7 +89,7 @@ export class ScheduledJob implements Job {
     }
   }
 
-  /** Runs the function if its time has come. Returns the pause before the next look, in ms. */
+  /** Runs the job if it is due. Returns the pause before the next check, in ms. */
   async #step(): Promise<number> {
     const { signal } = this.#controller;
     let isTold = false;
@@ -109,7 +109,7 @@ export class ScheduledJob implements Job {
     return 0;
   }
 
-  /** Returns the time until the next start, in ms; 0 = the present time has not started yet. */
+  /** Returns the time until the job is next due, in ms; 0 = the job is due now and nobody has started it. */
   async #untilNext(): Promise<number> {
     const { now, last, next } = await this.#times();
     const row = await withTables(this.#site, TABLES, () =>
@@ -118,7 +118,7 @@ export class ScheduledJob implements Job {
     return Number(row?.begun) === 0 ? 0 : next - now;
   }
 
-  /** Uses the leader's clock, so that all copies mean the same times. */
+  /** Returns the last and next due time by the leader's clock, so that all instances of the program agree on them. */
   async #times(): Promise<{ now: number; last: number; next: number }> {
     const row = await this.#site.first(NOW, [], this.#atLeader);
     const now = Number(row?.now);
@@ -129,7 +129,7 @@ export class ScheduledJob implements Job {
     return { readFrom: 'leader', signal: this.#controller.signal };
   }
 
-  /** Returns whether the run has failed. */
+  /** Records the start and runs the job, unless it has already run for this due time. Returns true if it threw. */
   async #begin(lock: Lock): Promise<boolean> {
     const { last } = await this.#times();
     const statements: readonly BatchStatement[] = [
@@ -138,7 +138,7 @@ export class ScheduledJob implements Job {
       [NEWEST, [this.#name]],
     ];
     let results = await lock.batch(statements).catch(unlessUnknown);
-    // Only this holder has the token, so a repetition finds out whether the first attempt took effect.
+    // Retrying is safe: only this holder has the token, so the newest row shows whether an attempt took effect.
     while (results === undefined) results = await lock.batch(statements).catch(unlessUnknown);
     const row = results.at(-1)?.rows[0];
     if (row === undefined || Number(row.token) !== lock.token) return false;

@@ -16,7 +16,7 @@ import type {
 } from '../types.ts';
 import { FENCE, mayPass, withTables } from './tables.ts';
 
-/** The newest keys up to this number are always kept, whatever the clocks say. The second number is the maximum. */
+/** The newest `KEPT` keys are always kept, whatever the clocks say. At most `KEPT_MAX` keys are kept. */
 const KEPT = 10_000;
 const KEPT_MAX = 1_000_000;
 const KEPT_MS = 24 * 3_600_000;
@@ -34,13 +34,13 @@ const TABLES = [
 ];
 const KNOWN = 'select write, answer from __quorate_key where key = ?';
 const KEEP = `insert into __quorate_key (key, write, answer, at_ms) values (?, ?, ?, ${NOW_MS})`;
-/** Stores the answer of the statement before it, in the form that `pack` creates. */
+/** Stores the key with the counters of the preceding statement as its answer, in the form that `pack` creates. */
 const KEEP_COUNTERS = KEEP.replace(
   '?, ?, ?',
   `?, ?, json_array(json_object('columns', json_array(), 'columnTypes', json_array(), 'rows', json_array(),
     'rowsAffected', changes(), 'lastInsertRowid', cast(last_insert_rowid() as text)))`,
 );
-/** Matches statements whose answer consists only of these counters. */
+/** Matches statements that return no rows, only the counters `rowsAffected` and `lastInsertRowid`. */
 const COUNTED = /^\s*(?:insert|replace|update|delete)\b(?![\s\S]*\breturning\b)/i;
 
 /** The stored part of a result. */
@@ -52,7 +52,7 @@ interface KeptResult {
   readonly lastInsertRowid: string;
 }
 
-/** Result of a lock's fence statement. */
+/** An empty result, returned for the fence statement (the check that a lock is still held). */
 const NOTHING: KeptResult = {
   columns: [],
   columnTypes: [],
@@ -61,7 +61,7 @@ const NOTHING: KeptResult = {
   lastInsertRowid: '0',
 };
 
-/** Values in JSON, which has no 64-bit integers, blobs and infinite numbers. */
+/** An SQL value in JSON. JSON has no 64-bit integers, blobs or infinite numbers, so these are wrapped in objects. */
 type Packed =
   | string
   | number
@@ -77,9 +77,9 @@ interface Answered {
 }
 
 /**
- * Runs a write that takes effect only once for its key. The transaction of the first attempt stores its answer with the
- * key, and later attempts find it. So an attempt with an unknown outcome can be repeated until `call` ends. Throws
- * KEY_REUSED.
+ * Runs a write that takes effect only once for its key. The first attempt stores its answer with the key in the same
+ * transaction, and later attempts return that answer. So an attempt with an unknown outcome can be retried until `call`
+ * ends. Throws KEY_REUSED.
  */
 export async function keyedWrite(
   database: Transactional,
@@ -91,8 +91,8 @@ export async function keyedWrite(
   if (typeof key !== 'string' || key === '' || key.length > KEY_MAX) {
     throw invalidArgument(`key: a text of 1 to ${KEY_MAX} characters`);
   }
-  // The fence is not a part of the compared write, since the next holder of a lock has another token and sends the same
-  // write.
+  // A lock's fence statement is left out of the write's digest, since the lock's next holder sends the same write with
+  // another token.
   const fence = texts[0].sql === FENCE ? texts[0] : undefined;
   const statements = fence === undefined ? texts : texts.slice(1);
   const write = digestOf(JSON.stringify(statements.map(packStatement)));
@@ -101,8 +101,8 @@ export async function keyedWrite(
     if (fence !== undefined) await tx.execute(statementOf(fence));
     return (await known(tx, key, [write, earlier])) ?? (await thorough(tx, key, write, statements));
   };
-  // Most writes are sent only once, and then one round trip is enough. If the short form fails, perhaps because the key
-  // exists, the long form finds the reason.
+  // Most writes are sent only once, so first try `brief`, which needs one round trip. If that fails, perhaps because
+  // the key exists, an interactive transaction finds the reason.
   let isBrief = texts.length === 1 && fence === undefined && COUNTED.test(texts[0].sql);
   let doubt: QuorateError | undefined;
   for (;;) {
@@ -127,8 +127,8 @@ export async function keyedWrite(
 }
 
 /**
- * Adds the outcome to the error of a statement in the transaction, which has none. An earlier attempt in doubt may still
- * take effect.
+ * Gives an outcome to the error of a statement within the transaction, which has none. The outcome is 'unknown' if an
+ * earlier attempt (`doubt`) may still take effect.
  */
 function ofWholeWrite(error: QuorateError, doubt: QuorateError | undefined): QuorateError {
   if (error.outcome !== undefined) return error;
@@ -162,8 +162,8 @@ async function known(
 }
 
 /**
- * Runs the statements and stores their answer with the key, in one transaction. So a repetition finds both or neither
- * (ONCE).
+ * Runs the statements and stores their answer with the key, in one transaction. So a retry finds either both the
+ * changes and the key, or neither (ONCE).
  */
 async function thorough(
   transaction: Transaction,
@@ -187,9 +187,7 @@ function statementOf({ sql, parameters }: StatementText): { sql: string; args: A
   return { sql, args: kind === 'positional' ? values : Object.fromEntries(values) };
 }
 
-/**
- * Returns equal values for equal writes. The order of named values does not matter, nor whether an integer is a bigint.
- */
+/** Normalises a statement for its digest, ignoring the order of named parameters and whether an integer is a bigint. */
 function packStatement({ sql, parameters: { kind, values } }: StatementText): unknown {
   if (kind === 'positional') return [sql, values.map(packEqual)];
   const named = values.map(([name, value]) => [name, packEqual(value)] as const);
@@ -201,7 +199,7 @@ function packEqual(value: Value): Packed {
   return packValue(typeof value === 'bigint' && Number.isSafeInteger(number) ? number : value);
 }
 
-/** The form of earlier builds of version 0.1.0, whose keys must still be found. */
+/** Packs a statement as earlier builds of version 0.1.0 did, so that the digests which they stored still match. */
 function packAsEarlier({ sql, parameters: { kind, values } }: StatementText): unknown {
   if (kind === 'positional') return [sql, values.map(packValue)];
   return [sql, values.map(([name, value]) => [name, packValue(value)])];

@@ -6,25 +6,25 @@ import type { BatchStatement, CallOptions, Database, LockOptions, ResultSet } fr
 import type { News } from './news.ts';
 import { isMissing, mayPass, withTables } from './tables.ts';
 
-/** Pause in ms between two signs of life of a holder. */
+/** Interval in ms between the heartbeats by which a holder renews its lock. */
 export const BEAT_MS = 3_000;
-/** After this silence of its holder, a lock is free. */
+/** A lock becomes free when its holder has sent no heartbeat for this long. */
 const DEAD_MS = 15_000;
 /**
- * Maximum that one gap between two looks adds to a holder's silence. During a longer gap, writing may have been
- * impossible, nobody may have looked, or the clock may have been changed.
+ * Maximum that the time between two checks of a lock adds to its holder's silence (time without a heartbeat). During a
+ * longer gap, writing may have been impossible, nobody may have checked, or the clock may have been changed.
  */
 const GAP_MS = 3_000;
 /**
- * The holder itself gives up earlier. So its signal comes before another holder gets the lock, unless its process stood
- * still.
+ * Time without a successful heartbeat after which the holder gives up. It is shorter than `DEAD_MS`, so the holder's
+ * signal is aborted before another program gets the lock, unless the holder's process was paused.
  */
 export const GIVE_UP_MS = DEAD_MS - GAP_MS;
 /** Pause in ms between two writes by which a waiting program stays in the queue. */
 const WAIT_MS = 2_000;
-/** A program that has not written for this long has left the queue. */
+/** A waiting program that has not renewed its place for this long counts as having left the queue. */
 const LEFT_MS = 3 * WAIT_MS;
-/** Pause in ms between two looks for each program ahead in the queue. The first one is woken by changes. */
+/** A waiter pauses this many ms between checks for each waiter ahead of it. The first waiter is woken by changes. */
 const PLACE_MS = 50;
 const CALL_MS = 10_000;
 const AT_LEADER = { consistency: 'linearizable', readFrom: 'leader' } as const;
@@ -33,8 +33,8 @@ const NAME_MAX = 255;
 
 export const LOST = 'LOCK_LOST: the lock is not held any more';
 /**
- * A free lock has no row. Earlier builds of version 0.1.0 know only `__quorate_lock`. Their programs take, renew and
- * release locks at the same time as this build, in any order.
+ * A free lock has no row. Earlier builds of version 0.1.0 know only `__quorate_lock`, and programs that use those
+ * builds may take, renew and release locks concurrently with this build.
  */
 const TABLES = [
   `create table if not exists __quorate_lock (
@@ -46,19 +46,19 @@ const TABLES = [
   `create trigger if not exists __quorate_fence_check instead of insert on __quorate_fence
   when not exists (select 1 from __quorate_lock where name = new.name and token = new.token)
   begin select raise(abort, '${LOST}'); end`,
-  // The queue: lower numbers first.
+  // The queue of programs that wait for a lock. Lower numbers are served first.
   `create table if not exists __quorate_lock_waiter (
     number integer primary key, name text not null, holder text not null unique, seen_ms integer not null
   )`,
   'create index if not exists __quorate_lock_waiter_name on __quorate_lock_waiter (name)',
-  // How long the holder with this token has not raised `beat`.
+  // How long the holder with this token has been silent, that is, has not increased its heartbeat counter `beat`.
   `create table if not exists __quorate_lock_silence (
     name text primary key, token integer not null, beat integer not null, silent_ms integer not null, at_ms integer not null
   )`,
 ];
 /**
- * Updates the holder's silence, measured by the leader's clock. Whatever that clock does, a living holder is silent for
- * a moment only.
+ * Updates the holder's silence (time without a heartbeat), measured by the leader's clock. Even if that clock jumps, a
+ * live holder's silence stays short, since each update adds at most `GAP_MS` and each heartbeat resets it.
  */
 const LISTEN = `
   insert into __quorate_lock_silence select name, token, beat, 0, ${NOW_MS} from __quorate_lock where name = ?1
@@ -69,14 +69,14 @@ const FREE = `
     select 1 from __quorate_lock_silence as silence
     where silence.name = ?1 and silence.token = __quorate_lock.token and silence.beat = __quorate_lock.beat and silent_ms > ${DEAD_MS}
   )`;
-/** Programs that wait for ?1 and came before ?2. */
+/** Selects the programs that wait for the lock ?1 and are ahead of the waiter ?2 in the queue. */
 const AHEAD = `
   from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ${LEFT_MS}
   and number < coalesce((select number from __quorate_lock_waiter where holder = ?2), 9e18)`;
 /**
- * Takes the lock, unless somebody holds it or is first in the queue. The new token is higher than all earlier ones,
- * even if the application has emptied or dropped these tables or their counters, or if they come from a backup. For
- * that, ?3 is a recent index of the log: no token is higher than the index of its own entry, and indexes only grow.
+ * Takes the lock, unless somebody holds it or is ahead in the queue. The new token is higher than all earlier ones,
+ * even if the application has emptied or dropped these tables or their counters, or if they come from a backup. This
+ * works because ?3 is a recent log index: no token is higher than the index of its own entry, and indexes only grow.
  */
 const TAKE = `
   insert into __quorate_lock (token, name, holder, beat)
@@ -93,11 +93,11 @@ const TAKEN = 'select token from __quorate_lock where holder = ?';
 const LOOK = `
   select (select holder from __quorate_lock where name = ?1) as holder, (select count(*) ${AHEAD}) as ahead`;
 const BEAT = 'update __quorate_lock set beat = beat + 1 where token = ?';
-/** How long others have noticed the holder's silence. */
+/** Reads how long the holder has gone without a heartbeat, as the waiting programs have recorded it. */
 const HEARD = `
   select coalesce((select silent_ms from __quorate_lock_silence where token = lock.token and beat = lock.beat), 0) as silent
   from __quorate_lock as lock where token = ?`;
-/** Lists all held locks. `beat` tells how long ago the holder got its lock. */
+/** Lists all held locks. The number of heartbeats (`beat`) gives the time for which each lock has been held. */
 const HELD = `
   select name, holder, beat * ${BEAT_MS} as held_ms, (
     select count(*) from __quorate_lock_waiter as waiter where waiter.name = lock.name and abs(seen_ms - ${NOW_MS}) < ${LEFT_MS}
@@ -108,7 +108,7 @@ const GIVE_BACK = [
   'delete from __quorate_lock_waiter where holder = ?',
 ];
 
-/** A database with locks, jobs and changes. */
+/** A database, with the internals that locks, jobs and change listeners need. */
 export interface Site extends Database {
   readonly context: {
     readonly deadlines: Deadlines;
@@ -118,18 +118,18 @@ export interface Site extends Database {
     readonly who?: string | undefined;
     readonly warn?: ((error: QuorateError) => void) | undefined;
   };
-  /** Runs work that may wait, with its time limit and its signal. */
+  /** Runs `run` as a call with the time limit and abort signal of `options`. */
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
 }
 
 /** A lock that is held at the moment. */
 export interface LockReport {
   readonly name: string;
-  /** Name of the program that holds it. */
+  /** Name of the program that holds the lock. */
   readonly holder: string;
-  /** Approximate time since it was taken, in ms. */
+  /** Approximate time since the lock was taken, in ms. */
   readonly heldMs: number;
-  /** Number of programs that wait for it. */
+  /** Number of programs that wait for the lock. */
   readonly waiting: number;
 }
 
@@ -138,7 +138,7 @@ export interface TakeOptions extends LockOptions {
   readonly who?: string | undefined;
   /** Returns whether this database object holds the lock itself. */
   readonly isOurs?: (() => boolean) | undefined;
-  /** Minimum pause between two looks, in ms. Default 0: the first program in the queue looks after each change. */
+  /** Minimum pause between two checks of the lock, in ms. Default 0: the first waiter checks after each change. */
   readonly restMs?: number | undefined;
 }
 
@@ -164,7 +164,7 @@ export class Leases {
     const { random, who = '' } = this.site.context;
     const { timeoutMs, signal } = options;
     const holder = `${randomId(random).toString(36)} ${options.who ?? who}`;
-    // Without waiting time, one attempt is made.
+    // A timeout of 0 means a single attempt, which still needs time to run.
     const limitMs = timeoutMs === 0 ? CALL_MS : timeoutMs;
     return await this.site.within({ timeoutMs: limitMs, signal }, async (call) => {
       try {
@@ -172,7 +172,7 @@ export class Leases {
         if (this.#closing) throw closedError('database');
         return token;
       } catch (error) {
-        // The program leaves the queue, and returns a lock that it may have taken without getting the answer.
+        // Leave the queue, and release the lock in case an attempt took it but the answer was lost.
         const statements = GIVE_BACK.map((sql): BatchStatement => [sql, [holder]]);
         this.#write(statements, { timeoutMs: LEAVE_MS }).catch(() => undefined);
         throw error;
@@ -239,7 +239,7 @@ export class Leases {
     }
   }
 
-  /** Gives a sign of life. Returns false if the lock is not held with this token any more. */
+  /** Sends a heartbeat. Returns false if the lock is not held with this token any more. */
   renew(token: number): Promise<boolean> {
     return this.#change(BEAT, token, CALL_MS);
   }
@@ -254,13 +254,13 @@ export class Leases {
     return result?.rowsAffected === 1;
   }
 
-  /** Returns how long others have noticed the holder's silence, in ms; undefined = the lock is not held. */
+  /** Returns the ms without a heartbeat that waiters have recorded for the holder; undefined = lock not held. */
   async silence(token: number): Promise<number | undefined> {
     const row = await this.site.first(HEARD, [token], { timeoutMs: BEAT_MS, ...AT_LEADER });
     return row && Number(row.silent);
   }
 
-  /** Ends the waits of this database object. Resolves when it takes no lock any more, and has left the queue. */
+  /** Stops waiting for locks. Resolves when all writes that take a lock or leave the queue have ended. */
   async close(): Promise<void> {
     this.#closing = true;
     while (this.#writing.size > 0) await Promise.allSettled(this.#writing);
@@ -281,12 +281,12 @@ export async function heldLocks(
   }));
 }
 
-/** The tables are created for the first lock. The application may have dropped them since. */
+/** Ignores missing lock tables: they are created for the first lock, and the application may have dropped them. */
 function unlessMissing(error: unknown): undefined {
   if (!isMissing(error)) throw error;
 }
 
-/** Returns the name behind the random part. Earlier builds of version 0.1.0 write no name. */
+/** Returns the program name that follows the random id in `holder`. Earlier builds of version 0.1.0 write no name. */
 function whoOf(holder: unknown): string {
   return String(holder).replace(/^\S+ ?/, '') || 'another program';
 }

@@ -14,9 +14,9 @@ import type {
 import { BEAT_MS, GIVE_UP_MS, Leases, LOST } from './lease.ts';
 import { explained, FENCE } from './tables.ts';
 
-/** How long a database that is closed waits for functions that hold locks, in ms. */
+/** How long closing a database waits for callbacks that hold locks, in ms. */
 const CLOSE_MS = 5_000;
-/** Between two attempts to give a sign of life, in ms. */
+/** Pause in ms before a failed heartbeat is retried. */
 const AGAIN_MS = 50;
 
 /** The locks that one database object holds. Each lock is held while its callback runs. */
@@ -50,7 +50,7 @@ export class Locks extends Leases {
     }
   }
 
-  /** Signals functions that hold locks to end, and waits for them for a while, so that the locks become free. */
+  /** Aborts the signals of callbacks that hold locks, and waits up to `CLOSE_MS` for them to release the locks. */
   override async close(): Promise<void> {
     const left = super.close();
     for (const lock of this.#held.keys()) lock.lose(closedError('database'));
@@ -99,7 +99,7 @@ class HeldLock implements Lock {
     return result;
   }
 
-  /** Records a sign of life at the time `at`: for a while after it, nobody else can take the lock. */
+  /** Records a heartbeat at the time `at`. Nobody else can take the lock for `GIVE_UP_MS` after that time. */
   #lives(at: number): void {
     if (this.#over) return;
     this.#end?.cancel();
@@ -117,8 +117,8 @@ class HeldLock implements Lock {
 
   async #giveSignOfLife(): Promise<void> {
     this.#isBeating = true;
-    // The sign of life is sent again soon after a failure, so that it is among the next writes after a long
-    // transaction.
+    // Retry a failed heartbeat soon, so that it is among the first writes after a long transaction has blocked the
+    // database.
     while (!this.#over) {
       const sentAt = this.#clock.now();
       try {
@@ -133,8 +133,8 @@ class HeldLock implements Lock {
   }
 
   /**
-   * Reads how long others have noticed this holder's silence. A long transaction delays not only signs of life, but
-   * also the programs that would take the lock.
+   * Extends the lock by reading how long the waiters think that this holder has gone without a heartbeat. A long
+   * transaction delays heartbeats, but it also delays the programs that would take over the lock.
    */
   async #listen(): Promise<void> {
     const sentAt = this.#clock.now();
@@ -143,12 +143,12 @@ class HeldLock implements Lock {
     else this.#lives(sentAt - silentMs);
   }
 
-  /** Tells the function that the lock may be lost. The program may still hold it. */
+  /** Aborts the lock's signal, to warn the callback that the lock may be lost. The program may still hold it. */
   lose(reason: QuorateError): void {
     if (!this.#over) this.#controller.abort(reason);
   }
 
-  /** Returns whether certainly nobody else has had the lock meanwhile. */
+  /** Releases the lock. Returns true if it is certain that nobody else has held the lock meanwhile. */
   async #release(): Promise<boolean> {
     this.#over = true;
     this.#beat?.cancel();
@@ -156,7 +156,7 @@ class HeldLock implements Lock {
     try {
       return await this.#leases.release(this.token);
     } catch {
-      // Others take the lock after enough time without a sign of life.
+      // The release has failed, but the lock becomes free anyway once the heartbeats have stopped for long enough.
       return !this.signal.aborted;
     }
   }

@@ -6,14 +6,14 @@ import type { Run } from '../links/link.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { withoutParameters } from '../rows/values.ts';
 
-/** Minimum pause in ms between two wake-ups, and between two requests to a node that cannot wait for news. */
+/** Minimum pause in ms between two wake-ups. It also limits polling of nodes that cannot wait for a new entry. */
 const PACE_MS = 50;
 const CALL_MS = 30_000;
 const LIMIT_MS = 60_000;
 
 /**
- * Wakes the waiting locks and listeners of one client when a node has applied a new log entry. They share one request,
- * since a connection has room for 256. The node answers it when it has an entry newer than the client's.
+ * Wakes a client's lock waiters and change listeners when a node has applied a new log entry. All waiters share one
+ * long-polling request, since a connection allows only 256 requests at a time.
  */
 export class News {
   readonly #deadlines: Deadlines;
@@ -50,7 +50,7 @@ export class News {
       const { index } = await this.#dispatcher.run(run, call, (link) => link.run(run, call));
       this.#newest = Math.max(this.#newest, index);
     } catch {
-      // The waiters look next, and report the error if it lasts.
+      // Ignore the error. The waiters now run their own queries, which report the error if it persists.
     }
     call.finish();
     const restMs = this.#toldAt + PACE_MS - clock.now();

@@ -11,7 +11,7 @@ import type { Database, PlainRow, RowChange, RowChangesOptions } from '../types.
 import { endable, type TableChanges } from './changes.ts';
 import { createTables } from './tables.ts';
 
-/** Entries that are read at once. */
+/** Number of entries of the row log that one query reads. */
 const ENTRIES = 200;
 const PLAIN = { rows: 'plain', integers: 'auto' } as const;
 const FOUND = `
@@ -43,7 +43,7 @@ export async function logRows(
     if (found === undefined) {
       throw new QuorateError('NO_SUCH_TABLE', `rows of ${table}: there is no table with this name`);
     }
-    // The engine makes triggers for each table that has such a view.
+    // The view is a marker: the engine creates logging triggers for each table that has one.
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
     await createTables(database, [...ROW_LOG_TABLES, FIRST_ENTRY, ...begin]);
@@ -81,7 +81,7 @@ export function followRows(
     if (after === 0) yield* present(database, tables, last, signal);
     else last = after ?? last;
     const wanted = new Set(tables.map((name) => name.toLowerCase()));
-    // A copy that is behind may not have the last entry yet.
+    // Start at a current log index, since a lagging replica may not have the row log's entry `last` yet.
     const { index } = await changes.patiently(signal, () =>
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );
@@ -107,7 +107,7 @@ export function followRows(
   return endable(follow, options.signal);
 }
 
-/** Existing rows, as if just inserted. Only the last has an index, since an interrupted reader must repeat all. */
+/** Yields existing rows as inserts. Only the last has an index, since an interrupted reader must read all again. */
 async function* present(
   database: Database,
   tables: readonly string[],
@@ -116,7 +116,7 @@ async function* present(
 ): AsyncGenerator<RowChange, void, undefined> {
   let before: RowChange | undefined;
   for (const wanted of tables) {
-    // The table is named as in the log, even if the listener has written its name in another case.
+    // Spell the table's name as the row log does, even if the listener has used different upper and lower case.
     const { name: table = wanted } =
       (await database.first<{ name: string }>(FOUND, [wanted])) ?? {};
     const all = `select * from ${quoteIdentifier(table)}`;

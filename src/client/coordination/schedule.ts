@@ -2,7 +2,7 @@ import { durationMs } from '../../common/base/index.ts';
 import { invalidArgument } from '../errors.ts';
 import type { JobOptions } from '../types.ts';
 
-/** Maximum length of an interval: `999999d`. */
+/** Maximum number of characters of the option `every`, as in `999999d`. */
 const EVERY_MAX = 7;
 const DAY_MS = 86_400_000;
 const AT = /^([01]\d|2[0-3]):([0-5]\d)$/;
@@ -13,7 +13,7 @@ const AT = /^([01]\d|2[0-3]):([0-5]\d)$/;
  */
 export interface Schedule {
   readonly everyMs: number;
-  /** Returns the last time that has come, and the next one. */
+  /** Returns the latest due time at or before `nowMs`, and the next one. */
   around(nowMs: number): { readonly last: number; readonly next: number };
 }
 
@@ -41,7 +41,7 @@ export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   return daily(Number(hours) * 3_600_000 + Number(minutes) * 60_000, timeZone ?? 'UTC');
 }
 
-/** Once on each calendar day of a time zone. */
+/** Returns a schedule that is due once on each calendar day of a time zone. */
 function daily(timeOfDayMs: number, timeZone: string): Schedule {
   const aheadMs = offsetOf(timeZone);
   /**
@@ -58,7 +58,7 @@ function daily(timeOfDayMs: number, timeZone: string): Schedule {
   };
   const around: Schedule['around'] = (nowMs) => {
     const today = Math.floor((nowMs + aheadMs(nowMs)) / DAY_MS) * DAY_MS;
-    // Yesterday's time may still come: in Nuuk clocks skip the last hour of a day.
+    // Yesterday's run may still be ahead: in Nuuk, clocks skip the last hour of a day, which moves it past midnight.
     const times = [-2, -1, 0, 1].map((days) => timeOn(today + days * DAY_MS));
     const next = times.findIndex((time) => time > nowMs);
     return { last: times[next - 1], next: times[next] };

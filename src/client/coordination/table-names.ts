@@ -2,8 +2,8 @@ import { isInternalName } from '../../common/migration-rules/index.ts';
 import type { Row } from '../types.ts';
 
 /**
- * Stands for views, triggers and similar objects. A change of it may concern any table: a new column, another name, or
- * its end.
+ * The table name under which schema changes are reported, including those of views and triggers. A schema change may
+ * affect any table: the table may have got a new column, been renamed, or been dropped.
  */
 export const SCHEMA = 'sqlite_schema';
 export const SCHEMA_ROWS =
@@ -11,16 +11,16 @@ export const SCHEMA_ROWS =
 
 interface Definition {
   readonly name: string;
-  /** SQL of the definition, in lower case. It is not needed for a table with its own rows. */
+  /** SQL of the definition, in lower case; '' for a table that stores its own rows, where the SQL is not needed. */
   readonly text: string;
 }
 
-/** Returns the names to report when these tables have changed. */
+/** Maps the tables that have changed to the names that are reported to a listener. */
 export type ToldBy = (changed: readonly string[]) => readonly string[];
 
 /**
- * Connects the tables that a listener names with those that contain their rows. These differ for views, full-text
- * tables and R*Trees. `rows` is the answer to SCHEMA_ROWS. `unknown` are the names that belong to no table or view.
+ * Maps the names that a listener gives to the tables that store their rows. The two differ for views, full-text tables
+ * and R*Trees. `rows` is the result of SCHEMA_ROWS. `unknown` lists the names that belong to no table or view.
  */
 export function tableNames(
   wanted: readonly string[],
@@ -50,7 +50,7 @@ export function tableNames(
   return { unknown, toldBy };
 }
 
-/** Returns a name and all tables that its definition may mean: sometimes a table too many, but never too few. */
+/** Returns a name and all tables that its definition may depend on. May include too many tables, but never too few. */
 function sourcesOf(first: string, definitions: ReadonlyMap<string, Definition>): Set<string> {
   const sources = new Set([first]);
   for (const name of sources) {

@@ -1,13 +1,13 @@
 import { QuorateError } from '../../common/base/index.ts';
 import type { BatchStatement, Database } from '../types.ts';
 
-/** Fails unless the lock with this name is held with this token. */
+/** A statement that fails unless a lock is held with a given token. Parameters: the lock's name, and the token. */
 export const FENCE = 'insert into __quorate_fence values (?, ?)';
 const MISSING = /no such table: (?:main\.)?__quorate_/;
 
 /**
- * Runs code that uses tables of this folder, and creates them if they are missing. So a database that does not use them
- * has none. Their names are reserved, so that migrations do not mistake them for changes of the schema.
+ * Runs code that uses internal tables for locks, jobs or write keys, and creates the tables only if they turn out to be
+ * missing. Their names are reserved, so that migrations do not mistake the tables for changes of the schema.
  */
 export async function withTables<T>(
   database: Pick<Database, 'batch'>,
@@ -30,12 +30,12 @@ export async function createTables(
   await database.batch(tables, 'write').catch((error: unknown) => Promise.reject(explained(error)));
 }
 
-/** Returns whether the error says that a table of this folder does not exist. */
+/** Returns whether the error says that an internal table (`__quorate_*`) does not exist. */
 export function isMissing(error: unknown): boolean {
   return error instanceof QuorateError && MISSING.test(error.message);
 }
 
-/** Explains the error of a leader of an earlier release, which does not allow writes to tables with these names. */
+/** Turns RESERVED_TABLE into NOT_SUPPORTED: a leader of an earlier release refuses writes to `__quorate_*` tables. */
 export function explained(error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'RESERVED_TABLE') return error;
   const text = 'the leader runs a release without locks, jobs and keys of writes: upgrade it first';

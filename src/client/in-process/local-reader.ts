@@ -21,14 +21,14 @@ import type {
   Statement,
 } from '../types.ts';
 
-/** Use of a view: for one statement, or for several on the version that is pinned when the view opens. */
+/** Whether a view serves one statement, or several statements on the version that is current when the view opens. */
 export type LocalMode = 'statement' | 'snapshot';
 
 export interface LocalPages {
   /**
-   * `declaration` is what the program has declared about its code; '' = nothing. Throws QuorateError:
-   * DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. Opening a snapshot, and each statement of another view, may also throw
-   * SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED, SCHEMA_UNDECLARED.
+   * `declaration` says which schema the program's code knows; '' = none. Throws QuorateError: DATABASE_NOT_FOUND,
+   * CLOSED, SQLITE_BUSY. Opening a snapshot, and each statement of another view, may also throw SCHEMA_FENCED,
+   * SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED, SCHEMA_UNDECLARED.
    */
   open(database: string, mode: LocalMode, declaration: string): LocalView;
 }
@@ -51,16 +51,14 @@ export interface LocalResult {
   readonly rows: Value[][];
 }
 
-/**
- * One published version; for a single statement the newest one. The code that opened it must close it in the same turn.
- */
+/** One committed version; the newest for a single statement. Must be closed in the event loop turn that opened it. */
 export interface LocalView {
   readonly state: LocalState;
   query(query: LocalQuery): LocalResult;
   close(): void;
 }
 
-/** Row factories by a statement's names, which are the same array until the statement is compiled again. */
+/** Row factories, keyed by a statement's array of column names. That array stays the same until it is recompiled. */
 const FACTORIES: Readonly<Record<RowForm, WeakMap<readonly string[], RowFactory>>> = {
   indexed: new WeakMap(),
   plain: new WeakMap(),
@@ -75,14 +73,14 @@ interface Watch {
 }
 
 /**
- * Implements `Database.local`. Each call sees the newest version that this replica has published; within a snapshot all
- * calls see the same one.
+ * Implements `Database.local`. Each call sees the newest version that this replica has applied; within a snapshot, all
+ * calls see the same version.
  */
 export class DatabaseReader implements LocalReader {
   readonly #open: (mode: LocalMode) => LocalView;
   readonly #defaults: Defaults;
   readonly #watch: Watch;
-  /** Returns the version of a snapshot. Throws after its end. */
+  /** Returns the view of this reader's snapshot; throws once the snapshot has ended. Undefined outside snapshots. */
   readonly #pinned: (() => LocalView) | undefined;
 
   constructor(

@@ -27,7 +27,7 @@ import { INTEGER_READERS } from '../rows/results.ts';
 import { localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';
 
-/** A turn to write that a transaction has left to the next one. It lasts until another writer wants the turn. */
+/** A turn to write that is kept after a transaction for reuse by the next one, until another writer wants it. */
 interface KeptTurn {
   readonly stream: LinkStream;
   /** Version with which the next transaction begins, in the node's own form. */
@@ -40,12 +40,12 @@ interface KeptTurn {
 /** Maximum number of kept turns; each holds a stream of the node. */
 const KEPT_MAX = 64;
 /**
- * Maximum time in ms for which consecutive statements keep the thread before the event loop gets a turn. They run
- * inside its events.
+ * Maximum time in ms for which consecutive statements occupy the thread before yielding to the event loop. The
+ * statements run synchronously, so awaiting them does not let timers or sockets run.
  */
 const TURN_MS = 4;
 
-/** Pause in ms between two signs of life to another node. */
+/** Interval in ms between the keep-alive messages that a transaction sends to a remote leader. */
 const SIGN_MS = 1_000;
 
 const BEGIN = /^\s*begin\s+immediate(?:\s+transaction)?[\s;]*$/i;
@@ -53,9 +53,9 @@ const NO_RESULTS = [NO_RESULT];
 const NOTHING = (): void => undefined;
 
 /**
- * Runs write transactions of clients in the process of a node. The leader lends the turn to write, the statements run
- * on this thread over the pages of this process's node, and COMMIT sends the changed pages to the leader. Sending each
- * statement to the leader would cost many times as much as most of them take.
+ * Runs write transactions of clients in the process of a node. The leader grants the turn to write, the statements run
+ * on this thread on the local node's pages, and COMMIT sends the changed pages to the leader. A round trip to the
+ * leader for each statement would cost many times as much as running most statements.
  */
 export class InProcessTransactions {
   readonly node: InProcessNode;
@@ -66,7 +66,7 @@ export class InProcessTransactions {
     this.node = node;
   }
 
-  /** Opens a stream of a leader whose write transactions run here. */
+  /** Opens a stream to the leader. If possible, the stream's write transactions run on this thread. */
   openStream(place: Place, options: StreamOptions): LinkStream {
     const stream = place.openStream(options);
     if (options.readOnly || place.protocol !== 'extension') return stream;
@@ -88,7 +88,7 @@ export class InProcessTransactions {
     return turn;
   }
 
-  /** Lets timers and sockets run if statements have kept the thread for long. */
+  /** Yields to timers and sockets if statements have occupied the thread for `TURN_MS`. */
   async giveWay(clock: Clock): Promise<void> {
     if (clock.now() - this.#turnSince < TURN_MS) return;
     await pause(clock, 0);
@@ -96,30 +96,30 @@ export class InProcessTransactions {
   }
 }
 
-/** A stream of the leader. Its write transactions run here as long as their statements are short. */
+/** A stream to the leader whose write transactions run on this thread as long as their statements are short. */
 class LocalStream implements LinkStream {
   readonly #owner: InProcessTransactions;
   readonly #options: StreamOptions;
   #stream: LinkStream;
-  /** The open transaction, while it runs here. */
+  /** The open transaction, while it runs on this thread. */
   #transaction: LocalTransaction | undefined;
   /** The node's answer when the transaction began. */
   #begun: Pick<KeptTurn, 'lent' | 'index' | 'declaration'> | undefined;
-  /** True if the node was certainly the leader after the transaction had begun, so that its data was not old. */
+  /** True once the leader has confirmed its leadership after BEGIN, which proves that the data read is not stale. */
   #isProven = false;
-  /** True if only transactions have run on the stream, so that the next one may use it. */
+  /** True if only transactions have run on the stream, so that the next transaction may reuse it. */
   #isPlain = true;
-  /** True if its turn to write was kept, and the stream with it. */
+  /** True if the turn to write was kept for the next transaction. The stream then stays open. */
   #isKept = false;
   /** True if the leader is this process's node. */
   readonly #isOwn: boolean;
   /** Time of the last message to the leader about the transaction. */
   #heardAt = 0;
-  /** True if a statement has reported changed rows that may have been old ones. */
+  /** True if a statement has reported a count of changed rows before leadership was confirmed, so it may be stale. */
   #owesProof = false;
   /**
-   * Resolves after the newest request that begins or ends a transaction. Until then it is unknown where later requests
-   * must run.
+   * Resolves when the latest request that begins or ends a transaction has finished. Until then it is unknown whether
+   * later requests must run on this thread or at the leader.
    */
   #turning: Promise<void> | undefined;
 
@@ -199,7 +199,7 @@ class LocalStream implements LinkStream {
     }
     const lent = new TextAnswer();
     const done = await this.#stream.run({ ...run, borrows: true, rows: lent.rows }, call);
-    // Without an answer the transaction runs at the leader: its database is empty, or its release lends nothing.
+    // If no version was lent, the transaction runs at the leader: the database is empty, or the leader is too old.
     if (lent.text !== '') await this.#lent(lent.text, done.index, run, call);
     return { ...done, results: NO_RESULTS };
   }
@@ -223,7 +223,7 @@ class LocalStream implements LinkStream {
     await this.#stream.run(changesRun(run, nothingOf(lent), 'go on'), call);
   }
 
-  /** Sends a sign of life. Without it, another node takes the turn away if somebody else waits for it. */
+  /** Sends a keep-alive if one is due. Without it, a remote leader gives the turn to write to a waiting writer. */
   #tellLife(run: Run, call: Call): void {
     const { idleMs } = this.#options;
     const isDue = call.clock.now() - this.#heardAt > (idleMs === 0 ? SIGN_MS : idleMs / 4);
@@ -244,7 +244,7 @@ class LocalStream implements LinkStream {
 
   /** Returns undefined if the transaction must move to the node. */
   #runHere(transaction: LocalTransaction, run: Run): ReturnType<LocalTransaction['run']> {
-    // The node refuses integers that a number cannot represent, and then reports the outcome of a write.
+    // An integer that is too large for a number must fail at the node, so that the error has the write's outcome.
     const isExact = run.integers === INTEGER_READERS.number;
     if (isExact && /returning/i.test(run.statements[0].sql)) return undefined;
     requireStack();
@@ -264,7 +264,7 @@ class LocalStream implements LinkStream {
     run: Run,
     call: Call,
   ): Promise<RunEnd> {
-    // Results that show data may be old, so they need proof now. Counts of changed rows are checked at the end.
+    // Results may be stale, so confirm leadership before showing data. For row counts, that can wait until the end.
     if (!this.#isProven && (result.rowsAffected === 0 || columns.length > 0)) {
       await this.#prove(transaction, run, call);
     }
@@ -275,7 +275,7 @@ class LocalStream implements LinkStream {
     return this.#end(true, [result]);
   }
 
-  /** Throws if the leader that lent the turn may no longer be the leader. */
+  /** Confirms that the node which granted the turn to write is still the leader. Throws if that is not certain. */
   async #prove(transaction: LocalTransaction, run: Run, call: Call): Promise<void> {
     if (!this.#isOwn) await this.#askLeader(run, call);
     else if ((await this.#confirm(transaction.epoch, run, call)) === undefined) {
@@ -292,7 +292,7 @@ class LocalStream implements LinkStream {
     try {
       return await call.race(new Promise((resolve) => node.confirm(epoch, resolve)));
     } catch (error) {
-      // The statement has already run here.
+      // The statement has already run on this thread, so a write must be reported as sent.
       if (!(error instanceof NotAnswered) || isRead(run)) throw error;
       throw new NotAnswered(error.message, true, error.ended);
     }
@@ -320,7 +320,7 @@ class LocalStream implements LinkStream {
       if (kept.text !== '') this.#keep({ lent: kept.text, index: done.index, declaration });
       return { ...done, inTransaction: false, results: NO_RESULTS };
     } catch (error) {
-      // The leader's disk may be full, for example. The caller decides what to do.
+      // The transaction can outlive a failed commit, as when the leader's disk is full. The caller decides what to do.
       const goesOn = error instanceof QuorateError && failureDetails(error)?.inTransaction;
       if (goesOn && !this.closed) this.#transaction = transaction;
       throw error;
@@ -339,8 +339,8 @@ class LocalStream implements LinkStream {
   }
 
   /**
-   * Moves the transaction to the node, together with this request. Both are sent at once, so that nothing comes between
-   * them.
+   * Moves the transaction to the node, and runs this request there. The changes and the request are sent back to back,
+   * so that no other request comes between them.
    */
   async #move(
     transaction: LocalTransaction,

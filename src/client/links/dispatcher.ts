@@ -14,24 +14,24 @@ import type { ReadFrom } from '../types.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import type { Link, Place } from './link.ts';
 
-/** Number of refusals after which the next attempt begins at once. After more of them there is a pause. */
+/** Number of refusals that are retried at once. Further retries use backoff. */
 const IMMEDIATE_RETRIES = 2;
 
-/** What is known about work for one node, and about repeating it on another one. */
+/** Describes work for a node: where it may run, and whether it may be retried on another node. */
 export interface Task {
   /** False only if the task certainly changes nothing. Then it may always be repeated. */
   readonly write: boolean;
   /** 'leader' is also set for tasks that only the leader can do. */
   readonly readFrom: ReadFrom | undefined;
-  /** Returns false once the caller has seen a part of the result. If missing, that never happens. */
+  /** Returns false once the caller has seen a part of the result. Omitted if the caller never sees partial results. */
   readonly repeatable?: (() => boolean) | undefined;
 }
 
 export type Attempt<T> = (place: Place) => Promise<T>;
 
 /**
- * Finds a node for a task, and another one after a failure, until the call ends. According to the rules of outcomes
- * (S3), a write is repeated only if it was certainly not executed.
+ * Runs a task on a suitable node, and retries it on another one after a failure, until the call ends. A write is
+ * retried only if it was certainly not executed (S3).
  */
 export class Dispatcher {
   readonly #tracker: LeaderTracker;
@@ -40,7 +40,7 @@ export class Dispatcher {
     this.#tracker = tracker;
   }
 
-  /** Runs a task to its result. Throws QuorateError only. */
+  /** Runs a task, with retries, and returns its result. Throws QuorateError only. */
   async run<T>(task: Task, call: Call, attempt: Attempt<T>): Promise<T> {
     const tracker = this.#tracker;
     const failed: string[] = [];
@@ -49,7 +49,7 @@ export class Dispatcher {
       if (call.ended !== undefined) throw notExecuted(call.ended, task.write);
       const address = task.readFrom === 'leader' ? undefined : this.#choose(task, failed);
       try {
-        // Most tasks need not wait for a connection.
+        // Fast path: the link is usually open already, so there is nothing to await.
         link = address === undefined ? tracker.leading : tracker.ready(address);
         link ??= await (address === undefined ? tracker.leader(call) : tracker.link(address, call));
         return await attempt(link);
@@ -98,7 +98,7 @@ export class Dispatcher {
   }
 }
 
-/** The caller decides how long to wait for the turn to write (`writeQueueMs`). */
+/** Errors of the write queue are not retried, since `writeQueueMs` sets how long a write may wait for its turn. */
 const QUEUE: ReadonlySet<string> = new Set(['WRITE_QUEUE_TIMEOUT', 'WRITE_QUEUE_FULL']);
 
 function mayRepeat(error: QuorateError, write: boolean): boolean {

@@ -17,16 +17,16 @@ import { NotAnswered } from '../errors.ts';
 import type { RowsHandler, Run } from './link.ts';
 
 /**
- * Decides which places on a connection a request may take, and which others it precedes. 'free': its transaction is
- * open and waits for no other one, since it has the turn to write or only reads. 'begun': its transaction is open, and
- * may have to wait for the turn to write. 'writer': it may wait for that turn, and nothing is open. 'reader': it waits
- * for no transaction.
+ * Decides a request's priority, and how much of the connection's request window it may use. 'free': its transaction is
+ * open and cannot be blocked, since it has the turn to write or only reads. 'begun': its transaction is open, and may
+ * have to wait for the turn to write. 'writer': it may wait for that turn, and has no open transaction. 'reader': it
+ * waits for no transaction.
  */
 export type SenderKind = 'free' | 'begun' | 'writer' | 'reader';
 
 /**
- * Senders in the order in which they get places. Open transactions continue before others begin. Writers may not take
- * all places, so that readers always find some.
+ * Kinds of senders, highest priority first: open transactions continue before others begin. Writers may not fill the
+ * whole request window, so that there is always room for readers.
  */
 const KINDS = ['free', 'begun', 'writer', 'reader'] as const;
 
@@ -35,7 +35,7 @@ function mayWait(kind: SenderKind): boolean {
   return kind === 'begun' || kind === 'writer';
 }
 
-/** Sends requests in the order of their calls: a stream, or one request by itself. */
+/** A source of requests that are sent in call order: a stream, or a single request outside of any stream. */
 export interface Sender {
   kind: SenderKind;
 }
@@ -52,10 +52,10 @@ export type FinalResponse = Extract<ExtensionResponse, { request: number }>;
 export interface Pending {
   /** Clock.now() in ms after which nobody waits for the answer. */
   readonly until: number;
-  /** Kind of its sender when it was sent. */
+  /** Kind of the request's sender at the time when the request was sent. */
   readonly senderKind: SenderKind;
   rows(response: RowsResponse): void;
-  /** Called with the final answer, or with the reason why the connection ended before. */
+  /** Called with the final answer, or with an error if the connection ends first. */
   end(result: FinalResponse | Error): void;
 }
 
@@ -65,16 +65,16 @@ const NOTHING = (): void => undefined;
 
 export interface ExchangePort {
   readonly clock: Clock;
-  /** Sends a request that has a place. If it throws, nothing was sent. */
+  /** Sends a request for which the request window has room. If this throws, nothing was sent. */
   begin(exchange: Exchange): void;
   send(request: ExtensionRequest): void;
-  /** The request no longer waits for a place. If it was sent and its answer still comes, that is ignored. */
+  /** Gives up a request: removes it from the queue or, if it was already sent, ignores its answer. */
   abandon(exchange: Exchange): void;
 }
 
 /**
- * One request, from its creation to its final answer or the end of its call. For a run it also decodes the rows, and
- * lets the server send more as the caller takes them.
+ * One request, from its creation to its final answer or the end of its call. For a request that runs SQL, it also
+ * decodes the rows, and lets the server send more as the caller consumes them.
  */
 export class Exchange implements Pending, Waiter, EndListener {
   readonly #answer = withResolvers<FinalResponse>();
@@ -90,15 +90,15 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly #run: Run | undefined;
   readonly #handler: RowsHandler | undefined;
   readonly #readers: ExtensionRowsReader[] = [];
-  /** `explain` of the call before the request waited for a place. */
+  /** The call's previous `explain`, which is restored when the request has finished waiting in the queue. */
   #explainBefore: (() => string) | undefined;
   #grace: Timer | undefined;
-  /** Batches that the caller has received and not taken. */
+  /** Number of row batches that were delivered to the caller but not yet consumed. */
   #untaken = 0;
   #since = 0;
-  /** Whether batches are accepted even if the caller does not take them. */
+  /** Whether back-pressure is off: the server may send more batches even if the caller does not consume them. */
   #isAwaited = false;
-  /** Why the caller does not want the received rows. */
+  /** Error from decoding the rows, such as INTEGER_RANGE. Once it is set, further rows are dropped. */
   refused: QuorateError | undefined;
 
   constructor(
@@ -121,14 +121,14 @@ export class Exchange implements Pending, Waiter, EndListener {
     return this.call.deadline + ANSWER_GRACE_MS;
   }
 
-  /** The request has no place yet. `explain` returns the reason, for the message after a timeout. */
+  /** Called when the request must queue for the request window. `explain` gives the reason for a timeout's message. */
   wait(explain: () => string): void {
     this.#explainBefore = this.call.explain;
     this.call.explain = explain;
     this.call.listeners.add(this);
   }
 
-  /** Sends the request after its wait for a place. */
+  /** Sends a request that has been waiting for room in the request window. */
   send(): void {
     this.call.explain = this.#explainBefore;
     try {
@@ -159,7 +159,7 @@ export class Exchange implements Pending, Waiter, EndListener {
     else this.#grace = port.clock.after(ANSWER_GRACE_MS, giveUp);
   }
 
-  /** Clock.now() in ms since which the server waits for the caller to take rows; undefined = it does not wait. */
+  /** Clock.now() in ms since which the server has been waiting for the caller to consume rows; undefined = no wait. */
   get untakenSince(): number | undefined {
     return this.#untaken > 0 ? this.#since : undefined;
   }
@@ -178,13 +178,13 @@ export class Exchange implements Pending, Waiter, EndListener {
       values = reader.batch(batch);
     } catch (error) {
       if (error instanceof DecodeError || !(error instanceof QuorateError)) throw error;
-      // The caller's own limit was exceeded (INTEGER_RANGE). The remaining rows are not wanted, but the outcome is.
+      // INTEGER_RANGE: drop the remaining rows. A read is cancelled, but a write goes on so that its outcome is known.
       this.refused = error;
       if (run.write) this.#credit();
       else this.#port.send({ type: 'cancel', request: this.request });
       return;
     }
-    // If another statement follows, its rows are wanted too.
+    // Only the very last batch needs no credit: after a statement's last batch, the next statement's rows may follow.
     const last = reader.ended && statementIndex === run.statements.length - 1;
     const taken = last ? NOTHING : (): void => this.#taken();
     if (!last && this.#untaken++ === 0) this.#since = this.#port.clock.now();
@@ -194,8 +194,8 @@ export class Exchange implements Pending, Waiter, EndListener {
   }
 
   /**
-   * The next request on the stream waits for the end of this one. From now on, rows that the caller does not take are
-   * buffered.
+   * Called when the next request on the stream waits for this one to end. From now on, rows that the caller does not
+   * consume are buffered.
    */
   awaited(): void {
     this.#isAwaited = true;
@@ -215,9 +215,9 @@ export class Exchange implements Pending, Waiter, EndListener {
 }
 
 /**
- * The unanswered requests that a server accepts on one connection, and those that wait for a place among them. Some
- * places are reserved: if requests that wait for their turn to write took all of them, the transaction before them
- * could not end.
+ * Limits the requests in flight on one connection to the number that the server accepts, and queues the others. Part of
+ * the window is reserved: if requests that wait for the turn to write filled all of it, the transaction that has the
+ * turn could never finish.
  */
 export class RequestWindow {
   readonly #unanswered = new IdTable<Pending>();
@@ -245,9 +245,7 @@ export class RequestWindow {
     return this.#unanswered.values();
   }
 
-  /**
-   * Whether there is a place for a request of this kind, with `before` requests ahead of it; by default all that wait.
-   */
+  /** Whether a request of this kind may be sent now. `before` counts those ahead of it; by default its whole queue. */
   isFree(kind: SenderKind, before: number = this.#waiting[kind].length): boolean {
     if (before > 0) return false;
     const { size } = this;
@@ -262,13 +260,13 @@ export class RequestWindow {
     if (mayWait(pending.senderKind)) this.#writers++;
   }
 
-  /** Keeps the place of a request whose answers nobody wants. `end` is called with the final one. */
+  /** Drops a request's answers, but counts it as in flight until its final answer, when `end` is called. */
   ignore(request: number, end: () => void = NOTHING): void {
     const senderKind = this.#unanswered.get(request)?.senderKind ?? 'reader';
     this.#unanswered.set(request, { until: 0, senderKind, rows: NOTHING, end });
   }
 
-  /** Frees the place of a request. Returns the object that waits for its answer. */
+  /** Removes a request from the window. Returns the object that waits for its answer. */
   answered(request: number): Pending | undefined {
     const pending = this.#unanswered.take(request);
     if (pending !== undefined && mayWait(pending.senderKind)) this.#writers--;
@@ -293,7 +291,7 @@ export class RequestWindow {
     return waiter;
   }
 
-  /** Fails all requests, since the connection has ended. Those that wait find that out when they are sent. */
+  /** Fails all requests, since the connection has ended. Queued requests fail through their attempt to send. */
   close(reason: Error): void {
     const unanswered = this.all();
     this.#unanswered.clear();

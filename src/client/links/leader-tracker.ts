@@ -14,16 +14,16 @@ import { SearchFailures } from './search-failures.ts';
 
 /** If a server has not answered for this long, the next one is asked, too. */
 const STAGGER_MS = 100;
-/** Duration of one search among all known servers. */
+/** Time limit of one round of the search for a leader among all known servers. */
 const ROUND_MS = 3_000;
 const BACKOFF_MIN_MS = 25;
 const BACKOFF_MAX_MS = 1_000;
-/** After a refusal, a node's earlier claim to lead is ignored for this time. */
+/** After a node has answered NOT_LEADER, its earlier claim to be the leader is ignored for this time. */
 const REFUSAL_MS = 100;
 const REFRESH_MS = 5_000;
-/** When another server leads, the former leader has this long to answer. */
+/** After a change of leader, the former leader has this long to answer a probe, or its connection is closed. */
 const SIGN_OF_LIFE_MS = 2_000;
-/** Most known servers: configured ones, and members learned from the cluster. */
+/** Maximum number of known servers: configured ones, plus members learned from the cluster. */
 const SERVERS_MAX = 64;
 
 /** Knows the servers of a cluster, and finds out which one leads. */
@@ -34,18 +34,18 @@ export class LeaderTracker implements LinkEvents {
   readonly #configured: readonly string[];
   /** Address of the node in this process. */
   readonly local: string | undefined;
-  /** Links whose nodes belong to the cluster of that node. */
+  /** Links to nodes that are known to be in the same cluster as the node in this process. */
   readonly #trusted = new WeakSet<Link>();
-  /** The last state of that node, which may be stopping. */
+  /** Last known id and member list of the node in this process. Kept because that node may be stopping. */
   #own: { readonly id: NodeId; readonly members: readonly LinkMember[] } = { id: 0n, members: [] };
   #learned: readonly string[] = [];
-  /** The server that has said that it leads. Only `#follow` changes it. */
+  /** Address of the server that is believed to be the leader. Only `#follow` changes it. */
   #current: string | undefined;
   /** The open link to the leader. Most requests need nothing else. */
   leading: Link | undefined;
-  /** Another server has named this one as the leader, so it is asked first. */
+  /** Address that another server has named as the leader. A search asks this address first. */
   #hint: string | undefined;
-  /** Servers that have just refused, and until when. Their earlier claims are outdated, or they are not ready yet. */
+  /** Servers that have just answered NOT_LEADER, and the time until which their outdated claims to lead are ignored. */
   readonly #refused = new Map<string, number>();
   readonly #obstacles = new SearchFailures();
   #round: Promise<string | undefined> | undefined;
@@ -71,7 +71,7 @@ export class LeaderTracker implements LinkEvents {
     return distinct([...this.#configured, ...this.#learned]).slice(0, SERVERS_MAX);
   }
 
-  /** The link to a server, if it is open and leads to this cluster. */
+  /** Returns the link to a server, if it is open and the server is known to belong to this cluster. */
   ready(address: string): Link | undefined {
     const link = this.pool.ready(address);
     return link !== undefined && this.#trusts(link) ? link : undefined;
@@ -83,8 +83,8 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Returns the link to a server. Throws NotAnswered if it cannot be opened within the call, or leads to another
-   * cluster.
+   * Returns the link to a server. Throws NotAnswered if the link cannot be opened before the call ends, or if the
+   * server belongs to another cluster.
    */
   async link(address: string, call: Call): Promise<Link> {
     const link = await this.pool.get(address, call);
@@ -99,10 +99,10 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Keeps the client of a node in that node's cluster. The address of another member may belong to another cluster by
-   * now, whose leader would accept the writes of this client. So a node is used only if the own node knows it as a
-   * member, or the other way round. While the own node knows nobody, it is about to join the servers that it was given
-   * (M20). Throws NotAnswered if the node at the other end belongs to another cluster.
+   * Keeps the client of a node in that node's cluster. A member's address may belong to another cluster by now, whose
+   * leader would accept this client's writes. So a remote node is used only if the local node lists it as a member, or
+   * the other way round. A local node that knows no members yet accepts any node, since it is about to join the servers
+   * that it was given (M20). Throws NotAnswered if the remote node belongs to another cluster.
    */
   async #checkCluster(link: Link, call: Call): Promise<void> {
     try {
@@ -124,9 +124,9 @@ export class LeaderTracker implements LinkEvents {
     this.#trusted.add(link);
   }
 
-  /** A server has named the leader that it knows. */
+  /** Called when a server reports which node it takes for the leader. */
   onClaim(link: Link, claim: LeaderClaim): void {
-    // The claim is requested again once the server is known to belong to this cluster.
+    // Ignore a server that may belong to another cluster. It is asked again once its membership has been checked.
     if (!this.#trusts(link)) return;
     this.#refused.delete(link.address);
     if (claim.self) this.#setCurrent(link.address);
@@ -135,7 +135,7 @@ export class LeaderTracker implements LinkEvents {
       if (claim.address === '' || this.#isCurrent(claim.address)) return;
       this.#hint = claim.address;
       this.#changed();
-      // The known leader may be cut off, and not know that there is another one.
+      // Search again: the known leader may be partitioned, and not know that it has been replaced.
       if (this.#current !== undefined) this.onSilent(this.#current);
     }
   }
@@ -155,8 +155,8 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Ends the connection to a leader that froze or was cut off. Otherwise requests there would wait until their
-   * deadlines.
+   * Closes the connection to a former leader if it has frozen or is partitioned. Otherwise requests on that connection
+   * would wait until their deadlines.
    */
   async #leaveIfDead(address: string): Promise<void> {
     const link = this.pool.ready(address);
@@ -172,7 +172,7 @@ export class LeaderTracker implements LinkEvents {
     }
   }
 
-  /** The node at this address does not lead, and perhaps has named another one, which is tried next. */
+  /** Called when the node at `address` answers NOT_LEADER. If it has named a `leader`, that one is tried next. */
   onRefused(address: string, leader: string | undefined): void {
     this.#refused.set(address, this.#deadlines.clock.now() + REFUSAL_MS);
     if (this.#current !== address && this.#current !== undefined) return;
@@ -187,7 +187,7 @@ export class LeaderTracker implements LinkEvents {
     if (this.#hint === address) this.#hint = undefined;
   }
 
-  /** The node at this address does not answer requests, so another one may lead by now. */
+  /** Called when a node stops answering. If it is the known leader, searches for another that may have replaced it. */
   onSilent(address: string): void {
     if (this.#current !== address) return;
     this.#suspectRound ??= this.#searchRound(address).finally(() => {
@@ -294,20 +294,20 @@ export class LeaderTracker implements LinkEvents {
     try {
       const link = await this.link(address, call);
       const claim = await link.leaderClaim(call);
-      // With plain dqlite the server must be asked each time. Our extension reports changes.
+      // A plain dqlite answer is always fresh. The extension's claim is cached, so a recent NOT_LEADER overrides it.
       const stale =
         link.protocol === 'extension' &&
         this.#deadlines.clock.now() < (this.#refused.get(address) ?? 0);
       if (!claim.self || stale) this.#obstacles.claimed(address, claim);
       return claim.self && stale ? undefined : claim;
     } catch (error) {
-      // Unreachable servers are the reason for searching. The next search asks them again.
+      // Unreachable servers are expected during a search. The next search asks them again.
       this.#obstacles.failed(address, error);
       return undefined;
     }
   }
 
-  /** Learns the members from the leader, so that the cluster may move away from the configured servers. */
+  /** Learns the members from the leader, so that the client keeps working after the configured servers are gone. */
   async #refresh(address: string): Promise<void> {
     const call = new Call(this.#deadlines, REFRESH_MS);
     try {

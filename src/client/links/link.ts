@@ -30,7 +30,7 @@ export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | '
   /** Called for each attempt. If missing, the rows are dropped. */
   readonly rows?: (() => RowsHandler) | undefined;
   /**
-   * Returns false once rows of an attempt have reached the caller. If missing, they reach the caller only at the end of
+   * Returns false once rows of an attempt have reached the caller. Omitted if rows reach the caller only at the end of
    * the request.
    */
   readonly repeatable?: (() => boolean) | undefined;
@@ -62,7 +62,7 @@ export interface LeaderClaim {
   readonly self: boolean;
 }
 
-/** A member according to another node. */
+/** A cluster member, as a node reports it. */
 export type LinkMember = Pick<Member, 'id' | 'address'>;
 
 export interface StreamOptions {
@@ -71,18 +71,18 @@ export interface StreamOptions {
   readonly idleMs: number;
 }
 
-/** Statements that share one connection at the server. It ends with its place. */
+/** A sequence of statements that share one SQLite connection at the server. The stream ends when `place` closes. */
 export interface LinkStream {
   readonly place: Place;
   readonly closed: boolean;
   run(run: Run, call: Call): Promise<RunEnd>;
-  /** Rolls back what is open, without waiting. */
+  /** Closes the stream and rolls back its open transaction, without waiting for the server. */
   close(): void;
 }
 
 /**
- * Where statements run: a node, or one connection there that the program holds. Methods throw QuorateError for errors
- * of the server, and NotAnswered without an answer.
+ * Where statements run: a node, or one connection to a node that the program holds. Methods throw QuorateError for
+ * errors from the server, and NotAnswered if no answer arrives.
  */
 export interface Place {
   readonly address: string;
@@ -105,7 +105,7 @@ export interface Link extends Place {
 
 export interface LinkEvents {
   onClaim(link: Link, claim: LeaderClaim): void;
-  /** Requests are pending and nothing arrives. */
+  /** Called when requests are pending and nothing has arrived from the node for a while. */
   onSilent(address: string): void;
   onLost(address: string): void;
 }

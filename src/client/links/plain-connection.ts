@@ -13,17 +13,17 @@ import { plainFailure } from './plain-failure.ts';
 
 /** Version 1 of dqlite's protocol (client-protocol.md §1). */
 export const HANDSHAKE = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
-/** Word that ends a batch of rows if more follow. */
+/** Each byte of the marker that ends a batch of rows if more batches follow. */
 const ROWS_MORE = 0xee;
 
 interface Waiting {
   readonly afterQuery: boolean;
   rows(body: Uint8Array): void;
-  /** Called with the final answer, or with the reason why the connection ended before. */
+  /** Called with the final answer, or with an error if the connection ends first. */
   end(result: ClientResponse | Error): void;
 }
 
-/** A connection with plain dqlite: a request, its answer, the next request (client-protocol.md). */
+/** A connection that speaks plain dqlite, which allows one request at a time (client-protocol.md). */
 export class PlainConnection {
   readonly #connection: Connection;
   readonly #onClose: (reason: Error) => void;
@@ -108,7 +108,7 @@ export class PlainConnection {
     });
   }
 
-  /** Does the same as `exchange` for answers of one type. Throws a Failure as `plainFailure` returns it. */
+  /** Like `exchange`, but expects an answer of `type`. A Failure answer is converted by `plainFailure` and thrown. */
   async expect<T extends ClientResponse['type']>(
     type: T,
     request: ClientRequest,
@@ -135,7 +135,7 @@ export function isType<R extends { readonly type: string }, T extends R['type']>
   return response.type === type;
 }
 
-/** Dials within a call. A connection that comes too late is closed. Throws NotAnswered. */
+/** Dials until the call ends. A connection that is established after that is closed. Throws NotAnswered. */
 export async function dialWithin(
   dial: () => Promise<Connection>,
   address: string,

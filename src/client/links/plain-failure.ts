@@ -5,12 +5,12 @@ import {
   type QuorateErrorOptions,
 } from '../../common/base/index.ts';
 
-/** Beginning of the text of a failure that a Quorate node reports for a reason unknown to C. */
+/** For error codes that C dqlite does not have, a Quorate node puts the code at the start of the failure's text. */
 const OWN_CODE = /^(SCHEMA_[A-Z_]+|DDL_REFUSED|RESERVED_TABLE): /;
 
 const NOT_LEADER: ReadonlySet<number> = new Set([10250, 8202]);
 const LEADERSHIP_LOST: ReadonlySet<number> = new Set([10506, 8458]);
-/** SQLite's text for a finished statement. So the later work of C has failed, which is the replication. */
+/** SQLite's text for a finished statement. In a C node's failure it means that only the replication has failed. */
 const RAN_TO_ITS_END = 'no more rows available';
 const ERROR = 1;
 const BUSY = 5;

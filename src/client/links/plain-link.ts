@@ -38,14 +38,14 @@ const IDLE_MAX = 8;
  * request would get lost.
  */
 const IDLE_MS = 20_000;
-/** A node that has not answered a request for this long may be dead, or its statement is long. */
+/** A node that has not answered a request for this long may be dead, or just running a long statement. */
 const SILENT_MS = 1_000;
 const UNKNOWN_FORMAT = 2n;
 
 /** A node that speaks plain dqlite. */
 interface PlainNode {
   readonly address: string;
-  /** Whether the node does not even refuse unknown requests. */
+  /** Whether the node is C dqlite 1.11 or older, which does not answer unknown requests at all. */
   readonly old: boolean;
   dial(): Promise<Connection>;
 }
@@ -56,9 +56,9 @@ interface OpenDatabase {
   readonly database: string;
   readonly old: boolean;
   inTransaction: boolean;
-  /** Whether something may be left on the connection, so that nobody else may have it. */
+  /** Whether a statement may have left state, such as a pragma, on the connection. If so, it is not reused. */
   hasState: boolean;
-  /** Clock.now() in ms when it was last given back. */
+  /** Clock.now() in ms when the connection was last returned to the idle list. */
   idleSince: number;
 }
 
@@ -71,14 +71,14 @@ export class PlainLink implements Link {
   readonly #clock: Clock;
   readonly #admin: PlainConnection;
   /**
-   * Write transactions of this client, by database. A C node refuses to begin one while another one is open. Without this
-   * order all would ask repeatedly, each on its own connection.
+   * Queues of this client's write transactions, by database. A C node refuses to begin a write transaction while
+   * another is open, so without a queue they would all keep retrying, each on its own connection.
    */
   readonly #turns = new Map<string, Order>();
   readonly #idle: OpenDatabase[] = [];
   readonly #sessions = new Set<PlainConnection>();
   #adminQueue: Promise<unknown> = Promise.resolve();
-  /** 0 until it is known. */
+  /** The node's id; 0 until the node has reported itself as the leader. */
   nodeId: NodeId = 0n;
   closed = false;
 
@@ -90,7 +90,7 @@ export class PlainLink implements Link {
     this.#admin = new PlainConnection(admin, () => this.destroy());
   }
 
-  /** Returns the end of a run. No answer has an index. */
+  /** Builds the result of a request. Its log index is 0, since plain dqlite's answers have none. */
   ended(results: RunEnd['results'], inTransaction: boolean): RunEnd {
     const executedBy = { id: this.nodeId, address: this.address };
     return { index: logIndex(0), executedBy, inTransaction, results };
@@ -113,7 +113,7 @@ export class PlainLink implements Link {
     return turns.take(call);
   }
 
-  /** Returns a connection with the open database, an idle one if there is one. */
+  /** Returns a connection on which the database is open, reusing an idle one if possible. */
   async acquire(database: string, call: Call): Promise<OpenDatabase> {
     const { address, old, dial } = this.#node;
     for (;;) {
@@ -172,7 +172,7 @@ export class PlainLink implements Link {
     }
   }
 
-  /** Reports as long as a request is unanswered, since another server may lead by now while this one is frozen. */
+  /** Awaits `answer`, and calls `onSilent` regularly meanwhile, since the node may be frozen and no longer lead. */
   async watched<T>(answer: Promise<T>): Promise<T> {
     const tell = (): void => {
       this.#events.onSilent(this.address);
@@ -216,7 +216,7 @@ export class PlainLink implements Link {
     return { address, self };
   }
 
-  /** Whether the node answers a request that every node except C-1.11 refuses (client-protocol.md §8.13). */
+  /** Detects C dqlite 1.11, the only version that accepts this invalid request (client-protocol.md §8.13). */
   async refusesNothing(call: Call): Promise<boolean> {
     const request = { type: 'cluster', format: UNKNOWN_FORMAT } as const;
     return (await this.#ask((admin) => admin.exchange(request, call))).type === 'servers';
@@ -235,13 +235,13 @@ function mayLeaveState({ kind, statements }: Run): boolean {
 class PlainStream implements LinkStream {
   readonly place: PlainLink;
   readonly #options: StreamOptions;
-  /** Set with the first statement. */
+  /** The stream's connection, which is acquired when the first statement runs. */
   #opening: Promise<OpenDatabase> | undefined;
-  /** Set while this transaction has the turn among those of this client. */
+  /** Ends this transaction's turn in the client's queue of write transactions. Set once it has got the turn. */
   #endTurn: (() => void) | undefined;
   #session: OpenDatabase | undefined;
   #closed = false;
-  /** Statements that have not ended, even if their callers have given them up. */
+  /** Number of statements that are still running, even if their callers have stopped waiting. */
   #running = 0;
   readonly #statements = new Order();
 
@@ -257,7 +257,7 @@ class PlainStream implements LinkStream {
   /** Statements of one stream run one after another. */
   async run(run: Run, call: Call): Promise<RunEnd> {
     const ended = await this.#statements.take(call);
-    // A read that was given up is read to its end, which is the only way to keep the transaction.
+    // An abandoned read still runs to its end, since cancelling it would close the connection and its transaction.
     const patient = isRead(run) ? call.outliving(READ_ON_MS) : undefined;
     this.#running++;
     const end = this.#run(run, patient ?? call).finally(() => {
@@ -271,7 +271,7 @@ class PlainStream implements LinkStream {
 
   async #run(run: Run, call: Call): Promise<RunEnd> {
     const { database } = this.#options;
-    // On a held connection, a statement that begins a transaction in another way fails at once.
+    // Only a stream that starts with this statement queues. Other write transactions fail at once if the node is busy.
     if (this.#opening === undefined && run.statements[0].sql === 'begin immediate') {
       this.#endTurn = await this.place.takeTurn(database, call);
     }
@@ -291,8 +291,8 @@ class PlainStream implements LinkStream {
   }
 
   /**
-   * A failure may have ended the transaction, as INSERT OR ROLLBACK does, and no answer says so. Then the next
-   * statement would run alone.
+   * Runs a request and, if it fails, checks whether the transaction is still open. A failure can end the transaction
+   * silently, as INSERT OR ROLLBACK does, and the next statement would then run in autocommit mode.
    */
   async #runInside(session: OpenDatabase, run: Run, call: Call): Promise<RunEnd['results']> {
     try {
@@ -315,12 +315,12 @@ class PlainStream implements LinkStream {
   }
 }
 
-/** How much longer than its caller wanted a read may take whose rows are dropped. */
+/** How long an abandoned read may keep running beyond its caller's deadline. Its rows are dropped. */
 const READ_ON_MS = 10_000;
 
 /**
- * Whether a connection has an open transaction: only then it refuses to begin one. If that is unknown, the connection
- * is closed.
+ * Finds out whether a connection has an open transaction by sending BEGIN, which is refused only in that case. If the
+ * test gives no clear result, the connection is closed.
  */
 async function isInTransaction(connection: PlainConnection, call: Call): Promise<boolean> {
   try {
@@ -338,7 +338,7 @@ async function isInTransaction(connection: PlainConnection, call: Call): Promise
 class Order {
   /** Resolves at the end of the newest task. */
   #last: Promise<void> = Promise.resolve();
-  /** Ends the present task. */
+  /** Ends the running task, so that the next one can start. */
   end: () => void = () => undefined;
 
   /** Waits within the call until all earlier tasks have ended. Returns a function that ends this one. */

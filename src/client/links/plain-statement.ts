@@ -14,14 +14,14 @@ import type { PlainConnection } from './plain-connection.ts';
 import { refuseWrites } from './statement-effects.ts';
 
 const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'REPLACE', 'WITH']);
-/** SQLite's text for success, with which C reports that a statement returns no rows. */
+/** SQLite's text for success. A C node fails with this text if a queried statement has no result columns. */
 const NO_COLUMNS = 'not an error';
 const RETURNING = /\breturning\b/i;
 
 /** Where the statements of one run are executed, and who receives their rows. */
 interface PlainRun {
   readonly connection: PlainConnection;
-  /** C-1.11 and older: writes must not be sent as Query (client-protocol.md §13). */
+  /** Whether the node is C dqlite 1.11 or older, to which writes must not be sent as Query (client-protocol.md §13). */
   readonly old: boolean;
   readonly inTransaction: boolean;
   readonly run: Run;
@@ -66,7 +66,7 @@ async function runStatement(
     const batch: Value[][] = [];
     for (let row = reader.next(); row !== undefined; row = reader.next()) {
       reader.types.forEach((type, i) => {
-        // C has no other way to send NULL in a column of times (client-protocol.md §7.2).
+        // In a date or time column, C nodes send NULL as an empty text (client-protocol.md §7.2).
         if (type === WIRE_VALUE.iso8601 && row?.[i] === '') row[i] = null;
       });
       batch.push(row);
@@ -77,7 +77,7 @@ async function runStatement(
   try {
     await connection.expect('rows', request, call, committing, undefined, take);
   } catch (error) {
-    // Only SQLite knows whether a pragma has columns, and C refuses to query a statement without columns.
+    // C nodes refuse a Query without columns, and only SQLite knows whether a pragma has any. So retry it as Exec.
     const isWithoutColumns = error instanceof QuorateError && error.message === NO_COLUMNS;
     if (keyword !== 'PRAGMA' || !isWithoutColumns) throw error;
     return execute();
@@ -107,7 +107,7 @@ export async function runPlain(
   }
   if (run.kind === 'statement') return [await runStatement(plain, first)];
   if (run.kind !== 'script') return runBatch({ ...plain, inTransaction: true });
-  // Statements before the failing one stay in effect, and their number is unknown.
+  // If a script fails, an unknown number of its statements stay in effect.
   const extra = { outcome: 'unknown', retryable: false } as const;
   await connection.expect('result', execSql(first.sql), call, true, extra);
   return [];
@@ -115,7 +115,7 @@ export async function runPlain(
 
 async function runBatch(plain: PlainRun): Promise<StatementResult[]> {
   const { mode = 'write', statements } = plain.run;
-  // The server does not know that such a batch only reads. The caller repeats it after a lost connection.
+  // Refuse writes here: the server does not know that the batch is read-only, and a lost connection makes it retry.
   if (mode === 'read') {
     for (const statement of statements)
       refuseWrites({ kind: 'statement', statements: [statement] });

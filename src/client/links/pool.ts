@@ -11,13 +11,13 @@ import { ExtensionLink, NotSupported } from './extension-link.ts';
 import type { Link, LinkEvents } from './link.ts';
 import { PlainLink } from './plain-link.ts';
 
-/** C-1.11 never answers unknown requests (client-protocol.md §8.3). */
+/** How long to wait for the answer to Hello. C dqlite 1.11 never answers unknown requests (client-protocol.md §8.3). */
 const HELLO_MS = 1_000;
 const DIAL_MS = 5_000;
 
 /** The node in this process, which is reached without the network. */
 export interface LocalServer {
-  /** Address of the node according to itself. */
+  /** The address that the node advertises. */
   readonly address: string;
   dial(): Promise<Connection>;
 }
@@ -99,9 +99,9 @@ export class LinkPool {
   }
 
   /**
-   * Hello was not answered, either by C-1.11 or by a busy node. Plain dqlite must not be used with the latter, because
-   * it cannot declare what the code knows of the schema (M16). A node that refuses a request which C-1.11 answers is
-   * not C-1.11, and will answer Hello.
+   * Handles a node that has not answered Hello: either C dqlite 1.11, or a busy Quorate node. The latter must not get
+   * plain dqlite, which cannot declare the schema that the code knows (M16). To tell them apart, sends a request that
+   * only 1.11 accepts. A node that refuses this request will answer Hello.
    */
   async #unanswered(address: string, hello: ExtensionLink): Promise<Link> {
     const call = new Call(this.#options.deadlines, DIAL_MS);

@@ -12,17 +12,17 @@ const SYSTEM: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'no connection in time',
 };
 
-/** Why each server could not help in the search for a leader, for the message of the waiting call. */
+/** Records for each server why the search for a leader failed there. Used in the error message of a waiting call. */
 export class SearchFailures {
-  /** `refusal`: why further attempts are useless. */
+  /** By address. `refusal` is the TLS error, if there is one, that makes further attempts useless. */
   readonly #failures = new Map<string, { reason: string; refusal?: QuorateError | undefined }>();
 
-  /** The server could not be asked. */
+  /** Records that a server could not be reached or did not answer. */
   failed(address: string, error: unknown): void {
     this.#failures.set(address, { reason: describeFailure(error), refusal: tlsRefusal(error) });
   }
 
-  /** The server was asked and does not lead. */
+  /** Records that a server has answered, but is not the leader or not ready to lead. */
   claimed(address: string, claim: LeaderClaim): void {
     const known = claim.address === '' ? 'knows no leader' : `takes ${claim.address} for it`;
     this.#failures.set(address, { reason: claim.self ? 'is not ready to lead yet' : known });
@@ -42,7 +42,7 @@ export class SearchFailures {
     if (refusals.length > 0 && !refusals.includes(undefined)) throw refusals[0];
   }
 
-  /** A leader was found, so earlier obstacles no longer matter. */
+  /** Forgets all failures. Called when a leader is found. */
   clear(): void {
     this.#failures.clear();
   }

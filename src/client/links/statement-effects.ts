@@ -10,7 +10,7 @@ import {
 } from '../../common/sql/index.ts';
 import type { DatabaseRequest, Run } from './link.ts';
 
-/* Effects of a text, as far as they are known without a server. In doubt it counts as a write that leaves state. */
+/* Predicts the effects of SQL without a server. In case of doubt, it counts as a write that leaves connection state. */
 
 type Texts = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
 
@@ -20,21 +20,21 @@ export function mayWrite({ kind, mode, statements }: Texts): boolean {
   return kind !== 'dry-run' && mode !== 'read';
 }
 
-/** Throws SQLITE_READONLY unless a run surely changes nothing, if the server itself would allow writes. */
+/** Throws SQLITE_READONLY unless a request surely changes nothing. For servers that do not enforce read-only mode. */
 export function refuseWrites({ kind, statements: [{ sql }] }: Texts): void {
   const reads = surelyReadOnly(sql) || TRANSACTION_CONTROL.has(firstKeyword(sql));
   if (kind === 'statement' && reads) return;
   throw new QuorateError('SQLITE_READONLY', 'a read-only transaction cannot write');
 }
 
-/** Whether a request that was given up has changed nothing, whatever became of it. */
+/** Whether a request is a single statement that only reads, so that abandoning it cannot leave changes behind. */
 export function isRead({ kind, statements: [{ sql }] }: Texts): boolean {
   return kind === 'statement' && surelyReadOnly(sql);
 }
 
 export type TransactionEnd = 'commit' | 'rollback';
 
-/** Undefined = the transaction stays open. A text with both ends counts as commit, since a part takes effect. */
+/** How a request ends its transaction; undefined = it does not. With both, commit wins: a part takes effect. */
 export function transactionEnd({ kind, statements }: Texts): TransactionEnd | undefined {
   // The only request about the schema within a transaction is the one that completes a migration.
   if (kind === 'schema') return 'commit';
@@ -63,13 +63,13 @@ function endOf(sql: string): TransactionEnd | undefined {
   const keyword = firstKeyword(sql);
   if (keyword === 'COMMIT' || keyword === 'END') return 'commit';
   if (keyword !== 'ROLLBACK') return undefined;
-  // ROLLBACK [TRANSACTION] TO: the transaction goes on.
+  // ROLLBACK [TRANSACTION] TO only returns to a savepoint, and leaves the transaction open.
   return wordsOf(sql).find((word) => !ROLLBACK.has(word)) === 'to' ? undefined : 'rollback';
 }
 
 const DEFERRED = /^begin(?:\s+deferred)?(?:\s+transaction)?[\s;]*$/i;
 
-/** A transaction in which this has run may have the turn to write. */
+/** Whether running this request may give its transaction the turn to write (the database's write lock). */
 export function mayTakeTurn({ write, statements }: Pick<Run, 'write' | 'statements'>): boolean {
   if (!write) return false;
   return statements.some(({ sql }) => {
@@ -79,7 +79,7 @@ export function mayTakeTurn({ write, statements }: Pick<Run, 'write' | 'statemen
   });
 }
 
-/** Settings that change what statements mean, with the value that C nodes give them. */
+/** Pragmas that change how statements behave, with their default values on C nodes. */
 const SETTINGS: ReadonlyMap<string, boolean> = new Map([
   ['foreign_keys', true],
   ['recursive_triggers', false],
@@ -91,17 +91,17 @@ const SETTINGS: ReadonlyMap<string, boolean> = new Map([
   ['reverse_unordered_selects', false],
 ]);
 const ON: ReadonlySet<string> = new Set(['1', 'on', 'true', 'yes']);
-/** Most texts have none of these, and need no closer look. */
+/** A quick filter: SQL without any of these words cannot concern connection state, and need not be tokenised. */
 const SUSPECT = /pragma|attach|detach|temp|last_insert_rowid|changes/i;
 const COUNTERS: ReadonlySet<string> = new Set(['last_insert_rowid', 'changes', 'total_changes']);
 
-/** Words, names and signs in lower case, without blanks. */
+/** Returns the tokens of the SQL in lower case, without whitespace and comments. */
 function wordsOf(sql: string): string[] {
   const words = [...tokens(sql)].filter((token) => !isBlank(token));
   return words.map(({ start, end }) => sql.slice(start, end).toLowerCase());
 }
 
-/** Whether the next statement on the connection could find something there. */
+/** Whether a statement may leave state on its connection: a pragma, an attached database or a temporary object. */
 export function leavesState(sql: string): boolean {
   const keyword = firstKeyword(sql);
   if (keyword === 'PRAGMA' || keyword === 'ATTACH' || keyword === 'DETACH') return true;
@@ -109,8 +109,8 @@ export function leavesState(sql: string): boolean {
 }
 
 /**
- * Throws SESSION_STATE for a single statement that changes or asks for state of its connection, which ends with the
- * call. Throws TRANSACTION_OPEN if it begins a transaction, which would include writes of others.
+ * Checks a statement for a shared connection. Throws SESSION_STATE if it changes or reads connection state, which ends
+ * with the call. Throws TRANSACTION_OPEN if it begins a transaction, which would include other callers' writes.
  */
 export function checkLone(sql: string): void {
   if (begins(sql)) {

@@ -7,7 +7,7 @@ import {
 } from '../../common/wire/index.ts';
 import type { ExecutedBy, Integers, PlainRow, ResultSet, Row, RowForm } from '../types.ts';
 
-/** Conversions of integers in results, for each choice of the caller. */
+/** Functions that convert the integers in results, one for each value of the option `integers`. */
 export const INTEGER_READERS: Readonly<Record<Integers, IntegerReader>> = {
   auto: readIntegerAuto,
   bigint: readIntegerBigint,
@@ -79,11 +79,11 @@ const SHAPES_MAX = 512;
 const shapes = new Map<string, RowFactory>();
 
 /**
- * Returns a function that creates rows. Equal columns get the same function: creating it takes most of the time, and V8
- * reads rows faster if all have the same shape.
+ * Returns a function that creates rows. The function is cached for each list of columns: creating it is the main cost,
+ * and V8 reads rows faster if they all have the same shape.
  */
 export function rowFactory(columns: readonly string[], form: RowForm): RowFactory {
-  // Names in SQLite contain no NUL.
+  // NUL is a safe separator, since names in SQLite cannot contain it.
   const key = `${form}${columns.length}\0${columns.join('\0')}`;
   let factory = shapes.get(key);
   if (factory === undefined) {
@@ -115,7 +115,7 @@ function newRowFactory(columns: readonly string[]): RowFactory {
   return isSimple ? simpleFactory(columns) : generalFactory(columns);
 }
 
-/** Returns a different name for each column in plain rows. */
+/** Returns a unique property name for each column of a plain row. Duplicates get a suffix, as in `name:1`. */
 export function plainNames(columns: readonly string[]): string[] {
   const taken = new Set(columns);
   return columns.map((name, position) => {
@@ -141,7 +141,7 @@ function newPlainFactory(columns: readonly string[]): RowFactory {
   };
 }
 
-/** An assignment would call the setter of a column named __proto__. */
+/** Defines an own property. A plain assignment would call the inherited setter if the column is named __proto__. */
 function setOwn(row: object, name: string, value: Value): void {
   Object.defineProperty(row, name, { value, enumerable: true, configurable: true, writable: true });
 }
@@ -174,7 +174,7 @@ function newPrototype<T extends object>(
 ): object {
   const prototype: object = {};
   prototypes.add(prototype);
-  // The prototype must not have a property with the name of a column, since the rows' own could not be assigned then.
+  // A read-only `length` on the prototype would prevent assigning a column named "length" to the rows.
   if (!columns.includes('length')) {
     Object.defineProperty(prototype, 'length', { value: columns.length });
   }
@@ -193,7 +193,7 @@ function newPrototype<T extends object>(
   return prototype;
 }
 
-/** The caller declares the columns' types, which are known only at run time. */
+/** Casts rows to the caller's row type. The cast is unchecked, since column types are known only at run time. */
 export function rowsAs<R extends object>(rows: readonly Row[]): R[] {
   return rows as unknown as R[];
 }

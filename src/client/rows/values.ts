@@ -6,7 +6,7 @@ import type { StatementText } from '../links/link.ts';
 import type { Args, BatchStatement } from '../types.ts';
 import { isRow } from './results.ts';
 
-/** SQLITE_RANGE, which servers also send with PARAMETERS. */
+/** SQLITE_RANGE, the raw code of the error PARAMETERS. Servers use the same one. */
 const RANGE = 25;
 const NO_PARAMETERS: ExtensionParameters = { kind: 'positional', values: [] };
 
@@ -69,7 +69,7 @@ function describeType(value: unknown): string {
 export function toParameters(args: Args | undefined): ExtensionParameters {
   if (args === undefined) return NO_PARAMETERS;
   if (Array.isArray(args)) {
-    // `map` would leave out missing entries in the middle. This array also has the right size from the start.
+    // A loop, because `map` would skip the holes of a sparse array. The result is also allocated at its final size.
     const values = new Array<Value>(args.length);
     for (let i = 0; i < args.length; i++) values[i] = toValue(args[i], i);
     return { kind: 'positional', values };
@@ -87,8 +87,8 @@ export function toParameters(args: Args | undefined): ExtensionParameters {
 }
 
 /**
- * This includes objects without prototype, objects of another realm (`node:vm`, and test runners that use it), and rows
- * of a result.
+ * Also accepts objects without a prototype, objects of another realm (`node:vm`, and test runners that use it), and
+ * rows of a result.
  */
 function isPlainObject(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
@@ -98,10 +98,10 @@ function isPlainObject(value: unknown): boolean {
 
 /**
  * Converts any form of statement for the protocol. Throws the errors of `toValue`, and PARAMETERS for a placeholder
- * without a value. The client must check that, because SQLite, dqlite's protocol and older servers use NULL for it.
+ * without a value. The client must check that, because SQLite, dqlite's protocol and older servers would bind NULL.
  */
 export function toStatement(statement: BatchStatement, args?: Args): StatementText {
-  // This check comes first, since compiling an expression on a full stack ends the process.
+  // Check for stack space first, since compiling a regular expression on a full stack crashes the process.
   requireStack();
   let text: unknown = statement;
   let values = args;
@@ -149,7 +149,7 @@ export function toScript(sql: string): StatementText {
   return withoutParameters(sql);
 }
 
-/** Converts a text that is not SQL, or that certainly has no placeholder. */
+/** Wraps a text without checking it. Only for texts that are not SQL, or that certainly have no placeholder. */
 export function withoutParameters(sql: string): StatementText {
   return { sql, parameters: NO_PARAMETERS };
 }
@@ -174,9 +174,7 @@ function refuseMissing(
   }
 }
 
-/**
- * A name without prefix belongs to one placeholder only, the first: with `:a` and `@a`, the other needs its full name.
- */
+/** Whether a placeholder has a value. The key `a` binds only the first of `:a` and `@a`; the other needs its prefix. */
 function takeName(given: Set<string>, name: string): boolean {
   const byBareName = given.delete(name.slice(1));
   return byBareName || given.has(name);

@@ -35,7 +35,7 @@ export type SchemaEvent =
     }
   /** Another program has applied the migration meanwhile. */
   | { readonly kind: 'superseded'; readonly namespace: string; readonly name: string }
-  /** Older code, a hold or the order of migrations blocks it; it is tried again. */
+  /** A migration is blocked by older code, a hold or the order of migrations. It will be retried. */
   | {
       readonly kind: 'blocked';
       readonly namespace: string;
@@ -48,9 +48,9 @@ export type SchemaEvent =
       readonly name: string;
       readonly error: QuorateError;
     }
-  /** This program does not fit the database, and waiting does not help. */
+  /** This program's migrations do not match the database, and waiting does not help. */
   | { readonly kind: 'refused'; readonly error: QuorateError }
-  /** The program served, but a migration that breaks its code has been applied since. */
+  /** The program was using the database, but a migration that breaks its code has now been applied. */
   | { readonly kind: 'fenced'; readonly error: QuorateError }
   /** Older code has blocked a migration for longer than `policy.lagging` allows. */
   | {
@@ -70,9 +70,9 @@ export type SchemaEvent =
       readonly release: string;
       readonly silentMs: number;
     }
-  /** `policy.lagging` or `policy.absent` has excluded the participant. */
+  /** `policy.lagging` or `policy.absent` has excluded a participant, so migrations no longer wait for it. */
   | { readonly kind: 'excluded'; readonly namespace: string; readonly participant: string }
-  /** A task was done here. With an error it has failed, and is tried again. */
+  /** This program has run a migration task. If `error` is set, the task has failed and will be retried. */
   | {
       readonly kind: 'task';
       readonly namespace: string;
@@ -80,8 +80,8 @@ export type SchemaEvent =
       readonly error?: QuorateError;
     }
   /**
-   * A hook has run. With an error it has failed, which undoes nothing, and is run again. 'listener' means that a
-   * listener of these events, or of `database.on`, has thrown.
+   * A hook has run. If `error` is set, the hook has failed and will run again; nothing is undone. 'listener' means that
+   * a listener of these events, or of `database.on`, has thrown.
    */
   | {
       readonly kind: 'hook';

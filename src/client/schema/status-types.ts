@@ -9,7 +9,7 @@ export type {
   Wait,
 } from '../../common/migration-rules/public.ts';
 
-/** A pending migration, as far as any registered program knows it. */
+/** A pending migration, with what the registered programs know about it. */
 export interface PendingStatus {
   readonly name: string;
   readonly kind: string;
@@ -22,7 +22,7 @@ export interface PendingStatus {
   readonly error: string;
   /** For a backfill: rows done in this pass. */
   readonly done: number;
-  /** True if no running copy knows the migration, because its release was ended while it was being applied. */
+  /** True if no running program knows the migration, because its release was stopped while applying it. */
   readonly leftBehind?: boolean | undefined;
   /** Result of a trial on a copy of the data, made while older code blocks the migration; absent = not tried. */
   readonly trial?: Trial | undefined;
@@ -46,13 +46,13 @@ export interface NamespaceStatus {
   readonly phase: string;
   readonly participants: readonly ParticipantStatus[];
   readonly pending: readonly PendingStatus[];
-  /** The newest first. */
+  /** Applied migrations, the newest first. */
   readonly applied: readonly AppliedStatus[];
-  /** hold, finalize-policy, finalized, override-fence. */
+  /** Operator settings, by name: hold, finalize-policy, finalized, override-fence. */
   readonly controls: Readonly<Record<string, string>>;
 }
 
-/** Subject of a check. */
+/** The area that a check of `Schema.verify` covers. */
 export type FindingKind =
   | 'history'
   | 'migrations'

@@ -12,11 +12,11 @@ export interface SchemaOptions {
   /** Migrations that the program's code knows. Several namespaces are independent of each other. */
   readonly migrations: DeclaredMigrations | readonly DeclaredMigrations[];
   /**
-   * 'coordinate', the default: applies what may be applied; 'wait': leaves that to others; 'require': `ready` fails
-   * unless everything is applied.
+   * Who applies migrations. 'coordinate' (default): this program, as soon as they are allowed. 'wait': other programs.
+   * 'require': other programs, and `ready` fails unless everything is applied.
    */
   readonly mode?: 'coordinate' | 'wait' | 'require' | undefined;
-  /** Name of the release, for people. */
+  /** Name of the program's release, as it is shown in messages and reports. */
   readonly release?: string | undefined;
   readonly onEvent?: ((event: SchemaEvent) => void) | undefined;
   readonly hooks?: SchemaHooks | undefined;
@@ -38,30 +38,30 @@ export interface SchemaHooks {
 
 export type SchemaHook = (context: { readonly signal: AbortSignal }) => Promise<void> | void;
 
-/** Decisions that a program makes in an operator's place. */
+/** Decisions that the program makes automatically, instead of waiting for an operator. */
 export interface SchemaPolicy {
   /**
-   * For older code that has blocked a migration for `waitMs`. 'alert' reports it (event `lagging`). 'exclude' also
-   * excludes it, so that it is fenced when the migration is applied. 'fail-start' also makes `ready` fail with
-   * MIGRATION_BLOCKED if this program waits for that migration.
+   * What to do when older code has blocked a migration for `waitMs`. 'alert' reports it (event `lagging`). 'exclude'
+   * also stops waiting for that code, which is locked out (fenced) when the migration is applied. 'fail-start' also
+   * makes `ready` fail with MIGRATION_BLOCKED if this program waits for that migration.
    */
   readonly lagging?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
     | undefined;
   /**
-   * For older code on a member from which the leader has heard nothing for `waitMs`. The leader reports silence from 15
-   * 000 on, and a new leader counts again. Clients that are silent for a minute no longer count in any case.
+   * Like `lagging`, for older code on a member that has been silent for `waitMs`. The leader reports silence only from
+   * 15 000 ms on, and a new leader restarts the count. Clients that are silent for a minute never block a migration.
    */
   readonly absent?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
     | undefined;
-  /** Whether migrations that break older code wait for `finalize`. Applied if no operator has decided. */
+  /** Whether migrations that break older code wait for `finalize`. An operator's decision takes precedence. */
   readonly finalize?: 'auto' | 'manual' | undefined;
-  /** Rights of sessions that declare nothing. Applied if no operator has decided. */
+  /** What sessions may do if they do not declare which schema they know. An operator's decision takes precedence. */
   readonly undeclaredSessions?: 'allow' | 'read-only' | 'refuse' | undefined;
 }
 
-/** Namespace and reason of a decision. Only programs with several namespaces must name one. */
+/** Namespace and reason of a decision such as `hold`. The namespace is needed only if the program has several. */
 export interface SchemaDecision {
   readonly namespace?: string | undefined;
   readonly reason?: string | undefined;
@@ -87,7 +87,7 @@ export interface DatabaseEvents {
 /** Pending migrations and what they wait for. */
 export interface SchemaPlan {
   readonly namespace: string;
-  /** In the order of their application. */
+  /** The pending migrations, in the order in which they will be applied. */
   readonly pending: readonly { readonly name: string; readonly kind: string }[];
   readonly waits: readonly Wait[];
 }
@@ -99,18 +99,18 @@ export interface Schema extends AsyncDisposable {
    * SCHEMA_EPOCH_GAP, MIGRATION_OUT_OF_ORDER, the error of a failed migration, CLOSED.
    */
   ready(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
-  /** Whether this program is ready to replace an older one, at the last look. */
+  /** Whether this program is ready to replace an older one, as of the last check of the migration state. */
   readonly readiness: Readiness;
-  /** Last reports of the database, one for each namespace. */
+  /** The migration state that the database reported at the last check, one report for each namespace. */
   readonly reports: readonly NamespaceReport[];
-  /** Looks at the migrations now instead of within the next seconds. */
+  /** Checks the migration state now, instead of at the next regular check a few seconds later. */
   poke(): void;
   /**
    * Returns the status of all namespaces of the database, even while this program may not use it. Throws QuorateError.
    */
   status(): Promise<readonly NamespaceStatus[]>;
   /**
-   * Yields events until the loop ends, the signal is aborted or the schema is closed; at most 1000 wait for the reader.
+   * Yields events until the loop ends, the signal is aborted or the schema is closed. Buffers at most 1000 events.
    * @example for await (const event of db.schema.watch()) console.log(event.kind);
    */
   watch(options?: {
@@ -119,18 +119,18 @@ export interface Schema extends AsyncDisposable {
   /** Returns this program's pending migrations. Throws QuorateError. */
   plan(): Promise<readonly SchemaPlan[]>;
   /**
-   * Applies migrations up to this one, or all, and waits for that. In the mode 'wait', the program applies migrations
-   * only by this call. Throws QuorateError: the error of a failed migration, MIGRATION_UNKNOWN, CLOSED, and the errors
-   * of `ready`.
+   * Applies migrations up to `to`, or all, and resolves when they are applied. In the mode 'wait', only this call makes
+   * the program apply migrations. Throws QuorateError: the error of a failed migration, MIGRATION_UNKNOWN, CLOSED, and
+   * the errors of `ready`.
    */
   up(options?: SchemaGoal): Promise<void>;
-  /** Waits until migrations up to this one, or all, are applied by any program. Throws the errors of `up`. */
+  /** Waits until any program has applied the migrations up to `to`, or all. Throws the errors of `up`. */
   wait(options?: SchemaGoal): Promise<void>;
   /** Checks that the database is as its migrations made it; reads all of it. Throws QuorateError. */
   verify(): Promise<readonly Finding[]>;
   /**
-   * Stops all further migrations until `release`. The database records this and the following decisions with this
-   * participant as their author.
+   * Stops all further migrations until `release`. The database records this participant as the author of the decision,
+   * as it does for the methods below.
    */
   hold(decision?: SchemaDecision): Promise<void>;
   release(decision?: SchemaDecision): Promise<void>;

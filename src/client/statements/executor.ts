@@ -28,7 +28,7 @@ export abstract class ExecutorBase implements Executor {
   abstract runOf(request: DatabaseRequest, options: CallOptions): Run;
   protected abstract perform(run: Run, call: Call): Promise<RunEnd>;
   abstract describe(sql: string, options: CallOptions): Promise<StatementInfo>;
-  /** Starts a call that ends with the executor at the latest. */
+  /** Starts a call. The call ends when this executor is closed, if not earlier. */
   abstract begin(options: CallOptions, timeoutMs?: number): Call;
   /** Counterpart of `begin`. */
   abstract finish(call: Call): void;
@@ -49,7 +49,7 @@ export abstract class ExecutorBase implements Executor {
     }
   }
 
-  /** Runs a request of the program, and reports it to listeners for statements. */
+  /** Runs a request of the program, and reports it on the diagnostics channel `quorate:statement`. */
   carryOut(run: Run, call: Call): Promise<RunEnd> {
     if (!STATEMENTS.hasSubscribers) return this.perform(run, call);
     return announced(run, call, (observed) => this.perform(observed, call));
@@ -98,7 +98,7 @@ export abstract class ExecutorBase implements Executor {
     }
   }
 
-  /** Starts a call that `what` describes. Its promise goes to the program, which may have to await it. */
+  /** Wraps a call whose promise is returned to the program. Transactions override this to detect a missing `await`. */
   given<T>(_what: Statement, run: () => Promise<T>): Promise<T> {
     return run();
   }
@@ -164,8 +164,8 @@ export abstract class ExecutorBase implements Executor {
   }
 
   /**
-   * Tries migrations on a copy (room `migration-rules`, as JSON) at the node in `readFrom`, and returns the answer,
-   * also JSON.
+   * Tries migrations on a copy of the database at the node in `readFrom`. Request and answer are JSON, as defined in
+   * `migration-rules`.
    */
   dryRun(json: string, options?: CallOptions): Promise<string> {
     return this.#ask('dry-run', json, { consistency: 'local', ...options, rows: 'indexed' });

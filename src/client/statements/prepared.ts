@@ -8,9 +8,9 @@ interface Owner extends Executor {
 }
 
 /**
- * A prepared statement, which is only its text. Servers cache the compiled form for each connection, so the statement
- * holds nothing open and survives a change of leader. It returns the very promises of its owner, because a transaction
- * watches whether the program awaits them.
+ * A prepared statement, which stores only its SQL. Servers cache the compiled form for each connection, so the
+ * statement holds nothing open and survives a change of leader. Its methods return the owner's promises unwrapped,
+ * because a transaction tracks whether the program awaits them.
  */
 export class PreparedStatement<R extends object> implements Prepared<R> {
   readonly sql: string;
@@ -27,7 +27,7 @@ export class PreparedStatement<R extends object> implements Prepared<R> {
     return this.#owner.given(this.sql, () => Promise.reject(closedError('prepared statement')));
   }
 
-  // These four are bound, since programs pass them on without their object.
+  // These four methods are arrow functions, since programs pass them around without their object.
   readonly describe = (options: CallOptions = {}): Promise<StatementInfo> => {
     if (this.#disposed) return this.#refuse();
     return this.#owner.given(this.sql, async () => {

@@ -8,7 +8,7 @@ import type { CallOptions, RowForm } from '../types.ts';
 
 /** If the caller sets no limit, a stream may last this long while rows are being read. */
 const STREAM_MS = 24 * 60 * 60 * 1000;
-/** Time limit for the next rows of such a stream. */
+/** Time limit for the next batch of rows of any stream, while a reader waits. */
 const STREAM_NEXT_MS = 30_000;
 
 interface Arrived {
@@ -18,14 +18,14 @@ interface Arrived {
   readonly taken: () => void;
 }
 
-/** Rows that have arrived for a reader. The server is ahead by at most the number of batches named in Hello. */
+/** Buffers the rows that have arrived for a reader. The server's Hello says how many batches it may send ahead. */
 export class Arrivals {
   readonly #batches: Arrived[] = [];
   #hasDelivered = false;
   #news = withResolvers<void>();
   /** Whether nothing more will arrive. */
   isOver = false;
-  /** Whether nobody reads any more. */
+  /** Whether the reader has stopped reading, so that further rows are dropped. */
   isLeft = false;
 
   readonly #receive: RowsHandler = (_statement, columns, rows, taken) => {
@@ -35,7 +35,7 @@ export class Arrivals {
     else this.#wake();
   };
 
-  /** The part of a request that sends its rows here. */
+  /** The fields to add to a request so that its rows arrive in this buffer. */
   readonly request: Pick<DatabaseRequest, 'rows' | 'repeatable'> = {
     rows: () => this.#receive,
     repeatable: () => !this.#hasDelivered,
@@ -55,7 +55,7 @@ export class Arrivals {
     while (this.isEmpty && !this.isOver) await this.#news.promise;
   }
 
-  /** Returns the next rows if they are here. */
+  /** Removes and returns the next batch of rows; undefined if none has arrived. */
   shift(): Arrived | undefined {
     return this.#batches.shift();
   }
@@ -91,7 +91,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   #form: RowForm = 'indexed';
   #current: readonly R[] = [];
   #at = 0;
-  /** Why the stream has failed, until a reader knows it. */
+  /** The error with which the stream has failed, kept until it is thrown to a reader. */
   #error: QuorateError | undefined;
   /** Promise shared by all readers that wait for rows. */
   #arrival: Promise<void> | undefined;
@@ -147,7 +147,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   /** Waits for rows or the end. If the stream fails, rejects for all waiting readers. */
   async #nextArrival(call: Call): Promise<void> {
     const ready = this.#arrivals.ready();
-    // If the call has ended, `perform` throws the reason.
+    // Ignore the end of the call here: the running request fails with the same reason, which readers then get.
     await call.sleep(STREAM_NEXT_MS, ready).catch(() => undefined);
     if (this.#arrivals.isEmpty && !this.#arrivals.isOver) {
       const text = `no rows within ${STREAM_NEXT_MS} ms`;

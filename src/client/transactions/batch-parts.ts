@@ -4,20 +4,20 @@ import type { StatementText } from '../links/link.ts';
 const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'REPLACE']);
 const RETURNING = /\breturning\b/i;
 const STATEMENTS_MAX = 1_000;
-/** Maximum length of a part: characters and bytes of its values. */
+/** Maximum total length of the text and blob parameters in one request, in characters and bytes. */
 const LENGTH_MAX = 256 * 1024;
 const GROWTH = 8;
-/** If a part takes longer than this, beyond the time to reach the server, the next part is a single statement. */
+/** If a request takes this much longer than the fastest one so far, the next request has a single statement. */
 const LONG_MS = 50;
 
 /**
- * Divides a batch within a transaction into requests. Each statement may be as long, and take as much time, as if it
- * were alone. So a request combines only statements that change rows, return none, and are known to be short: their
- * texts have already run in this batch. The number grows from request to request.
+ * Splits a batch within a transaction into requests. Each statement must get the same size and time limits as if it
+ * were sent alone. So a request combines only statements that change rows, return none, and are known to be short
+ * because their SQL has already run in this batch. The number of statements grows from request to request.
  */
 export class BatchParts {
   readonly #statements: readonly StatementText[];
-  /** Texts that have run, and may now run together with others. */
+  /** SQL texts that have already run alone in this batch, and may now be combined with others. */
   readonly #known = new Set<string>();
   #size = 1;
   #fastestMs = Number.POSITIVE_INFINITY;

@@ -3,7 +3,7 @@ import { QuorateError, withResolvers } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
 
-/** Queue of the savepoint whose function is running; undefined outside. */
+/** Queue of the innermost savepoint whose function is running; undefined outside of savepoints. */
 const innermost = new AsyncLocalStorage<CallQueue>();
 
 interface Turn {
@@ -14,13 +14,13 @@ interface Turn {
 }
 
 /**
- * Orders the calls that a program makes on one connection. Several tasks of the program may share the connection
+ * Orders the calls that a program makes on one connection. Several async tasks of the program may share the connection
  * without knowing of each other. Most calls are sent at once, and the server runs them one after another. A savepoint
- * has the connection for itself, since it might undo the work of others. Once the end of the connection's work has
+ * has the connection to itself, since its rollback would undo the work of other tasks. Once a commit or rollback has
  * begun, later calls are refused.
  *
- * Each savepoint has its own queue for the calls of its function. They are recognised by the place where they are made,
- * so they may also use the handle of the transaction.
+ * Each savepoint has its own queue for the calls of its function. Those calls are recognised by their async context, so
+ * they may also use the handle of the outer transaction.
  */
 export class CallQueue {
   readonly #outer: CallQueue | undefined;
@@ -30,9 +30,9 @@ export class CallQueue {
   #closedBy = '';
   /** Name of the call that rolls back the work. Once set, the queue refuses waiting calls as well as later ones. */
   #abandonedBy = '';
-  /** True for a savepoint that is kept. Further calls from its function belong to the surrounding queue. */
+  /** True once the queue's savepoint is released. Further calls from its function go to the surrounding queue. */
   #released = false;
-  /** Evidence that the program did not wait for its own calls before it ended the queue. */
+  /** Describes a call that the program failed to await before it ended the queue, for TX_UNFINISHED; '' = none. */
   #flaw = '';
   #settled: (() => void) | undefined;
 
@@ -49,7 +49,7 @@ export class CallQueue {
     return this.#closedBy !== '' || this.#abandonedBy !== '';
   }
 
-  /** Queue for a call that is made now: that of the savepoint whose function makes it, or this one. */
+  /** The queue for a call that is made now: the queue of the savepoint whose function is calling, or else this one. */
   get here(): CallQueue {
     let queue = this.#origin;
     // A worker or a timer may outlive the savepoint in which it was started.
@@ -58,8 +58,8 @@ export class CallQueue {
   }
 
   /**
-   * The savepoint within this queue whose function, or a task started by it, makes a call now. If there is none, this
-   * queue.
+   * The queue of the savepoint, nested in this queue, in whose async context the current call is made. Returns this
+   * queue if there is no such savepoint.
    */
   get #origin(): CallQueue {
     const place = innermost.getStore();
@@ -83,8 +83,8 @@ export class CallQueue {
   }
 
   /**
-   * Runs a call now if possible, or in its turn. If `call` ends during the wait, nothing was done. Throws TX_CLOSED
-   * after the end of the queue.
+   * Runs a call now if possible, or else after those ahead of it. If `call` ends while it is queued, `work` never runs.
+   * Throws TX_CLOSED if the queue has ended.
    */
   async run<T>(name: () => string, alone: boolean, call: Call, work: () => Promise<T>): Promise<T> {
     this.check(name);
@@ -93,14 +93,14 @@ export class CallQueue {
       if (this.#waiting.length === 0 && this.#mayBegin(turn)) this.#running.add(turn);
       else {
         await this.#wait(turn, call);
-        // The call keeps its place while it wakes up. Otherwise a call made in that moment would overtake it.
+        // The call stays in `#waiting` until it has resumed. Otherwise a call made in between would overtake it.
         this.#waiting.shift();
         this.#running.add(turn);
         this.#wakeFirst();
       }
       return await work();
     } catch (error) {
-      // If the program cancelled the call itself, it did not lose anything.
+      // A failure after the commit has begun makes the commit fail, unless the program aborted the call itself.
       const isMissed = this.#closedBy !== '' && call.ended?.code !== 'ABORTED';
       if (isMissed) this.blame(`${name()} failed after it: ${String(error)}`);
       throw error;
@@ -110,8 +110,8 @@ export class CallQueue {
   }
 
   /**
-   * Throws TX_CLOSED if the queue has ended. An end that still waits is then refused, because the program was not
-   * finished.
+   * Throws TX_CLOSED if the queue has ended. A commit that is still waiting for earlier calls then fails too, because
+   * the program had not finished its work.
    */
   check(name: () => string): void {
     this.checkKept(name);
@@ -131,7 +131,7 @@ export class CallQueue {
     return this.#abandonedBy || (this.#outer?.undoneBy ?? '');
   }
 
-  /** Sets the reason for refusing an end that still waits. Only the first reason counts. */
+  /** Records why a pending commit, or release of a savepoint, must fail. Only the first reason counts. */
   blame(flaw: string): void {
     if (this.#flaw === '') this.#flaw = flaw;
   }
@@ -150,7 +150,7 @@ export class CallQueue {
     this.#origin.checkKept(turn.name);
   }
 
-  /** Waits at most until the call ends. The call's error then names what it waited for. */
+  /** Waits for `promise` until the call ends. A timeout's message names the earlier call that was in the way. */
   async #within(call: Call, promise: Promise<void>): Promise<void> {
     const obstacle = (): string => {
       const [first] = this.#running;
@@ -180,33 +180,33 @@ export class CallQueue {
     this.#flaw = '';
   }
 
-  /** Call this after `close` for a savepoint that is kept. New calls wait for its end, and then run outside it. */
+  /** Call this after `close` when the savepoint succeeds. New calls wait for its release, and then run outside it. */
   release(): void {
     this.#released = true;
   }
 
-  /** Refuses waiting calls too, and all calls in inner savepoints, because all of this work is being undone. */
+  /** Refuses new and waiting calls, also those in inner savepoints, because all this work is being rolled back. */
   abandon(by: string): void {
     this.#released = false;
     this.#abandonedBy = by;
   }
 
-  /** Accepts calls again after a failed end. */
+  /** Accepts calls again if the transaction is still open after an attempt to end it. */
   reopen(): void {
     this.#closedBy = '';
     this.#abandonedBy = '';
   }
 
   /**
-   * Call this after `close`. It waits for earlier calls. Throws TX_UNFINISHED if the program lost something because it
-   * did not wait: a call has failed, or the task of a call has made further calls.
+   * Call this after `close`. Waits for earlier calls, which the program has not awaited. Throws TX_UNFINISHED if that
+   * mattered: one of those calls has failed, or its async task has made further calls.
    */
   async settle(call: Call): Promise<void> {
     if (this.idle) return;
     const settled = withResolvers<void>();
     this.#settled = settled.resolve;
     await this.#within(call, settled.promise);
-    // The task of a call that was not awaited may continue now, and make further calls.
+    // Yield once, so that the async task of a call that was not awaited can resume and reveal further calls.
     await call.sleep(0);
     if (this.#flaw === '') return;
     const text = `${this.#closedBy} came too early, for ${this.#flaw}; nothing of it is in effect: await every call`;

@@ -19,12 +19,12 @@ const WAITS_FOR_TRANSACTION =
 const WAITS_FOR_ROLLBACK = 'what was begun on this connection before is still being rolled back';
 
 /**
- * One SQLite connection at one node, used in place of all nodes. Requests that a database would send to the most
- * suitable node run here, one after another. They are never repeated elsewhere, because settings, temporary tables and
- * counters exist only here.
+ * One SQLite connection at one node, which takes the place of the whole cluster. Requests that a database would route
+ * to the best node all run here, one after another. They are never retried elsewhere, because settings, temporary
+ * tables and counters exist only on this connection.
  *
- * With each answer, the server says whether a transaction is open. If the answer to a call is missing, whatever it may
- * have begun is rolled back, and nothing else runs until the server has confirmed that.
+ * With each answer, the server says whether a transaction is open. If a call gets no answer, any transaction that it
+ * may have begun is rolled back, and nothing else runs until the server has confirmed the rollback.
  */
 export class HeldConnection implements Place {
   readonly address: string;
@@ -41,7 +41,7 @@ export class HeldConnection implements Place {
   #begun = false;
   /** Number of calls that the server has not answered. */
   #running = 0;
-  /** Ends of the tasks that have the connection for themselves, each with the reason why other calls wait. */
+  /** For each task with exclusive use of the connection: a promise of its end, and a text for calls that time out. */
   readonly #holders = new Map<Promise<void>, string>();
   #lost: QuorateError | undefined;
 
@@ -62,7 +62,7 @@ export class HeldConnection implements Place {
     return this.#begun || this.#holders.size > 0;
   }
 
-  /** Runs a task here, and never repeats it after a failure. */
+  /** Runs a task on this connection, without retries. */
   async #perform<T>(task: Task, call: Call, attempt: Attempt<T>): Promise<T> {
     try {
       for (const [ended, obstacle] of this.#holders) await call.waitFor(ended, () => obstacle);
@@ -90,7 +90,7 @@ export class HeldConnection implements Place {
     this.#running++;
     try {
       const end = await this.#stream.run(run, call);
-      // The transaction was undone because the connection ended.
+      // If the connection has closed meanwhile, the open transaction was rolled back, so the call must fail.
       if (end.inTransaction && this.closed) {
         // A script may have committed a part of its changes.
         throw run.kind === 'script' ? withOutcome(this.#gone(), 'unknown') : this.#gone();
@@ -111,7 +111,7 @@ export class HeldConnection implements Place {
     return error.code === 'TX_ABORTED' ? withOutcome(error, 'rolled-back') : error;
   }
 
-  /** Handles a failed call without any effect: a transaction that it began must not remain. */
+  /** Cleans up after a failed call: if the call began a transaction but had no other effect, rolls that back. */
   #failed(error: unknown, run: Run): void {
     if (error instanceof NotAnswered) {
       if (error.sent && !this.#begun && mayBegin(run)) this.#undo();
@@ -121,24 +121,24 @@ export class HeldConnection implements Place {
     if (details === undefined) return;
     const { inTransaction, statementsInEffect } = details;
     if (inTransaction && !this.#begun && statementsInEffect === 0) this.#undo();
-    // A transaction that the server ended counts as over only when the program has noticed that.
+    // If the server has aborted the transaction, it counts as open until the program sends COMMIT or ROLLBACK.
     else if (inTransaction || transactionEnd(run) !== undefined) this.#begun = inTransaction;
   }
 
   #undo(): void {
-    // Calls already sent belong to the transaction, and must learn that it is undone.
+    // Calls already sent would run inside the transaction. Close the connection, so that those calls fail too.
     if (this.#running > 0) this.destroy();
     else this.#rollBack();
   }
 
   #isLoss({ code, retryable }: QuorateError, run: Run): boolean {
     if (code !== 'TX_ABORTED') return code === 'NOT_LEADER' || code === 'STREAM_NOT_FOUND';
-    // After the server has ended a transaction, the program ends it with ROLLBACK or COMMIT. Only if the node has
-    // ceased to lead, the connection is lost too. An abort without a transaction is the end of the connection.
+    // TX_ABORTED without a transaction means that the connection is lost. Within a transaction, the program still sends
+    // ROLLBACK or COMMIT; the connection is lost only if that fails because the node has lost leadership.
     return !this.#begun || (retryable && transactionEnd(run) !== undefined);
   }
 
-  /** Not retryable, because a new connection would lack the settings of this one. */
+  /** Returns CONNECTION_LOST. It is not retryable, because a new connection would lack the settings of this one. */
   #gone(cause: unknown = this.#lost): QuorateError {
     return new QuorateError('CONNECTION_LOST', GONE, { outcome: 'rolled-back', cause });
   }
@@ -153,7 +153,7 @@ export class HeldConnection implements Place {
     };
   }
 
-  /** Opens a transaction of the API on this connection, which serves it alone until its end. */
+  /** Opens the stream for a call of `transaction()`, which has exclusive use of this connection until it ends. */
   openStream({ readOnly, idleMs }: StreamOptions): LinkStream {
     if (idleMs !== 0 && idleMs !== this.#idleMs) {
       throw invalidArgument('idleMs: pass it to db.connection(), for all of its transactions');
@@ -180,7 +180,7 @@ export class HeldConnection implements Place {
           hasBegun = true;
           return end;
         } catch (error) {
-          // The transaction judges its failures itself.
+          // Rethrow the error unchanged, since `ServerTransaction` decides what it means for the transaction.
           this.#failed(error, run);
           throw error;
         }
@@ -194,14 +194,14 @@ export class HeldConnection implements Place {
     };
   }
 
-  /** Sends a rollback after everything else. If there is no answer, the connection ends. */
+  /** Sends ROLLBACK after the requests already sent. Closes the connection unless the server confirms the rollback. */
   async #rollBack(): Promise<void> {
     const confirmed = this.#hold(WAITS_FOR_ROLLBACK);
     const call = new Call(this.#deadlines, Number.POSITIVE_INFINITY);
     try {
       await this.#stream.run(this.#rollback, call);
     } catch (error) {
-      // The transaction may have ended by itself.
+      // ROLLBACK also fails if the transaction has already ended, which is harmless.
       const isOver =
         error instanceof QuorateError && failureDetails(error)?.inTransaction === false;
       if (!isOver) this.destroy();

@@ -31,11 +31,11 @@ const ROLLBACK_MS = 5_000;
 /** A signal that is never aborted. */
 const NEVER = new AbortController().signal;
 
-/** A migration in code while its statements are being sent. */
+/** The open transaction of a migration that is written as a function. */
 export interface OpenMigration extends Transaction {
-  /** Answer to the request that began it, as JSON. */
+  /** Answer to the schema request that began the migration, as JSON. */
   readonly begun: string;
-  /** Sends the request that ends it. The transaction is then over, with or without success. */
+  /** Sends the schema request that completes the migration. This ends the transaction, even if the request fails. */
   schemaRequest(json: string, options?: CallOptions): Promise<string>;
 }
 
@@ -122,11 +122,11 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const { ending } = server;
     if (ending !== undefined) {
       if (this.#calls.isEnclosed) {
-        // This refuses a commit that waits for this savepoint.
+        // A pending commit is waiting for this savepoint, so waiting for it would deadlock. Make the commit fail.
         server.calls.blame('rollback() came after it');
         return;
       }
-      // The first end counts.
+      // A commit or rollback that began earlier takes precedence, so wait for it.
       await ending.done.catch(() => undefined);
     }
     if (!server.isOpen) return;
@@ -151,7 +151,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     this.#server.close();
   }
 
-  /** All results pass through here on their way to the program. */
+  /** Tracks whether the program awaits a call. Every promise that a statement returns to the program passes here. */
   #noted<T>(name: () => string, result: Promise<T>): Promise<T> {
     return this.#server.untaken.note(name, this.#calls.here, result);
   }
@@ -197,7 +197,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
       const parts = new BatchParts(texts);
       while (results.length < texts.length) {
         const first = results.length;
-        // With dqlite's protocol, the statements would run one by one, each in a transaction of its own.
+        // Plain dqlite has no batch request, and its emulation would begin a new transaction. Send statements singly.
         const isAlone = this.#server.stream.place.protocol === 'plain';
         const part = isAlone ? [texts[first]] : parts.next(first);
         const timeoutMs = options.timeoutMs === undefined ? undefined : whole.remainingMs;
@@ -254,7 +254,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
         await send(`rollback to ${savepoint}`);
         await send(`release ${savepoint}`);
       } catch {
-        // The content of the transaction is uncertain.
+        // Without the rollback to the savepoint, the transaction's content is unknown, so abort the transaction.
         server.terminate('aborted');
       }
     };

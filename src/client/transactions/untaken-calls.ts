@@ -10,8 +10,8 @@ interface UntakenCall {
 }
 
 /**
- * A promise that records whether it has a listener. `await`, Promise.all and similar functions call `then` of a
- * subclass, but not that of Promise itself.
+ * A promise that records whether it is awaited. It must be a subclass: `await`, Promise.all and similar functions call
+ * `then` on instances of a subclass, but bypass it on a native Promise.
  */
 class NotingPromise<T> extends Promise<T> {
   taken: (() => void) | undefined;
@@ -31,8 +31,8 @@ class NotingPromise<T> extends Promise<T> {
 }
 
 /**
- * Calls of a transaction that the program has not awaited. If one of them fails, the program does not know what it
- * commits.
+ * Tracks the calls of a transaction that the program has not awaited. If one of them fails, the program would commit
+ * without knowing that a statement is missing.
  */
 export class UntakenCalls {
   readonly #calls = new Set<UntakenCall>();
@@ -53,7 +53,7 @@ export class UntakenCalls {
         call.failure = { error };
         reject(error);
       };
-      // The stack of an error reaches the caller only if `resolve` itself is the only listener of the result.
+      // Pass `resolve` directly, as the only listener of `result`. Otherwise stack traces would not reach the caller.
       void result.then(resolve, failed).then(() => {
         if (call.failure === undefined) taken();
       });
@@ -67,8 +67,8 @@ export class UntakenCalls {
    * call itself.
    */
   async check(end: string, call: Call): Promise<void> {
-    // A call made just now may fail in this turn, before anything is sent. If the time is over, the commit itself
-    // reports that.
+    // Yield once, since a call that was made just now may still fail before it is sent. A timeout is ignored here
+    // because the commit itself reports it.
     await call.sleep(0).catch(() => undefined);
     for (const { name, place, failure } of this.#calls) {
       if (failure === undefined || place.undoneBy !== '') continue;
