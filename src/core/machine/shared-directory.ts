@@ -8,11 +8,11 @@ export class SharedDirectory implements ReaderDirectory {
   readonly #memory = new SlotMemory();
   readonly #stores = new Map<string, SharedPageReader>();
 
-  /** For `readPlace` see `SlotMemory`. */
+  /** `readPlace` reads pages that are only in the page file (see `SlotMemory`). */
   constructor(port: Port<never, DirectoryMessage>, readPlace?: ReadPlace) {
     this.#port = port;
     if (readPlace !== undefined) this.#memory.readPlace = readPlace;
-    // A version may use a slab whose message is still waiting in the port.
+    // A version may use a slab of memory that is announced by a message still waiting in the port.
     this.#memory.onMissingPart = () => port.drain();
     port.onMessage((message) => this.#take(message));
   }
@@ -26,7 +26,7 @@ export class SharedDirectory implements ReaderDirectory {
 
   find(name: string): ReadableStore | undefined {
     const known = this.#stores.get(name);
-    // A store is closed only after its successor was reported, so that message is already in the port.
+    // A store is closed only after its replacement was announced, so draining the port finds the new one.
     if (known !== undefined && !known.closed) return known;
     this.#port.drain();
     return this.#stores.get(name);

@@ -27,7 +27,7 @@ import { ExtensionSession } from './extension/session.ts';
 import { FAILURE, failure } from './plain/failure.ts';
 import { PlainSession } from './plain/session.ts';
 
-/** After this many bytes of a long message, its deadline starts again. */
+/** The deadline for receiving a long message restarts each time this many bytes have arrived. */
 const PROGRESS_BYTES = 1024 * 1024;
 
 export interface ConnectionOptions extends SessionContext {
@@ -36,7 +36,7 @@ export interface ConnectionOptions extends SessionContext {
   acceptRaft(connection: Connection, id: NodeId, address: string, rest: Uint8Array): void;
 }
 
-/** Whether a connection counts as a client's, as the server decides. */
+/** Callbacks through which the server counts a connection against its limits on clients. */
 export interface Admission {
   /** Called until it returns true. See `SessionOutput.admit`. */
   admit(): boolean;
@@ -50,7 +50,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   readonly #connection: Connection;
   readonly #admission: Admission;
   readonly #reader: MessageReader;
-  /** Created with the first plain request, since most clients speak only the extension. */
+  /** Created with the first request in dqlite's own protocol, since most clients speak only the extension. */
   #plain: PlainSession | undefined;
   readonly #extension: ExtensionSession;
   isAdmitted = false;
@@ -58,11 +58,11 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   isShared = false;
   #isGreeted = false;
   #messages = 0;
-  /** The value of `#progress` when the deadline was set. A change starts the time again. */
+  /** The value of `#progress` when the deadline was set. The deadline restarts when the value changes. */
   #timedProgress = '';
   #timer: Timer | undefined;
   #paused = false;
-  /** Set while too much is unsent. Then a session may wait for it, or nothing is read. */
+  /** Called when the output has drained. Set only under back-pressure, when a session waits or reading is paused. */
   drain: (() => void) | undefined;
   #closed = false;
 
@@ -84,7 +84,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     return this.#plain?.idle !== false && this.#extension.idle && this.bufferedBytes === 0;
   }
 
-  /** Tells clients that can use another node to do so, before this one ends. */
+  /** Tells clients that can use another node to do so, before this node stops. */
   refuse(): void {
     this.#extension.refuse();
   }
@@ -156,7 +156,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     }
   };
 
-  /** A defect in a session ends only its own connection, not the node. */
+  /** Handles an error in a session. A bug ends only this connection, not the node. */
   #failed(error: unknown): void {
     if (error instanceof DecodeError) {
       // Clients that speak only dqlite's protocol get no explanation, as with C nodes.
@@ -175,7 +175,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       this.#isGreeted = true;
       this.isLegacy = version === PROTOCOL_VERSION_LEGACY;
     } else {
-      // This client asks whether the node is still starting. It is not.
+      // STARTING_QUESTION asks whether the node is still starting. It is not, so close without logging.
       this.end(version === STARTING_QUESTION ? '' : `protocol version ${version}`);
     }
   }
@@ -211,7 +211,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     });
   }
 
-  /** Names what has begun to arrive, and how far it is; '' = nothing. */
+  /** Identifies the partly received handshake or message, and how much of it has arrived; '' = there is none. */
   #progress(): string {
     if (!this.#isGreeted) return 'handshake';
     const partial = this.#reader.bufferedBytes;

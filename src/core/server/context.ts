@@ -1,11 +1,11 @@
 import { type HashFactory, type Limits, type Logger, logIndex } from '../../common/base/index.ts';
 import type { NodeRequest, NodeServices } from '../node/index.ts';
 
-/** What the protocols can do with their connection. */
+/** What the sessions of both protocols can do with their connection. */
 export interface SessionOutput {
   /** Bytes that were sent but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
-  /** Sends whole messages or parts of one. The bytes must not change afterwards. Ignored after the end. */
+  /** Sends whole messages or parts of one. The bytes must not change afterwards. Ignored once the connection ends. */
   send(chunks: readonly Uint8Array[]): void;
   readonly isAdmitted: boolean;
   /** Asks for permission to use databases. If it is granted, the connection counts as a client's until it ends. */
@@ -28,7 +28,7 @@ export interface SessionContext {
   readonly logger: Logger;
 }
 
-/** Returns a request without any conditions. Copying the fields from another object took a fifth of a short read. */
+/** Builds a request with no staleness bounds or timeout. Spreading defaults instead took a fifth of a short read. */
 export function unconditional(
   database: string,
   work: NodeRequest['work'],
@@ -55,9 +55,7 @@ export const TOO_MANY_CONNECTIONS =
   'this node has reached its limit of client connections, in total or from one address: close idle ones. The ' +
   'log of the node lists the clients';
 
-/**
- * With this many unsent bytes, no plain request starts and no rows are requested: the client is slower than the node.
- */
+/** With this many unsent bytes, the client is too slow: no plain request starts, and no more rows are requested. */
 export const OUTPUT_HIGH_BYTES = 256 * 1024;
 /** With this many unsent bytes nothing more is read from the connection. */
 export const OUTPUT_STOP_BYTES = 4 * 1024 * 1024;

@@ -6,14 +6,14 @@ const GREETING = new ByteWriter(8).u64(PROTOCOL_VERSION).finish();
 const FIRST_TYPE_AT = 12;
 /** A client that connects and sends nothing is disconnected after this time, in ms. */
 const SILENT_MS = 1_000;
-/** How long clients wait for a starting node, in ms. Clients that know other nodes then ask those. */
+/** How long a client is kept waiting for a starting node, in ms. Clients that know other nodes then try those. */
 const EARLY_MS = 3_000;
 const EARLY_MAX = 256;
 const HEARD_BYTES = 64 * 1024;
 
 /**
- * Clients of dqlite's own protocol that connect while the node is starting. They wait until it can answer: C nodes do
- * not listen while they start, so these clients would take a closed connection for a failure.
+ * Holds clients of dqlite's own protocol that connect while the node is starting, until the node can answer. C nodes do
+ * not listen while they start, so these clients would treat a closed connection as a failure.
  */
 export class EarlyClients {
   readonly #clock: Clock;
@@ -24,7 +24,7 @@ export class EarlyClients {
     this.#clock = clock;
   }
 
-  /** `others` receives the first bytes of any other client, and must end that connection. */
+  /** Holds a plain dqlite client. For other clients, calls `others` with their first bytes; it must disconnect them. */
   accept(connection: Connection, others: (bytes: Uint8Array) => void): void {
     let heard = new Uint8Array(0);
     let patience = this.#clock.after(SILENT_MS, () => connection.destroy());
@@ -34,7 +34,7 @@ export class EarlyClients {
         if (this.#waiting.has(connection) && heard.length <= HEARD_BYTES) return;
         if (heard.length <= FIRST_TYPE_AT && isGreeting(heard)) return;
         patience.cancel();
-        // A client that is already waiting has sent too much.
+        // If the client is already waiting, it has now sent too much, and is turned away too.
         const isFull = this.#waiting.delete(connection) || this.#waiting.size >= EARLY_MAX;
         if (isFull || !isGreeting(heard) || !isPlain(heard[FIRST_TYPE_AT])) {
           others(heard);
@@ -53,7 +53,7 @@ export class EarlyClients {
     });
   }
 
-  /** The node can answer from now on. */
+  /** Hands all waiting connections to `accept`. Called once the node can answer. */
   serve(accept: (connection: Connection, heard: Uint8Array) => void): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
@@ -65,7 +65,7 @@ function isGreeting(bytes: Uint8Array): boolean {
   return GREETING.every((byte, i) => byte === (bytes[i] ?? byte));
 }
 
-/** Members, and clients that speak the extension, use other nodes meanwhile. */
+/** Whether a first message comes from a plain dqlite client. Members and extension clients can use other nodes. */
 function isPlain(type: number): boolean {
   return type !== REQUEST.connect && !isExtensionRequest(type);
 }

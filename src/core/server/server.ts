@@ -6,18 +6,18 @@ import {
 } from '../../common/base/index.ts';
 import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
 
-/** If no request comes for this time, in ms, those that were on their way when the drain began have arrived. */
+/** A drain ends after this many ms without a request. By then, requests sent before it began have arrived. */
 const QUIET_MS = 50;
 const LOOK_MS = 5;
 const GUESTS = 256;
 
-/** The log names the holders of the connections at most once in this time. */
+/** Minimum time between two warnings that list the hosts that hold the connections. */
 const NOTICE_MS = 60_000;
-/** How many addresses that message names. */
+/** Number of hosts that the warning about the connection limit lists. */
 const NAMED = 3;
 
 export interface ServerOptions extends ConnectionOptions {
-  /** Connections besides those that may use databases: members, administrators, and waiting clients. Default 256. */
+  /** Limit on connections without database access: members, administrators, and waiting clients. Default 256. */
   readonly guestsMax?: number | undefined;
 }
 
@@ -124,9 +124,7 @@ export class Server {
     );
   }
 
-  /**
-   * Ends the oldest idle connection of the host with most connections. Members and administrators finish too quickly.
-   */
+  /** Ends the oldest idle guest of the host with the most guests. Members and administrators finish before that. */
   #dismissGuest(): void {
     const perHost = new Map<string, ClientConnection[]>();
     for (const [client, host] of this.#guests) {
@@ -141,8 +139,8 @@ export class Server {
   }
 
   /**
-   * Prepares a planned end: sends clients to other nodes, and resolves when all requests are answered, or after
-   * `limitMs`. A write whose connection ends before its answer would have an unknown outcome.
+   * Prepares a planned shutdown: sends clients to other nodes, and resolves when all requests are answered, or after
+   * `limitMs`. Otherwise a write whose connection ends before its answer would have an unknown outcome.
    */
   async drain(limitMs: number): Promise<void> {
     this.#refusing = true;

@@ -7,7 +7,7 @@ import { guess } from '../statement/placement.ts';
 
 const QUERIES_ONLY = 'a local read takes queries only';
 
-/** Limit of a query on a thread that has other work, too. */
+/** Limits the work of a query on a thread that also has other duties. */
 export interface Budget {
   /** Calls of the progress hook, one for each thousand operations. */
   readonly progress: number;
@@ -24,14 +24,14 @@ export type RunLimit =
 export class DirectRun {
   readonly hooks: ConnectionHooks;
   readonly #statementMs: number;
-  /** Undefined until the first call of the progress hook. Most queries end earlier and need not read the clock. */
+  /** Set by the first call of the progress hook. Most queries finish earlier, and never read the clock. */
   #deadlineMs: number | undefined;
   #tooLong = false;
   /** False while a version is being pinned. Pages read then do not count against the budget of the query. */
   #querying = false;
   #progressed = 0;
   #pages = 0;
-  /** Statements that were found to be queries, by the connection that keeps them compiled. */
+  /** Statements already verified to be queries. The connection keeps them compiled, so the check runs once. */
   readonly #accepted = new WeakSet<Statement>();
 
   constructor(limit: RunLimit) {
@@ -81,7 +81,7 @@ export class DirectRun {
         statement.release();
         return taken;
       } catch (error) {
-        // After any other exception SQLite must not be called.
+        // Any other exception leaves SQLite in an undefined state, so SQLite must not be called again.
         if (error instanceof QuorateError) statement.release();
         throw error;
       }
@@ -124,7 +124,7 @@ export class DirectRun {
 
 /** Throws unless the statement is a query and the only one of its text. */
 function refuseOthers(connection: Connection, statement: Statement, sql: string): void {
-  // BEGIN and COMMIT count as read-only; they would move the version that a snapshot keeps.
+  // SQLite counts BEGIN and COMMIT as read-only, but they would change the version that a snapshot reads.
   if (!statement.readonly || !statement.hasColumns) throw readOnly(QUERIES_ONLY);
   if (statement.usesCounters) {
     throw new QuorateError(

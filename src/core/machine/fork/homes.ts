@@ -22,7 +22,7 @@ export type EngineLimit = readonly [id: number, value: number];
 
 /** What a thread needs to read published databases. */
 export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile'> {
-  /** Called from the first read on. */
+  /** Returns the directory of databases. Not called before the first read. */
   readonly directory: () => ReaderDirectory;
   /** Returns the compiled SQLite. Called at the first read. */
   readonly module: () => WebAssembly.Module;
@@ -36,9 +36,9 @@ export interface ForksOptions extends Published {
   readonly run: DirectRun;
   /** True if this thread does not wait for a disk. A statement that needs a page from disk then ends. */
   readonly isImpatient: boolean;
-  /** What connections refuse when they compile. */
+  /** Restrictions that connections enforce when they compile a statement. */
   readonly strictness?: Pick<ConnectionOptions, 'functions' | 'readOnly'>;
-  /** These are tighter than the engine's own. */
+  /** SQLite limits that are tighter than the engine's own. */
   readonly engineLimits?: readonly EngineLimit[];
 }
 
@@ -51,23 +51,23 @@ export interface ForkHome {
   readonly store: ForkStore;
   readonly connection: Connection;
   readonly verdicts: Verdicts;
-  /** Keeps the published version that is being read. */
+  /** Keeps the published version alive while it is being read. */
   pin: Pin | undefined;
-  /** Schema that SQLite has read without the limits for statements. */
+  /** Number of the schema that SQLite has already loaded, with the length limits lifted. */
   schema: number | undefined;
 }
 
-/** The connections of one instance of SQLite on this thread. It is created for the first one. */
+/** The connection pool of this thread's SQLite instance. The instance is created with the first connection. */
 export class Homes {
   readonly options: ForksOptions;
   readonly #fences = new Fences();
   #engine: Engine | undefined;
-  /** The last one was used most recently. */
+  /** Idle connections, the most recently used last. */
   #idle: ForkHome[] = [];
   readonly #busy = new Set<ForkHome>();
   /** True if a transaction has met a damaged page. All later ones run on the SQL thread, which then stops the node. */
   isDamaged = false;
-  /** True while a query calls SQLite, and after it was left by an exception. */
+  /** True while a query is inside SQLite. Stays true if an unexpected exception unwinds the call. */
   #isInterrupted = false;
 
   constructor(options: ForksOptions) {
@@ -79,7 +79,7 @@ export class Homes {
     return this.#busy.size;
   }
 
-  /** Runs code that calls SQLite. Any exception but a QuorateError has left SQLite in disorder. */
+  /** Runs code that calls SQLite. Any exception other than a QuorateError leaves the SQLite instance unusable. */
   callSqlite<T>(work: () => T): T {
     this.#isInterrupted = true;
     let answer: T;
@@ -93,7 +93,7 @@ export class Homes {
     return answer;
   }
 
-  /** Returns why code with this declaration may not read the pinned version, or write to it. */
+  /** Returns why code that declares these migrations may not read the pinned version, or write to it. */
   refusal(home: ForkHome, declaration: string, writes: boolean): RequestFailure | undefined {
     const { source, connection } = home;
     const { version } = must(home.pin);
@@ -136,7 +136,7 @@ export class Homes {
     return engine === this.#engine && !this.#isInterrupted && !connection.closed;
   }
 
-  /** Makes the home available to another query or transaction. */
+  /** Returns the connection to the pool for another query or transaction. */
   release(home: ForkHome): void {
     if (!this.#busy.has(home)) return;
     const { connection } = home;
@@ -170,14 +170,12 @@ export class Homes {
     this.#engine = undefined;
   }
 
-  /** Closes all connections. */
   close(): void {
     if (this.#isInterrupted) this.abandon();
     else this.#engine?.closeAll();
   }
 }
 
-/** Lets go of the published version. */
 export function unpin(home: ForkHome): void {
   if (home.pin !== undefined) home.source.release(home.pin);
   home.pin = undefined;

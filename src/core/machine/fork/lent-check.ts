@@ -9,8 +9,8 @@ import {
 } from '../../pages/index.ts';
 
 /**
- * Whether changes from a program fit the turn that was lent to its session, and form a complete next version. The SQL
- * thread trusts what it gets (M17).
+ * Whether changes sent by a program match the turn to write that was lent to its session, and form a complete next
+ * version. They are checked here because the SQL thread trusts its input (M17).
  */
 export function fitsLent(
   database: string,

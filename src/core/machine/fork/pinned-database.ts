@@ -24,7 +24,7 @@ export class PinnedDatabase {
     return isHere && pin !== undefined && source.isNewest(pin);
   }
 
-  /** Whether code with this declaration may write to the pinned version. */
+  /** Whether code that declares these migrations may write to the pinned version. */
   mayWrite(declaration: string): boolean {
     return this.use(() => this.#homes.refusal(this.#home, declaration, true)) === undefined;
   }
@@ -47,7 +47,7 @@ export class PinnedDatabase {
       );
     }
     return homes.callSqlite(() => {
-      // Within a transaction SQLite need not look each time whether the version has changed.
+      // Open a transaction on the second use, so that SQLite stops checking for a new version at each statement.
       if (++this.#uses === 2) connection.execute('BEGIN');
       return work(connection, homes.options.run);
     });

@@ -19,13 +19,13 @@ export interface ShortAnswer {
 }
 
 /**
- * Runs short queries directly on the calling thread, because a hop to another thread costs more than they do. It
- * declines all others, and also those that fail, so that a thread without these limits can explain the error.
+ * Runs short queries on the calling thread, because a hop to another thread costs more than such a query. Declines
+ * other statements, and queries that fail, so that a thread without these limits can report the real error.
  */
 export class ShortReader {
   readonly #forks: Forks;
 
-  /** `forks` are those of `Forks.short`. */
+  /** `forks` must come from `Forks.short`. */
   constructor(forks: Forks) {
     this.#forks = forks;
   }

@@ -23,12 +23,12 @@ const STATEFUL: ReadonlySet<string> = new Set(
 /** Conflict handling that ends the transaction (OE_Rollback), or keeps half of a statement's changes (OE_Fail). */
 const CONFLICTS: ReadonlySet<number> = new Set([1, 3]);
 
-/** Verdicts for the texts that one connection has run, valid while the schema stays the same. */
+/** Caches how to run each SQL text that a connection has seen. Valid while the schema stays the same. */
 export class Verdicts {
   readonly #known = new Map<string, Verdict>();
   #schema: number | undefined;
 
-  /** Forgets all verdicts if the schema has changed, since a new trigger changes the program of a text. */
+  /** Clears the cache if the schema has changed, since a new trigger changes the bytecode of a statement. */
   begin(schema: number): void {
     if (schema !== this.#schema) this.#known.clear();
     this.#schema = schema;
@@ -63,7 +63,7 @@ function judge(
       // The connection counts violations of deferred constraints, and the COMMIT in `#secure` would check them.
       const isDeferred = operation === 'FkCounter' && program.integer(2) !== 0;
       const isConflict = operation.startsWith('Halt') && CONFLICTS.has(Number(program.integer(3)));
-      // A virtual table resolves its conflicts itself.
+      // A virtual table resolves conflicts itself, so the conflict mode is an operand of VUpdate.
       const isOfModule = operation === 'VUpdate' && CONFLICTS.has(Number(program.integer(6)));
       if (isDeferred || isConflict || isOfModule || STATEFUL.has(operation)) return 'elsewhere';
       if (LOOPS.has(operation)) verdict = 'long';

@@ -13,9 +13,9 @@ import type { SchemaStore } from './store.ts';
 
 /** Maximum number of rows in one batch. */
 const ROWS_MAX = 100_000;
-/** A value before every number. For texts, the empty text is that. */
+/** Lower bound of the first range if keys are numbers. For text keys, the bound is the empty text. */
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
-/** No value comes before NULL and the empty text, so no range could begin with them. */
+/** Keys that a backfill cannot reach: a range excludes its lower bound, and no bound lies below these. */
 const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'the empty text' };
 
 export interface BatchReport {
@@ -54,7 +54,7 @@ export function runBackfill(
   if (range?.isOver === false) {
     return continueAt({ after: range.upto, end: range.end, done, batches });
   }
-  // Such keys may have been inserted after the first batch.
+  // Check again: rows with unreachable keys may have been inserted since the first batch.
   refuseKeys(sql, name, specification);
   const left = verify === undefined ? 0 : Number(queryRows(sql, verify)[0]?.[0] ?? 0);
   if (left === 0) return { complete: true, rows: count, done };
@@ -91,7 +91,7 @@ function nextRange(
   const ends = sql.first(`select min(k), max(k) from (${keys})`, ...values);
   const [lowest = null, upto = null] = ends ?? [];
   if (upto === null) return undefined;
-  // Releases that do not know `end` leave it out.
+  // `end` is missing in the first batch, and if an older release recorded the progress.
   const end = known ?? formatLiteral(sql.first(`select max(${column}) from ${from}`)?.[0] ?? null);
   const isFree = (limit: string): boolean =>
     !sql.has(`select 1 from ${from} where ${column} > ?1 ${limit} limit 1`, upto);
@@ -104,7 +104,7 @@ function nextRange(
   };
 }
 
-/** Runs the step for one range and returns the number of changed rows. Its error names the keys. */
+/** Runs the step for one range of keys, and returns the number of changed rows. Errors name the range. */
 function changeRange(
   sql: SchemaSql,
   name: string,
@@ -127,8 +127,8 @@ function changeRange(
 }
 
 /**
- * Returns where a backfill continues. A corrected text begins at the first key if it treats rows that were changed
- * before like all others. Throws MIGRATION_STUCK if that is uncertain and no operator has allowed it.
+ * Returns where a backfill continues. If its SQL was corrected, it restarts at the first key, provided that earlier
+ * changes cannot affect the result. Throws MIGRATION_STUCK if that is uncertain and no operator has allowed a restart.
  */
 function resume(
   sql: SchemaSql,
@@ -184,23 +184,23 @@ function refuseKeys(sql: SchemaSql, name: string, { table, key }: BatchSpecifica
 
 /** What the step of a backfill does to the rows of its range, according to its text. */
 interface StepEffect {
-  /** Columns that it sets, in lower case. */
+  /** Columns that the step sets, in lower case. */
   readonly writes: readonly string[];
-  /** All other words in it, in lower case. */
+  /** All other words in the step, in lower case. Any of them may name a column that the step reads. */
   readonly reads: ReadonlySet<string>;
 }
 
 /** Words that end the list of assignments. */
 const END = /^(where|from|returning)$/;
 
-/** Returns undefined for any other statement than a plain UPDATE, whose effect is unknown. */
+/** Returns undefined unless the step is a plain UPDATE, because the effect of other statements is unknown. */
 function stepEffect(step: string): StepEffect | undefined {
   const words = wordsOf(step).map(({ text }) => text);
   const start = words.indexOf('set') + 1;
   if (words[0] !== 'update' || start === 0) return undefined;
   const writes: string[] = [];
   const reads = new Set<string>();
-  /** True where the name of a set column is expected: at the beginning, and after a comma between two assignments. */
+  /** True where the target column of an assignment is expected: after SET, and after a comma between assignments. */
   let isTarget = true;
   let depth = 0;
   for (const word of words.slice(start)) {

@@ -100,7 +100,7 @@ function admit(store: SchemaStore, id: string, included: boolean): void {
   sql.rows`update __quorate_schema_member set state = ${state} where ns = ${namespace} and id = ${id}`;
 }
 
-/** Adopts the migrations that another tool has applied, and executes nothing. */
+/** Records migrations that another tool has applied, without executing them. */
 export function baseline(
   store: SchemaStore,
   { namespace, name, manifest, by, reason }: SchemaRequest<'baseline'>,

@@ -30,7 +30,7 @@ import { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { carryOut, carryOutBatch, prepare } from './transaction.ts';
 
-/** Assumed speed of replication in bytes per millisecond (20 MB/s), which is part of the report. */
+/** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
 const BYTES_PER_MS = 20_000;
 
 /** What a dry run needs from its thread. */
@@ -41,14 +41,14 @@ export interface DryRunPlatform {
   readonly interrupted: (mayNest: boolean) => boolean;
 }
 
-/** Whether contracts run as soon as they may, or after everything else. */
+/** Whether `contract` migrations run as early as allowed, or after all other migrations. */
 type Order = 'early' | 'late';
 type RowCounts = ReadonlyMap<string, number>;
-/** The report of a migration while it runs. */
+/** A mutable report, filled in while the migration runs. */
 type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
 
 interface Outcome extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
-  /** The final result as lines, for comparing two orders. */
+  /** The final schema, row counts and failures as lines of text, for comparing the early and the late order. */
   readonly sum: readonly string[];
 }
 
@@ -92,7 +92,7 @@ class OrderedDryRun {
   readonly connection: Connection;
   readonly #sql: SchemaSql;
   readonly #store: SchemaStore;
-  /** Pages of the last commit. */
+  /** Number of pages that the last commit wrote. */
   #written = 0;
 
   constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
@@ -120,7 +120,7 @@ class OrderedDryRun {
       yield;
       const result = yield* this.#migration(next, rows);
       tried.set(next.name, result);
-      // Later migrations do not wait for a contract, but for all others.
+      // A failed or skipped migration blocks the later ones, unless it is a `contract` migration.
       if (result.outcome !== 'applied' && inLine(next)) break;
       rows = this.#rows();
     }
@@ -139,7 +139,7 @@ class OrderedDryRun {
     return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
   }
 
-  /** Returns the migrations after one that did not complete. */
+  /** Returns reports for the migrations that were skipped because an earlier one did not complete. */
   #skipped(tried: ReadonlyMap<string, MigrationDryRun>): MigrationDryRun[] {
     const last = [...tried.values()].findLast(({ outcome }) => outcome !== 'applied');
     if (last === undefined) return [];
@@ -218,7 +218,7 @@ class OrderedDryRun {
     return true;
   }
 
-  /** Statements of older code that may run beside the migration. If it waits for older code, there are none. */
+  /** Statements of older code that may still run during the migration. None if the migration waits for that code. */
   #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
     const { statements } = this.#request;
     if (statements.length === 0 || hasBarrier(entry)) return [];
@@ -252,7 +252,7 @@ class OrderedDryRun {
     return counts;
   }
 
-  /** Returns 0 if a foreign key refers to an unsuitable column, which SQLite reports when the key is used. */
+  /** Counts foreign key violations. Returns 0 if a key refers to an unsuitable column: SQLite reports that on use. */
   #violations(): number {
     try {
       return this.#sql.count('select count(*) from pragma_foreign_key_check');
@@ -277,7 +277,7 @@ function rowChanges(before: RowCounts, after: RowCounts): RowChange[] {
     .filter((change) => change.before !== change.after);
 }
 
-/** Whether a contract was tried that could also run after a later migration. */
+/** Whether a `contract` migration was tried that could also run after a later migration. */
 function canFloat(tried: readonly MigrationDryRun[]): boolean {
   const first = tried.findIndex(({ kind }) => kind === 'contract');
   return first >= 0 && tried.slice(first).some(({ kind }) => kind !== 'contract');

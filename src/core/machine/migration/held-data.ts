@@ -4,8 +4,8 @@ import { countRows, userTables } from './row-counts.ts';
 import type { SchemaSql } from './sql.ts';
 
 /**
- * Counts the data in tables that a script names. Returns a function that checks afterwards what is left, and returns
- * the first missing table or column with its former content; undefined = nothing is lost.
+ * Counts the data in the tables that a script names. Call the returned function after the script: it describes the
+ * first table or column that held data and is now missing; undefined = nothing was lost.
  */
 export function countHeldData(
   sql: SchemaSql,
@@ -27,7 +27,7 @@ export function countHeldData(
       const left = new Set(columnsOf(sql, table.name).map(([column]) => column.toLowerCase()));
       const missing = [...columns].filter(([column, count]) => count > 0 && !left.has(column));
       if (missing.length === 0) continue;
-      // A renamed column has its values under a new name.
+      // A new column with the same number of values is taken to be the missing column, renamed.
       const added = [...filled(sql, table.name)].filter(([column]) => !columns.has(column));
       const counts = added.map(([, count]) => count);
       for (const [column, count] of missing) {

@@ -27,41 +27,39 @@ export interface BatchEffect {
 }
 
 interface EarlierBatches extends BatchEffect {
-  /** Whether the migration had the same text then. */
+  /** Whether the earlier batches ran the same SQL as the migration has now. */
   readonly sameText: boolean;
-  /** Whether an operator allows another text to start again at the first key. */
+  /** Whether an operator has allowed corrected SQL to restart at the first key. */
   readonly mayBeginAnew: boolean;
 }
 
-/** The column `x`. Releases that do not know it leave it as it is when they change the row. */
+/** The JSON in column `x` of a job's row. Older releases leave the column unchanged when they update the row. */
 interface Details {
-  /** Attempts by the checksum of the text, since copies with the old and the corrected text may run together. */
+  /** Attempts by checksum of the SQL, since programs with the old and the corrected SQL may run at the same time. */
   readonly texts?: Readonly<Record<string, Attempts>>;
   readonly filled?: Filled;
   readonly anew?: boolean;
-  /** Trials by the digest of the program, the newest last. */
+  /** Results of dry runs by the digest of the program, the newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
 }
 
-/** If `done` or `batches` differ from the counters of the row, an older release has continued since. */
+/** State of a backfill. If `done` or `batches` differ from the row's, an older release has run batches since. */
 interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
-  /** Checksum of the text. */
+  /** Checksum of the SQL that the batches ran. */
   readonly text: string;
 }
 
-/** Number of texts of a migration whose attempts are kept. */
+/** Attempts are kept for at most this many versions of a migration's SQL. */
 const TEXTS_MAX = 10;
-/** Number of programs whose trials are kept. */
+/** Results of dry runs are kept for at most this many programs. */
 const TRIALS_MAX = 3;
-/** Pause after the first attempt that took too long; each further one doubles it. */
+/** Pause after the first attempt that took too long. Each further slow attempt doubles the pause. */
 const FIRST_PAUSE_MS = 5_000;
 
 /** Progress of a backfill that has not begun. */
 export const BEGINNING: BatchProgress = { after: null, done: 0, batches: 0 };
 
-/**
- * Record of a migration that has begun and is not applied yet. A corrected text has attempts and progress of its own.
- */
+/** Record of a migration that has begun but is not yet applied. Corrected SQL has its own attempts and progress. */
 export class MigrationJob {
   readonly #sql: SchemaSql;
   readonly #key: { readonly ns: string; readonly name: string };
@@ -73,12 +71,12 @@ export class MigrationJob {
     this.#checksum = entry.checksum;
   }
 
-  /** Attempts with this text. */
+  /** Attempts made with the migration's current SQL. */
   get attempts(): Attempts {
     return this.#read().details.texts?.[this.#checksum] ?? NO_ATTEMPTS;
   }
 
-  /** Records the start of an attempt. `error` is the reason of its failure unless `failed` gives a better one. */
+  /** Records the start of an attempt. `error` stays as the reason for its failure unless `failed` replaces it. */
   attempt(error: string): void {
     this.#count(1, { error });
   }
@@ -89,8 +87,8 @@ export class MigrationJob {
   }
 
   /**
-   * The last attempt took too long. The machine may only have been busy, so the attempt does not count. The pause
-   * before the next one grows, for the sake of other writers.
+   * Records that the last attempt took too long. The attempt does not count, because the node may just have been busy.
+   * The pause before the next attempt grows, so that other writers are blocked less often.
    */
   tookTooLong(error: string, nowMs: number): void {
     const times = (this.attempts.late?.times ?? 0) + 1;
@@ -98,12 +96,12 @@ export class MigrationJob {
     this.#count(-1, { error, late: { times, again: nowMs + pauseMs } });
   }
 
-  /** The last attempt would have broken older code. It does not count. The next one waits until that code is gone. */
+  /** Records that the last attempt would break older code. It does not count; a retry waits until that code is gone. */
   breaks(breaks: BrokenCode): void {
     this.#count(-1, { breaks });
   }
 
-  /** Counts an attempt, or takes the last one back. */
+  /** Adds 1 to the number of attempts, or subtracts 1 for an attempt that does not count. */
   #count(change: 1 | -1, found: Partial<Attempts>): void {
     const { attempts, late } = this.attempts;
     this.#putAttempts({ ...NO_ATTEMPTS, attempts: Math.max(0, attempts + change), late, ...found });
@@ -127,7 +125,7 @@ export class MigrationJob {
     return { after, end: details.filled?.end, done, batches };
   }
 
-  /** Undefined if no batch is recorded. */
+  /** What the earlier batches of a backfill have done; undefined = no batch is recorded. */
   get earlier(): EarlierBatches | undefined {
     const { after_key: after, done, total: batches, details } = this.#read();
     const { filled, anew = false } = details;
@@ -139,7 +137,7 @@ export class MigrationJob {
     return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayBeginAnew: anew };
   }
 
-  /** Whether all known programs have the same text. Then batches of an older release were made with it, too. */
+  /** Whether all known programs have the same SQL for this migration. If so, older releases ran that SQL too. */
   #isOnlyText(): boolean {
     const { ns, name } = this.#key;
     return !this.#sql
@@ -179,7 +177,7 @@ export class MigrationJob {
   }
 }
 
-/** Returns the entries with this one as the last, and without the oldest ones beyond `most`. */
+/** Returns `entries` with `key` added as the newest entry. Only the newest `most` entries are kept. */
 function withNewest<T>(
   entries: Readonly<Record<string, T>> = {},
   key: string,

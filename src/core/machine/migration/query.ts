@@ -6,7 +6,7 @@ import { rowOf, type SchemaSql } from './sql.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
 const CHANGES = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH']);
-/** Maximum number of rows that are read. More would only be counted, in memory and while writers wait. */
+/** Maximum number of rows read from a check. More rows would only be counted, yet use memory and delay writers. */
 const ROWS_MAX = 1000;
 
 /**
@@ -41,7 +41,7 @@ export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Val
   return Number(sql.connection.changes);
 }
 
-/** Runs a user's statement, without the engine's rights. */
+/** Runs a statement written by the user, without the engine's privileges. */
 function foreign<T>(
   sql: SchemaSql,
   text: string,
@@ -72,8 +72,8 @@ function invalid(problem: string, text: string): QuorateError {
 const SNIPPET_CHARACTERS = 120;
 
 /**
- * Turns the error of a migration's statement into MIGRATION_FAILED with the place. An interrupted statement keeps its
- * code, which tells who ended it. Errors that do not concern the text stay unchanged.
+ * Turns the error of a migration's statement into MIGRATION_FAILED, naming where it occurred. An interrupted statement
+ * keeps its code, which shows what stopped it. Errors unrelated to the SQL are returned unchanged.
  */
 export function statementFailure(
   error: unknown,

@@ -27,8 +27,8 @@ const CODES: Readonly<Record<Wait['obstacle'], string>> = {
 };
 
 /**
- * Checks whether a migration may run now, after `attemptsMax` attempts at most; 'applied' = it already has. Throws the
- * code of the obstacle for which it waits, and others if the program does not fit the history (MI12).
+ * Checks whether a migration may run now, allowing at most `attemptsMax` attempts; 'applied' = it has already run.
+ * Throws the code of the obstacle that it must wait for, or other codes if the program does not fit the history (MI12).
  */
 export function readiness(
   store: SchemaStore,
@@ -38,7 +38,7 @@ export function readiness(
   attemptsMax: number,
 ): 'applied' | 'ready' {
   const state = store.stateFor(program);
-  // Its name may have been different when it ran.
+  // The migration may have been applied under a different name.
   if (isApplied(program, state, entry.name) || store.named(entry.name) !== undefined) {
     return 'applied';
   }

@@ -18,9 +18,9 @@ import { SchemaStore } from './store.ts';
 
 type Register = SchemaRequest<'register'>;
 
-/** After this silence a client, or a node that is no longer a member, is forgotten. */
+/** A client, or a node that is no longer a member, is forgotten after it has been silent for this long. */
 const SILENCE_MS = 7 * 24 * 3600 * 1000;
-/** Manifests and declarations that are kept without a participant, since older code may still run with them. */
+/** Maximum number of manifests (with their declarations) kept without a participant: older code may still use them. */
 const UNUSED_MAX = 100;
 
 /** Returns the answer that a registration would get, without writing. Throws the errors of `register`. */
@@ -49,8 +49,8 @@ export function report(sql: SchemaSql, program: Program, presence: Presence): Na
 }
 
 /**
- * Records a participant and what its code knows, in turn with all migrations: it is recorded before a barrier is
- * evaluated, or it sees what was applied. Writes nothing that is already known (MI9).
+ * Records a participant and the migrations that its code knows. This is serialized with migrations: either a migration
+ * that waits for older code sees the participant, or the participant sees the migration. Skips known data (MI9).
  */
 export function register(
   sql: SchemaSql,
@@ -76,7 +76,7 @@ export function register(
   return { declaration: declaration.id, namespaces, changed };
 }
 
-/** Returns what code knows that was written for the migrations up to this one. Throws SCHEMA_TOO_OLD. */
+/** Returns the manifest of code that knows the migrations up to and including `name`. Throws SCHEMA_TOO_OLD. */
 export function programUpTo(sql: SchemaSql, name: string): Program {
   SchemaStore.create(sql);
   const found = sql.first`select digest, body from __quorate_schema_manifest
@@ -92,7 +92,7 @@ export function programUpTo(sql: SchemaSql, name: string): Program {
 }
 
 /**
- * Nodes count by their membership, clients by their signs of life. With a wrong name a barrier would open too early.
+ * Refuses a name of the other kind. Nodes count while members, clients while alive: a mix-up could migrate too early.
  */
 function checkName(
   sql: SchemaSql,
@@ -134,7 +134,7 @@ function enter(
   return true;
 }
 
-/** Removes a participant, unless it has started again or is excluded, since exclusions outlast its end. */
+/** Removes a participant, unless it has restarted since or is excluded: an exclusion must survive a shutdown. */
 export function leave(sql: SchemaSql, id: string, boot: string): boolean {
   if (!SchemaStore.exist(sql)) return false;
   if (!sql.has`select 1 from __quorate_schema_member where id = ${id} and boot = ${boot}`)
@@ -145,8 +145,8 @@ export function leave(sql: SchemaSql, id: string, boot: string): boolean {
 }
 
 /**
- * Keeps the tables of participants small, which grow with each client that did not close, and with each release. A
- * forgotten participant that is alive gets SCHEMA_UNREGISTERED and registers again.
+ * Prunes the tables of participants, which grow with each client that did not close and with each release. A pruned
+ * participant that is still alive gets SCHEMA_UNREGISTERED and registers again.
  */
 export function forget(
   sql: SchemaSql,
@@ -160,8 +160,8 @@ export function forget(
   for (const [id, namespace, kind, seen, excluded] of rows) {
     const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
     const gone = !counts(who, presence);
-    // A row contains the time of its last change, which for a living client is long ago, so the client must also be
-    // silent. Excluded participants are kept: with the same code they would otherwise count again after their return.
+    // `seen_ms` is the row's last change, which may be long ago for a live client, so the client must also be gone.
+    // Excluded participants are kept: otherwise they would count again if they came back with the same code.
     const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;
     if (!gone || (isKept && excess <= 0)) continue;
     sql.rows('delete from __quorate_schema_member where id = ?1 and ns = ?2', id, namespace);

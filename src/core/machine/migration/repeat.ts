@@ -14,14 +14,14 @@ import { SchemaStore, schemaFingerprint } from './store.ts';
 import { SchemaTransaction, type Turn } from './transaction.ts';
 
 const REPEATABLE = 'repeatable';
-/** Failures of a text that does not fit the schema. */
+/** Error codes which mean that the SQL does not fit the schema. */
 const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
 const OPTIONS = { mayLoseRows: [], before: [], after: [], stallMs: 0 };
 
 /**
- * Creates triggers, views and similar objects again if their text or the schema has changed: a rebuilt table may have
- * lost its triggers. This has no place in the history, so older code can live with it. After changes outside of
- * migrations, only a new text is refused. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of `SchemaTransaction`.
+ * Recreates triggers, views and similar objects if their SQL or the schema has changed: a rebuilt table may have lost
+ * its triggers. This is not recorded in the history, so older code keeps running. If the schema was changed outside of
+ * migrations, only new SQL is refused. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of `SchemaTransaction`.
  */
 export function repeat(
   sql: SchemaSql,
@@ -59,7 +59,7 @@ export function repeat(
   const turn = { store, program, entry, request, clock, startedMs: clock.wallMs() };
   const transaction = new SchemaTransaction(turn, schemaScript(text));
   try {
-    // Earlier releases accepted unknown names in double quotes as texts.
+    // SQL that has run before may rely on earlier releases, which read unknown double-quoted names as strings.
     transaction.run(isSameText ? 'names-and-texts' : 'names');
     transaction.check();
   } catch (error) {

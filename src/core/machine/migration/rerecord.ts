@@ -29,7 +29,7 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   const { participants, programs } = store.situation();
   const isRefused = (program: Program | undefined): boolean => {
     if (program === undefined || checksum === applied.checksum) return false;
-    // A program that has squashed its older migrations has only their chain.
+    // A program that has squashed its older migrations knows only their chain hash, which would change.
     const isSquashed = applied.version > 0 && applied.version <= program.base;
     return isSquashed || program.contract(name) === applied.checksum;
   };
@@ -54,7 +54,7 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   return `${name}: ${applied.checksum} to ${checksum}`;
 }
 
-/** Rebuilds the chain from one version on, and returns its end. */
+/** Recomputes the chain hashes of versions `from` to `to`, and returns the last one. */
 function relink(store: SchemaStore, from: number, to: number, checksum: string): string {
   let before = store.chainBefore(from);
   if (before === undefined) throw unlinked(from);
@@ -62,7 +62,7 @@ function relink(store: SchemaStore, from: number, to: number, checksum: string):
   for (let version = from; version <= to; version++) {
     const row = store.at(version);
     if (row === undefined) throw unlinked(from);
-    // The chain of a snapshot's version does not follow from its checksum.
+    // The chain hash of a version that came from a snapshot cannot be recomputed from its checksum.
     if (chainOf(before, row) !== row.chain) throw unlinked(version);
     const own = version === from ? checksum : row.checksum;
     before = row.chain;

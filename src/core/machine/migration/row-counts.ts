@@ -20,9 +20,9 @@ export function userTables(sql: SchemaSql): UserTable[] {
 }
 
 /**
- * The tripwire: counts the rows of tables that a text with these words can change, except those in `mayLoseRows`, where
- * '*' means all. `names` undefined = code, which can change every table. The returned function compares, and throws
- * ROWCOUNT_TRIPWIRE. It gets the new names of renamed tables. All names are in lower case.
+ * Guards against lost rows. Counts the rows of tables that SQL with the words `names` can change, except those in
+ * `mayLoseRows` ('*' = all). `names` undefined = a code migration, which can change any table. The returned function
+ * takes the renamed tables, counts again, and throws ROWCOUNT_TRIPWIRE. All names are in lower case.
  */
 export function countAllRows(
   sql: SchemaSql,
@@ -57,14 +57,14 @@ export function countRows(sql: SchemaSql, { name, virtual }: UserTable): number 
   }
 }
 
-/** Whether a text has one of the words without which it cannot remove rows by itself. */
+/** Whether the SQL contains DELETE, REPLACE or DROP. Without these words it cannot remove rows directly. */
 export function namesRemoval(names: ReadonlySet<string>): boolean {
   return ['delete', 'replace', 'drop'].some((word) => names.has(word));
 }
 
 /**
- * Whether a text with these words can remove rows: by itself, by a trigger, or by a constraint that replaces. Counting
- * large tables for other texts would only delay writers.
+ * Whether SQL with these words can remove rows: directly, through a trigger, or through ON CONFLICT REPLACE. For other
+ * SQL, counting the rows of large tables would only delay writers.
  */
 export function mayDelete(sql: SchemaSql, names: ReadonlySet<string>): boolean {
   const deletes = /\b(delete|replace)\b/i;
@@ -84,7 +84,7 @@ export function triggersOf(sql: SchemaSql): { readonly table: string; readonly s
   }));
 }
 
-/** Returns the named tables, tables that refer to them with an action, and tables named in their triggers. */
+/** Returns the named tables and, transitively, tables with foreign keys to them and tables in their triggers. */
 function reachable(sql: SchemaSql, names: ReadonlySet<string>): readonly UserTable[] {
   const all = userTables(sql);
   const triggers = triggersOf(sql);

@@ -10,13 +10,13 @@ import { queryRows } from './query.ts';
 import { countAllRows, mayDelete, namesRemoval, userTables } from './row-counts.ts';
 import type { SchemaSql } from './sql.ts';
 
-/** Maximum evidence in a message: number of rows, and characters of each. */
+/** How much of a failed check an error message shows: number of rows, and characters per row. */
 const EVIDENCE_ROWS = 5;
 const EVIDENCE_CHARACTERS = 200;
 
 /**
- * Notes what a migration must not change unnoticed (MI7). `script` undefined = code, which may do anything. The
- * returned function compares, and throws ROWCOUNT_TRIPWIRE, FK_VIOLATION, DANGLING_OBJECT.
+ * Records the state that a migration must not damage unnoticed (MI7). `script` undefined = a code migration, which may
+ * do anything. Call the returned function afterwards: it throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or DANGLING_OBJECT.
  */
 export function watchSafety(
   sql: SchemaSql,
@@ -65,7 +65,7 @@ function evidence(rows: readonly Value[][]): string {
   return shown.join('; ') + (more > 0 ? `; and ${more} more` : '');
 }
 
-/** Rows of one table whose foreign key to another one points nowhere. Names are in lower case. */
+/** Rows of `table` whose foreign key refers to a missing row of `parent`. Names are in lower case. */
 interface Violation {
   readonly table: string;
   readonly parent: string;
@@ -85,8 +85,8 @@ function violations(sql: SchemaSql): Violation[] {
 }
 
 /**
- * Notes the violations of foreign keys before a migration that runs without them. The returned function throws
- * FK_VIOLATION if their number has grown. Row ids prove nothing, since a rebuilt table may have other ones.
+ * Records foreign key violations before a migration that runs with foreign keys off. The returned function throws
+ * FK_VIOLATION if their number has grown. Row ids are not compared, since rebuilding a table may change them.
  */
 function watchViolations(sql: SchemaSql, renames: SchemaScript['renames'] = new Map()): () => void {
   const before = violations(sql);
@@ -146,8 +146,8 @@ function brokenObjects(sql: SchemaSql): Map<string, string> {
 }
 
 /**
- * Counts references that SQLite sets to NULL or to their default when the referenced row disappears. Losing them
- * removes no rows, and happens only with foreign keys on. The returned function compares, and throws ROWCOUNT_TRIPWIRE.
+ * Counts references with ON DELETE SET NULL or SET DEFAULT. With foreign keys on, a migration can lose such references
+ * without changing the table's row count. The returned function counts again, and throws ROWCOUNT_TRIPWIRE.
  */
 function countReferences(
   sql: SchemaSql,

@@ -8,14 +8,14 @@ interface Meaning {
   readonly columns: readonly string[];
   /** How often the text itself reads each `table.column`. Views and triggers do not count. */
   readonly reads: ReadonlyMap<string, number>;
-  /** Each `table.column` that it sets by UPDATE. */
+  /** Each `table.column` that the statement sets by UPDATE. */
   readonly sets: ReadonlySet<string>;
-  /** Tables whose rows it inserts and deletes. */
+  /** Tables into which the statement inserts, and tables from which it deletes. */
   readonly inserts: ReadonlySet<string>;
   readonly deletes: ReadonlySet<string>;
 }
 
-/** Table → name → what the schema says of it. */
+/** Table → name (of a column, key and so on) → the schema's rule for that name. */
 type Rules = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** Rules of the schema for statements that write rows. All names are in lower case. */
@@ -24,16 +24,16 @@ interface Tables {
   readonly columns: Rules;
   /** Lists of columns that are unique together. */
   readonly keys: Rules;
-  /** Tables whose rows refer to this one, and what happens to them when a row goes. */
+  /** Tables whose foreign keys refer to this table, with their ON DELETE action. */
   readonly children: Rules;
   /** Names in the triggers of the table. */
   readonly triggers: Rules;
 }
 
 /**
- * Notes what statements mean before a change of the schema, without running them. `names`: words of the change, in
- * lower case; undefined = it may concern any table. The returned function compares, on the same connection, and returns
- * each statement that now fails or does something else, with the reason.
+ * Compiles statements before a schema change and records their meaning, without running them. `names`: the words of the
+ * change, in lower case; undefined = it may affect any table. Call the returned function after the change, on the same
+ * connection: it returns each statement that now fails or does something else, with the reason.
  */
 export function watchStatements(
   sql: SchemaSql,
@@ -44,7 +44,7 @@ export function watchStatements(
   const meanings = new Map<string, Meaning>();
   const touched = names && touchedBy(sql, names);
   for (const statement of statements) {
-    // Writers would have to wait if every statement of a program were compiled.
+    // Skip statements that the change cannot affect: compiling all of them would keep writers waiting.
     if (touched !== undefined && !mentions(statement, touched)) continue;
     const meaning = meaningOf(sql.connection, statement);
     if (typeof meaning !== 'string') meanings.set(statement, meaning);
@@ -75,7 +75,7 @@ function touchedBy(sql: SchemaSql, names: ReadonlySet<string>): ReadonlySet<stri
   const views = new Map<string, string>();
   const rows = sql.texts`select type, lower(name), lower(tbl_name), sql from sqlite_schema`;
   for (const [type, name, table, definition] of rows) {
-    // An index or trigger is a matter of its table.
+    // A change to an index or a trigger counts as a change to its table.
     if (names.has(name)) touched.add(table);
     else if (type === 'view') views.set(name, definition);
   }
@@ -100,7 +100,7 @@ function meaningOf(connection: Connection, statement: string): Meaning | string 
   const inserts = new Set<string>();
   const deletes = new Set<string>();
   const { privileged } = connection;
-  // Privileged statements are compiled each time.
+  // A privileged statement bypasses the cache and is compiled each time, so the authorizer sees it.
   connection.privileged = true;
   connection.onAccess = ({ action, first = '', second = '', source }: AuthorizerQuestion): void => {
     if (source !== undefined) return;
@@ -125,7 +125,7 @@ function meaningOf(connection: Connection, statement: string): Meaning | string 
   }
 }
 
-/** Returns what has changed in the columns of the rows. New columns with new names, as in `select *`, are harmless. */
+/** Describes how the result columns have changed. New columns with new names, as in `select *`, are harmless. */
 function otherRows(before: Meaning, after: Meaning): string | undefined {
   const names = new Set(before.columns);
   const known = after.columns.filter((name) => names.has(name));
@@ -139,7 +139,7 @@ function otherRows(before: Meaning, after: Meaning): string | undefined {
   return isSame ? undefined : 'it returns its columns in another order';
 }
 
-/** Returns the name that now means a new column. In subqueries, a table's own columns come before those outside. */
+/** Reports a name that now resolves to a new column: in a subquery, a table's own columns hide outer ones. */
 function newReading(
   statement: string,
   before: Meaning,
@@ -152,7 +152,7 @@ function newReading(
     const known = columns.get(table);
     if (before.reads.has(read) || known === undefined || known.has(column)) continue;
     const isSelected = (name: string): boolean => name.toLowerCase() === column;
-    // `select *` reads it once for each column that it returns.
+    // Discount the reads of `select *`, which reads the new column once for each time it returns it.
     const returned =
       after.columns.filter(isSelected).length - before.columns.filter(isSelected).length;
     words ??= wordsIn(statement);
@@ -225,7 +225,7 @@ function lostRows(
       if (known === undefined) continue;
       for (const column of after.columns.get(table)?.keys() ?? []) {
         if (known.has(column) || target.columns?.has(column) !== false) continue;
-        // A trigger gives it a value.
+        // A trigger mentions the new column, so assume that the trigger fills it.
         if (after.triggers.get(table)?.has(column) === true) continue;
         return `it replaces whole rows, and so empties ${table}.${column}`;
       }
@@ -242,7 +242,7 @@ function lostRows(
   for (const table of deletes) {
     for (const [child, action] of after.children.get(table) ?? []) {
       const was = before.children.get(table)?.get(child);
-      // Rows of a new table belong to code that knows what happens to them.
+      // A new foreign key with an action is safe: newer code wrote those rows, and expects the action.
       const isNew = was === undefined && action !== 'NO ACTION' && action !== 'RESTRICT';
       if (was === action || isNew) continue;
       return action === 'CASCADE'
@@ -285,7 +285,7 @@ function count(names: readonly string[], name: string): number {
   return names.filter((each) => each === name).length;
 }
 
-/** A table may have a dot in its name; columns have none that matter here. */
+/** Splits `table.column` at the last dot. A table's name may contain dots; dots in a column's do not matter here. */
 function splitName(name: string): readonly [table: string, column: string] {
   const at = name.lastIndexOf('.');
   return [name.slice(0, at), name.slice(at + 1)];

@@ -8,15 +8,15 @@ import { countHeldData } from './held-data.ts';
 import { forgetJob } from './job.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
-/** The other programs. A migration that others have seen is never undone. */
+/** The cluster's members and the running programs. A migration that any other of them has seen is never undone. */
 export interface Others {
   readonly members: Presence['members'];
   isHeard(id: string): boolean;
 }
 
 /**
- * Undoes the newest migration of a database in development, and forgets it if the schema is then exactly the earlier
- * one. Changed rows stay as they are; data in removed tables and columns needs `loseRows`.
+ * Undoes the newest migration of a development database, and removes it from the history if the earlier schema is
+ * restored exactly. Changed rows are not restored. Dropping tables or columns that hold data requires `loseRows`.
  */
 export function undo(
   store: SchemaStore,

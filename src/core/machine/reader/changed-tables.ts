@@ -4,17 +4,17 @@ import { difference, type Pin } from '../../pages/index.ts';
 import type { ReadableStore } from '../store-directory.ts';
 import { PageTrees } from './page-trees.ts';
 
-/** After this time in ms without a question, a database is forgotten, since its record keeps old pages. */
+/** A database is no longer tracked after this many ms without a request, since tracking pins old pages. */
 const IDLE_MS = 30_000;
 /** Position in the database header of the number that changes with the schema. */
 const SCHEMA_COOKIE_AT = 40;
-/** Stands for views, triggers and similar objects. Its root is page 1, which is also written for other reasons. */
+/** Changes of views, triggers and the like are reported under this name. Its root, page 1, also changes otherwise. */
 const SCHEMA = 'sqlite_schema';
 
 /**
- * Finds out which tables differ between versions of the databases, only from their pages. So writes have no extra cost,
- * whoever leads, and any node can answer. For each database that somebody asks about, the version of the last look
- * stays pinned, and the table of each page is known.
+ * Finds the tables that differ between two versions of a database by comparing their pages. Writes therefore cost
+ * nothing extra, whichever node leads, and any node can answer. For each tracked database, the version of the last
+ * request stays pinned, along with a map from pages to tables.
  */
 export class ChangedTables {
   readonly #clock: Clock;
@@ -27,19 +27,19 @@ export class ChangedTables {
   /** See `ConnectionHooks.changes`. */
   look(store: ReadableStore, version: number, after: number, tables: string): string | undefined {
     const pin = store.pinPublished();
-    // A newer version was published after the statement began, so `tables` may not fit it.
+    // If a newer version was published after the statement began, `tables` may not match that version.
     const isTooNew = pin.version.change !== version;
     const before = this.#watched.get(store);
     try {
       if (isTooNew) return undefined;
       const watched = before ?? new Watched(store, pin, tables);
       watched.advance(pin, tables);
-      // Pages of a version that was taken away meanwhile may have had any content.
+      // If a pin was revoked in the meantime, the pages that were compared may have held anything.
       if (watched.pin.usable && pin.usable) return this.#keep(store, watched, pin, after);
       this.#forget(store);
       return undefined;
     } catch (error) {
-      // The present knowledge is incomplete.
+      // The tracked state is only partly updated, so discard it.
       this.#forget(store);
       if (!pin.usable || before?.pin.usable === false) return undefined;
       throw error;
@@ -72,18 +72,18 @@ export class ChangedTables {
 
 /** Tracks which tables of one database have changed since the first request for that database's changes. */
 class Watched {
-  /** Version of the last look. */
+  /** The version at the last request. */
   pin: Pin;
   timer: Timer | undefined;
   readonly #store: ReadableStore;
-  /** Log index of the first look. Earlier changes are unknown. */
+  /** Log index at the first request. Earlier changes are unknown. */
   readonly #began: number;
   readonly #trees: PageTrees;
   /** Names and root pages as JSON, and the roots by name. */
   #tables: string;
   #roots: ReadonlyMap<string, readonly number[]>;
   #cookie: number;
-  /** For each table, the log index of the look that found its last change. */
+  /** For each table, the log index at the request that found its last change. */
   readonly #changed = new Map<string, number>();
 
   /** `tables` are the tables of the version, as JSON: [[name, root page], …]. */
@@ -114,7 +114,7 @@ class Watched {
     return new DataView(header.buffer, header.byteOffset).getUint32(SCHEMA_COOKIE_AT);
   }
 
-  /** Finds the differences in a newer version. The caller keeps both pins (TOLD). */
+  /** Records the tables that differ in the newer version `next`. The caller keeps both versions pinned (TOLD). */
   advance(next: Pin, tables: string): void {
     const before = this.pin.version;
     const { index } = next.version;
@@ -148,7 +148,7 @@ function rootsIn(tables: string): Map<string, number[]> {
   return roots;
 }
 
-/** Reads a program's description of its tables, which anybody can send. Throws QuorateError SQLITE_ERROR. */
+/** Parses and validates the list of tables, which any client can send. Throws QuorateError SQLITE_ERROR. */
 function tablesIn(text: string): (readonly [name: string, root: number])[] {
   try {
     const list: unknown = JSON.parse(text);
@@ -166,7 +166,7 @@ function isTable(value: unknown): value is readonly [name: string, root: number]
   return typeof name === 'string' && Number.isSafeInteger(root) && root > 0;
 }
 
-/** Excludes tables of the engine, of locks and of SQLite itself. */
+/** Whether changes of this table are reported. Tables of the engine, of locks and of SQLite itself are not. */
 function isTold(name: string): boolean {
   return name === SCHEMA || !isInternalName(name);
 }

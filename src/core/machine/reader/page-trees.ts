@@ -2,24 +2,24 @@ import { PAGE_SIZE_BYTES, QuorateError } from '../../../common/base/index.ts';
 import { type PageSource, RESERVED_BYTES_AT, TreePage, type Version } from '../../pages/index.ts';
 
 /**
- * Marks a page with the rest of a long value, which refers only to the next such page. Page numbers are smaller than
- * this.
+ * Flag added to the number of an overflow page, which holds the rest of a long value and refers only to the next
+ * overflow page. All page numbers are smaller than this flag.
  */
 const OVERFLOW = 2 ** 31;
 
 type Memory = PageSource['memory'];
 
 /**
- * Knows the tree (a table or an index) of every page in one version of a database, exactly. Free pages have no tree,
- * although they still look like their former pages. An update costs as much as the pages that were written, moved or
- * freed since the last one.
+ * Maps every page in one version of a database to its B-tree (a table or an index), exactly. Free pages belong to no
+ * tree, although they still hold their old content. An update takes time in proportion to the pages that were written,
+ * moved or freed since the previous update.
  */
 export class PageTrees {
   readonly #memory: Memory;
   #roots: ReadonlySet<number> = new Set();
   /**
-   * For each page, the page that refers to it, marked with OVERFLOW if necessary. A root has its own number, a free
-   * page 0.
+   * The parent of each page, with the OVERFLOW flag if the page is an overflow page. A root has its own number, and a
+   * free page has 0.
    */
   #above = new Uint32Array(0);
   #usableBytes = PAGE_SIZE_BYTES;
@@ -66,7 +66,7 @@ export class PageTrees {
     this.#above = above;
   }
 
-  /** Removes the places of pages to which changed pages referred, and of trees that no longer exist. */
+  /** Detaches the former children of changed pages, and the roots of dropped trees. Returns the detached pages. */
   #loosen(before: Version, known: readonly number[], roots: ReadonlySet<number>): Set<number> {
     const loose = new Set<number>();
     for (const root of this.#roots) if (!roots.has(root)) loose.add(root);
@@ -78,7 +78,7 @@ export class PageTrees {
   }
 
   /**
-   * Records the place of every page to which a page of a tree refers now. Pages that have no place any longer remain in
+   * Records the parent of every page that a page of a tree now refers to. Pages that no longer have a parent remain in
    * `loose`.
    */
   #attach(
@@ -87,7 +87,7 @@ export class PageTrees {
     loose: Set<number>,
     roots: ReadonlySet<number>,
   ): void {
-    // A changed page below a loose one belongs to a tree only if the loose one does.
+    // A changed page below a detached page belongs to a tree only if the detached page is attached again.
     const tops = new Map<number, number>();
     const waiting = new Map<number, number[]>();
     const ready: number[] = [];
@@ -102,7 +102,7 @@ export class PageTrees {
       if (page === 0 || page > next.pages || ++placed > next.pages) throw damaged(page);
       this.#above[page] = above + (reference - page);
       if (loose.delete(reference)) {
-        // The page has moved, together with all pages below it except changed ones.
+        // The page has moved with its subtree, so only the changed pages below it need to be read again.
         for (const changed of waiting.get(page) ?? []) ready.push(changed);
         return;
       }
@@ -115,7 +115,7 @@ export class PageTrees {
     }
   }
 
-  /** Pages below a free page are free, unless they have a new place. */
+  /** Marks the descendants of freed pages as free, unless they have a new parent. */
   #forget(before: Version, free: Iterable<number>): void {
     const waiting = [...free];
     for (let free = waiting.pop(); free !== undefined; free = waiting.pop()) {
@@ -146,7 +146,7 @@ export class PageTrees {
     return top;
   }
 
-  /** Returns the pages to which a page refers in a version, marked with OVERFLOW if necessary. */
+  /** Returns the children of a page in a version. Overflow pages have the OVERFLOW flag. */
   #below(
     { root }: Version,
     page: number,

@@ -20,7 +20,7 @@ export class ReaderSession extends SqlSession {
     };
   }
 
-  /** `aborting` returns a timer that ends the transaction for a reason. */
+  /** Starts a transaction and its time limits. `aborting` creates a timer that aborts it with the given failure. */
   begin(submit: Submit, limits: Limits, aborting: (reason: RequestFailure) => Expiry): void {
     const timer = (code: string, why: string, rawCode: number): Expiry =>
       aborting(failure(code, `the transaction was ended: ${why}`, { rawCode }));
@@ -37,5 +37,4 @@ export class ReaderSession extends SqlSession {
   }
 }
 
-/** A request of a `ReaderSession`. */
 export type ReaderJob = Job<ReaderSession>;

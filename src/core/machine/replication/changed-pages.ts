@@ -1,17 +1,17 @@
 import { type ChangedPages, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import type { MachineState } from '../writer/state.ts';
 
-/** Number of pages that leave the machine at a time, perhaps of many small databases. */
+/** Number of pages in one message from the machine. They may belong to many small databases. */
 const PIECE_PAGES = 256;
 
-/** The pages that a file gets next. */
+/** The next batch of pages to be written to a file. */
 export class Piece {
   readonly changes: ChangedPages[] = [];
   readonly #images: Uint8Array;
   /** Number of pages for which there is space. */
   left = PIECE_PAGES;
 
-  /** `memory` = that of an earlier piece. New memory for each would stay with the process for long. */
+  /** `memory` = the buffer of an earlier batch. Allocating one per batch would keep the process large for long. */
   constructor(memory = new ArrayBuffer(PIECE_PAGES * PAGE_SIZE_BYTES)) {
     this.#images = new Uint8Array(memory);
   }
@@ -30,7 +30,7 @@ export class Piece {
   }
 }
 
-/** Answers with pages for a file, whose memory comes back with the next question. */
+/** Posts pages to be written to a file. Their buffer is transferred, and comes back with the next request. */
 export function postChanges(
   { port }: MachineState,
   id: number,

@@ -16,15 +16,15 @@ import { SnapshotRestorer } from './snapshot-restorer.ts';
 
 type Message<K extends string> = Extract<ToMachine, { readonly kind: K }>;
 
-/** Changes of the databases caused by consensus: leadership, publication, commands of others, snapshots. */
+/** Carries out what consensus decides: leadership changes, commits, other leaders' commands, and snapshots. */
 export class ClusterState {
   readonly #state: MachineParts;
   #restorer: SnapshotRestorer | undefined;
   #announcedIndex: LogIndex | undefined;
   #announcedFull = false;
-  /** Databases that were created or deleted (false) since the last report. */
+  /** Databases that were created (true) or deleted (false) since the last report. */
   #listed = new Map<string, boolean>();
-  /** Number of the request to empty the machine, until it is answered. */
+  /** ID of the pending `drain` request; undefined once it is answered. */
   #drain: number | undefined;
   #drainTimer: Timer | undefined;
 
@@ -37,8 +37,8 @@ export class ClusterState {
     for (const { store } of this.#state.databases.values()) {
       assert(!store.speculative, 'an epoch begins with speculation');
     }
-    // The unfinished transaction comes from an epoch of the same leadership. Followers drop it with the next barrier or
-    // large transaction.
+    // A partly committed transaction can only come from an earlier epoch of the same leadership. Followers drop it at
+    // the next barrier entry or large transaction.
     this.#state.dropUnfinished();
     this.#state.epoch = epoch;
   }
@@ -48,7 +48,7 @@ export class ClusterState {
     const state = this.#state;
     if (state.epoch !== epoch) return;
     state.epoch = undefined;
-    // The sessions still have their transactions, and their requests get an error that these are lost.
+    // Fail the requests before dropping the transactions, so that their errors report the transactions as lost.
     for (const job of state.jobs.values()) {
       this.#state.requests.fail(job, NOT_LEADER);
     }
@@ -58,7 +58,7 @@ export class ClusterState {
     for (const database of state.databases.values()) {
       database.forgetConnections();
       const [first] = database.inFlight;
-      // Other nodes may still commit the rest of it.
+      // Keep the committed part of the oldest seal: other nodes may still commit the rest of its entries.
       if (first?.seal !== undefined) database.store.gatherSealed(first.seal, first.committedPages);
       database.endEpoch();
       database.store.revert();
@@ -89,7 +89,7 @@ export class ClusterState {
     else if (database.store.publish(live.seal, index)) this.#listed.set(name, true);
   }
 
-  /** The deletion of a database was committed. It is removed, and requests that wait for it find an empty database. */
+  /** Removes a database whose deletion was committed. Requests that were waiting for it find an empty database. */
   #deleted(old: MachineDatabase): void {
     const state = this.#state;
     assert(old.store.unsealedPages === 0 && old.inFlight.length === 0, 'writes after a deletion');
@@ -106,7 +106,7 @@ export class ClusterState {
     empty.sequence = old.sequence;
   }
 
-  /** Empties the machine before a transfer of leadership, which would otherwise roll back executed writes (S1). */
+  /** Finishes open work before a leadership transfer, which would otherwise roll back executed writes (S1). */
   drain({ id, graceMs }: Message<'drain'>): void {
     const { guard, clock, transactions } = this.#state;
     guard.graceEnd = Math.min(guard.graceEnd, clock.now() + graceMs);
@@ -120,7 +120,7 @@ export class ClusterState {
     });
   }
 
-  /** Called at the end of each turn. Seals once no transaction is open, and reports when all entries are made. */
+  /** Continues a drain. Seals once no transaction is open, and reports `drained` when all entries have been made. */
   goOnDraining(): void {
     if (this.#drain === undefined) return;
     const { transactions, sealer, port } = this.#state;
@@ -143,8 +143,8 @@ export class ClusterState {
   }
 
   /**
-   * Applies a committed command that is not a live seal of this node (fsm.md §4). Throws QuorateError if it cannot be
-   * decoded or does not fit; the node cannot continue then (M2).
+   * Applies a committed command that this node did not produce in the current epoch (fsm.md §4). Throws QuorateError if
+   * the command cannot be decoded or does not fit the database; the node must then stop (M2).
    */
   apply({ index, command: bytes }: Message<'apply'>): void {
     assert(this.#state.epoch === undefined, 'a command is applied while this node executes');
@@ -227,7 +227,7 @@ export class ClusterState {
     this.#restorer = new SnapshotRestorer(this.#state, message);
   }
 
-  /** Returns the restorer that began last, if it has this id. Messages about earlier ones come too late. */
+  /** Returns the current restorer if it has this id; undefined = the message is about an earlier restore. */
   restorer(id: number): SnapshotRestorer | undefined {
     return this.#restorer?.id === id ? this.#restorer : undefined;
   }
@@ -255,7 +255,7 @@ export class ClusterState {
     this.#state.port.post({ kind: 'restored', id, error });
   }
 
-  /** Reports the changes since the last call. */
+  /** Tells the node what changed since the last call: the list of databases, the applied index, memory pressure. */
   announce(): void {
     const { applied, arena, port } = this.#state;
     if (this.#listed.size > 0) {
@@ -272,9 +272,9 @@ export class ClusterState {
 }
 
 /**
- * Returns how many of a database's new pages are missing in an entry (M10). SQLite writes all new pages into its WAL,
- * even those that were free again at COMMIT, except the one that it never writes. Leaders that split a transaction into
- * several entries are not C nodes, and leave out none.
+ * Counts the pages by which a database grew that are missing from an entry (M10). SQLite writes all new pages to its
+ * WAL, even those freed again before COMMIT, except the lock-byte page. A leader that splits a transaction into several
+ * entries is not a C node, and leaves out no pages.
  */
 function missingPages({ before, pageNumbers }: FramesCommand, from: number, to: number): number {
   if (to <= from || before > 0) return 0;

@@ -4,7 +4,7 @@ import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { Piece, postChanges } from './changed-pages.ts';
 
-/** Number of pages that are released in one turn. */
+/** Number of pages whose memory is released in one step, before other work may run. */
 const GIVEN_UP_PAGES = 4096;
 
 interface Part {
@@ -16,15 +16,15 @@ type Pieces = Generator<readonly ChangedPages[], undefined, ArrayBuffer | undefi
 
 interface Cut {
   readonly parts: readonly Part[];
-  /** Its pages, or those that the page file lacks, from the first question for them on. */
+  /** Yields the cut's pages, or only those that the page file lacks. Created by the first read. */
   pieces?: Pieces;
-  /** True if a checkpoint reads it. */
+  /** True if a checkpoint is reading this cut. */
   isForFile?: boolean;
 }
 
 /**
- * Cuts of the published state (S6): the pinned versions of all databases at one applied index. A cut copies nothing and
- * delays nobody; its pages are copied while it is read.
+ * Manages cuts (S6). A cut pins the published versions of all databases at one applied index. Taking a cut copies
+ * nothing and blocks nobody; its pages are copied only as it is read.
  */
 export class SnapshotCuts {
   readonly #state: MachineParts;
@@ -38,7 +38,7 @@ export class SnapshotCuts {
   }
 
   /**
-   * Cuts one database, or all of them for a snapshot (fsm.md §5). The latter waits until no transaction is partly
+   * Pins one database, or all of them for a snapshot (fsm.md §5). A snapshot waits until no transaction is partly
    * committed.
    */
   begin(id: number, name: string | undefined): void {
@@ -49,7 +49,7 @@ export class SnapshotCuts {
     }
   }
 
-  /** Makes the cuts that are possible now (M18). */
+  /** Takes the snapshots that were waiting, if that is possible now (M18). */
   takeWaiting(): void {
     if (this.#state.unfinished !== undefined || this.#isGivingUp) return;
     const { waiting } = this;
@@ -59,7 +59,7 @@ export class SnapshotCuts {
     }
   }
 
-  /** Pins databases. One that never had a page is not part of a cut (M10). */
+  /** Pins the databases and answers the request. A database that never had a page is left out (M10). */
   #take(id: number, all: Iterable<MachineDatabase>, retainedPlaces = new Int32Array()): void {
     assert(!this.#cuts.has(id), () => `cut ${id} exists already`);
     const parts: Part[] = [];
@@ -75,7 +75,7 @@ export class SnapshotCuts {
     this.#state.port.post({ kind: 'cut', id, index, databases, retainedPlaces });
   }
 
-  /** Posts the next pages: of all, or (`isForFile`) of those that the page file lacks. Ignores unknown cuts. */
+  /** Posts a cut's next pages; with `isForFile`, only pages that the page file lacks. Ignores unknown cuts. */
   read(id: number, isForFile: boolean, memory: ArrayBuffer | undefined): void {
     const cut = this.#cuts.get(id);
     if (cut === undefined) return;
@@ -92,7 +92,7 @@ export class SnapshotCuts {
     postChanges(this.#state, id, cut.pieces.next(memory).value ?? []);
   }
 
-  /** `stored` = the page file now has the whole cut, with the missing parts at these places. */
+  /** Unpins a cut. With `stored`, the page file now has all of the cut, the missing pages at these places. */
   release(id: number, stored?: readonly StoredPages[]): void {
     if (this.waiting.includes(id)) {
       this.waiting = this.waiting.filter((other) => other !== id);
@@ -112,8 +112,8 @@ export class SnapshotCuts {
   }
 
   /**
-   * Tells the databases where the page file has their pages. If memory is short, it also releases the memory of these
-   * pages, since memory is for the newest ones. Other work has its turn between the pieces.
+   * Tells the databases where their pages are in the page file. If memory is short, also frees the memory of these
+   * pages, to leave room for newer ones. Works in steps, so that other work can run in between.
    */
   #giveUp(cut: Cut, parts: ReadonlyMap<string, Part>, stored: Iterator<StoredPages>): void {
     const { arena } = this.#state;
@@ -129,13 +129,13 @@ export class SnapshotCuts {
       count += pages.numbers.length;
       // The database may have been deleted.
       if (database.store.closed) continue;
-      // The version may have been taken away (S5).
+      // The pin may have been revoked (S5).
       database.store.settle(pages, pin.usable && arena.isScarce ? pin.version : undefined);
     }
     this.#state.after(0, () => this.#giveUp(cut, parts, stored));
   }
 
-  /** Until now, a checkpoint has kept others from using more memory than it will free. */
+  /** Unpins a cut. If a checkpoint was reading it, also lifts the checkpoint's limit on the memory of writers. */
   #end({ parts, isForFile }: Cut): void {
     for (const { database, pin } of parts) database.store.release(pin);
     if (isForFile) this.#state.arena.endCheckpoint();
@@ -144,7 +144,7 @@ export class SnapshotCuts {
 
 const TOO_OLD = 'the state that is being read is too old: too much has changed since';
 
-/** Gets the memory of each piece back for the next one. */
+/** Yields the pages in batches. The caller passes each batch's buffer back, to be reused for the next batch. */
 function* piecesOf(parts: readonly Part[], isForFile: boolean): Pieces {
   let piece = new Piece();
   for (const { database, pin } of parts) {

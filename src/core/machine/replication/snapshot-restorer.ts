@@ -35,10 +35,10 @@ export class SnapshotRestorer {
   readonly id: number;
   readonly index: LogIndex;
   readonly #built = new Map<string, Built>();
-  /** The database whose content arrives. */
+  /** The database whose content is arriving. */
   #current: Built | undefined;
   readonly #decoder: SnapshotDecoder;
-  /** Databases in the page file; undefined = a snapshot arrives. */
+  /** The databases to restore from the page file; undefined = restoring from a snapshot. */
   readonly #placed: readonly PlacedDatabase[] | undefined;
   #error: string | undefined;
   #finished = false;
@@ -52,7 +52,7 @@ export class SnapshotRestorer {
       database: (name) => this.#begin(name),
       page: (number, image) => {
         const built = must(this.#current, 'a page of no database');
-        // The WAL part from a C node contains some pages again.
+        // The WAL in a C node's snapshot repeats some pages.
         if (!built.store.isInSlot(number)) built.loaded.push(number);
         built.store.loadPage(number, image, 0);
       },
@@ -60,12 +60,12 @@ export class SnapshotRestorer {
     });
   }
 
-  /** Takes content. After the first error it ignores everything else, and `finish` returns the error. */
+  /** Decodes a chunk of the snapshot. After an error, further chunks are ignored, and `finish` returns the error. */
   write(bytes: Uint8Array): void {
     this.#guard(() => this.#decoder.write(bytes));
   }
 
-  /** Returns pages that memory is too small for, with the information that the page file needs. */
+  /** If memory is short, returns the next restored pages to move to the page file. */
   surplus(memory?: ArrayBuffer): readonly ChangedPages[] {
     if (!this.#state.arena.isScarce || this.#error !== undefined) return [];
     const piece = new Piece(memory);
@@ -74,7 +74,7 @@ export class SnapshotRestorer {
       if (piece.left === 0) break;
       if (loaded.length === 0) continue;
       const pageOne = store.headPage(1);
-      // With a C node's WAL part, page 1 may come later.
+      // In a C node's snapshot, page 1 may arrive later, with the WAL.
       if (pageOne === undefined) break;
       const pages = headerPages(pageOne);
       const numbers = loaded.splice(0, piece.left).filter((number) => number <= pages);
@@ -98,7 +98,7 @@ export class SnapshotRestorer {
     try {
       action();
     } catch (error) {
-      // Whatever is wrong with the page file, the snapshot can be used instead.
+      // Any error in the page file is recoverable, because the snapshot can be used instead.
       if (!(error instanceof QuorateError || this.#placed !== undefined)) throw error;
       this.#error = error instanceof Error ? error.message : String(error);
     }
@@ -106,7 +106,7 @@ export class SnapshotRestorer {
 
   #begin(name: string): Built {
     const replaced = this.#state.databases.get(name)?.store;
-    // A new incarnation continues the count of changes, so that no cache mistakes its pages for the old ones (M3).
+    // The new store continues the old one's change numbers, so that no cache mistakes new pages for old ones (M3).
     const store = new PageStore(this.#state.arena, replaced?.change ?? 0);
     const built = { name, store, pages: 0, loaded: [], isStored: false };
     this.#built.set(name, built);

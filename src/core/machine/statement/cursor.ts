@@ -25,7 +25,7 @@ export interface WorkCursor {
   /** Number of the current statement, from 0. Failures of batches and scripts contain it. */
   readonly index: number;
   readonly rows: RowMode;
-  /** Text from the current statement on, for guesses; undefined = no statement is left. */
+  /** SQL from the current statement on, used to guess its kind; undefined = no statement is left. */
   readonly sql: string | undefined;
   /** Compiles the current statement; undefined = only white space and comments are left. */
   prepare(connection: Connection): Statement | undefined;
@@ -42,7 +42,7 @@ export class TextCursor implements WorkCursor {
   readonly #parameters: ExtensionParameters;
   sql: string | undefined;
   index = 0;
-  /** The whole text as bytes, from the second statement on, and the position of the current statement in it. */
+  /** The whole script as UTF-8, set from the second statement on, and the byte offset of the current statement. */
   #text: Uint8Array | undefined;
   #offset = 0;
   #statement: Statement | undefined;
@@ -89,7 +89,7 @@ export class TextCursor implements WorkCursor {
     for (let i = 0; i < taken; i++) bindValue(statement, i + 1, values[from + i]);
     this.#takenNow = taken;
     if (!refuses || taken === values.length) return;
-    // C-1.18 answers with this useless text. Our own clients learn what is wrong.
+    // C dqlite 1.18 answers with this unhelpful message, so its clients get the same. Our clients get a clear one.
     if (this.#format === 'dqlite') throw parameterError('leader exec failed', RAW_CODE.ioError);
     throw tooManyParameters(values.length, statement);
   }
@@ -104,7 +104,7 @@ export class TextCursor implements WorkCursor {
     this.#text ??= utf8(sql);
     this.#offset = statement.tail;
     this.#taken += this.#takenNow;
-    // `slice` shares memory, so long scripts take linear time. Short texts may be remembered, so they are copied.
+    // `slice` shares memory, so long scripts take linear time. A short rest may become a cache key, so it is copied.
     this.sql =
       this.#text.length - this.#offset <= GUESSED_LENGTH_MAX
         ? fromUtf8(this.#text.subarray(this.#offset))
@@ -191,7 +191,7 @@ export function describe(connection: Connection, sql: string, format: RowFormat)
   };
 }
 
-/** Programs written for C dqlite may use double quotes for texts. */
+/** Programs written for C dqlite may use double quotes for string literals. */
 export function quotesOf(format: RowFormat): DoubleQuotes {
   return format === 'dqlite' ? 'names-and-texts' : 'names';
 }
@@ -206,7 +206,7 @@ function withoutTail(statement: Statement | undefined, sql: string): Statement |
   throw new QuorateError('STATEMENT_TAIL', text, { rawCode: RAW_CODE.error });
 }
 
-/** Integers travel as bigint, floats as number: 1.0 stays a float although it is a whole number. */
+/** Integers arrive as bigint and floats as number, so 1.0 is bound as a float although it is a whole number. */
 function bindValue(statement: Statement, index: number, value: Value): void {
   if (typeof value === 'number') statement.bindDouble(index, value);
   else statement.bind(index, value);

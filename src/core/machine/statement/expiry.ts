@@ -1,9 +1,9 @@
 import type { Deadlines, Limited } from '../../../common/base/index.ts';
 
 /**
- * A time limit of a session's transaction that can also be checked directly, because no timer fires while a statement
- * holds the thread. It changes with each statement, and a platform timer for each would cost as much as a short
- * statement.
+ * A time limit of a session's transaction. It can also be polled, because no timer fires while a statement holds the
+ * thread. It has no platform timer of its own: it is reset with each statement, and resetting a timer would cost as
+ * much as a short statement.
  */
 export class Expiry implements Limited {
   deadline = Number.POSITIVE_INFINITY;
@@ -16,7 +16,7 @@ export class Expiry implements Limited {
     this.#run = run;
   }
 
-  /** Sets the call to this many ms from now, and replaces the earlier time. */
+  /** Sets the deadline to `delayMs` from now, replacing any earlier deadline. */
   set(delayMs: number): void {
     this.cancel();
     this.deadline = this.#deadlines.clock.now() + delayMs;
@@ -28,7 +28,7 @@ export class Expiry implements Limited {
     this.deadline = Number.POSITIVE_INFINITY;
   }
 
-  /** Makes the call if its time has come. */
+  /** Runs the callback if the deadline has passed. */
   check(nowMs: number): void {
     if (nowMs >= this.deadline) this.expire();
   }

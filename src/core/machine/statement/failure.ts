@@ -1,7 +1,7 @@
 import { failure, limitNamed, QuorateError } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
 
-/** Codes of SQLite and dqlite that errors from this room carry for plain clients (client-protocol.md §10). */
+/** Numeric codes of SQLite and dqlite that this module's errors carry for plain clients (client-protocol.md §10). */
 export const RAW_CODE = {
   error: 1,
   abort: 4,
@@ -12,7 +12,7 @@ export const RAW_CODE = {
   full: 13,
   misuse: 21,
   range: 25,
-  /** The transaction must begin again. Programs written for dqlite do that by themselves. */
+  /** The transaction must be retried. Programs written for dqlite do that on their own. */
   busySnapshot: 517,
   notLeader: 10250,
   leadershipLost: 10506,
@@ -23,7 +23,7 @@ export function errorOf(reason: RequestFailure): QuorateError {
   return new QuorateError(reason.code, reason.message, reason);
 }
 
-/** Returns undefined if `work` fails with a QuorateError, for callers that have another way to do it. */
+/** Runs `work`, and returns undefined if it throws a QuorateError. For callers that have a fallback. */
 export function attempt<T>(work: () => T): T | undefined {
   try {
     return work();
@@ -33,7 +33,7 @@ export function attempt<T>(work: () => T): T | undefined {
   }
 }
 
-/** For statements that must not write. */
+/** The error for a statement that writes where only reading is allowed. */
 export function readOnly(
   message = "a transaction or batch of mode 'read' cannot write: begin it with mode 'write'",
   cause?: unknown,
@@ -45,12 +45,12 @@ export function readOnly(
   });
 }
 
-/** Whether the shared connection refused to compile a statement because it leaves something behind in it (M11). */
+/** Whether the shared connection refused to compile a statement that would change the connection's state (M11). */
 export function needsOwnConnection(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'SESSION_STATE';
 }
 
-/** For a transaction whose version was taken away (S5). */
+/** The failure of a transaction whose pinned version was revoked to free memory (S5). */
 export const TOO_OLD: RequestFailure = failure(
   'SNAPSHOT_TOO_OLD',
   'others needed the memory of the old data that it read',
@@ -63,7 +63,7 @@ export const NOT_LEADER: RequestFailure = failure('NOT_LEADER', 'not leader', {
   outcome: 'rolled-back',
 });
 
-/** For a request that ended because another node is to lead. Nothing of it has happened. */
+/** The failure of a request that was stopped by a leadership transfer. The request has had no effect. */
 export const HANDED_OVER: RequestFailure = failure(
   'LEADERSHIP_TRANSFER',
   'leadership is being transferred',
@@ -79,8 +79,8 @@ export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request ran int
 });
 
 /**
- * For an idle transaction. Often a program has forgotten that its statements belong to the transaction, and waits for
- * itself.
+ * The failure of an idle transaction. A common cause: the program runs statements outside the transaction by mistake,
+ * and they wait for that transaction to end.
  */
 export const idleFor = (idleMs: number): RequestFailure =>
   failure(
@@ -102,7 +102,7 @@ export const statementTooLong = (limitMs: number): RequestFailure =>
     { rawCode: RAW_CODE.interrupt },
   );
 
-/** For a query without its own limit that another one had to wait for. */
+/** The failure of a long query that has no time limit of its own and kept another query waiting. */
 export const madeRoom = (limitMs: number): RequestFailure =>
   failure(
     'STATEMENT_TOO_LONG',

@@ -17,16 +17,16 @@ import { rowsNotExpected } from './run.ts';
 import type { SqlSession } from './session.ts';
 
 /**
- * How long a statement runs before others get their first turn, in ms. A suspended statement continues only after the
- * others have ended. That must not happen to the usual short statement, even on a busy computer. This is also the
- * duration of the first attempt of a statement for which another one is suspended; each further attempt may take twice
- * as long.
+ * How long a statement runs before it is first suspended to let other requests run, in ms. A suspended statement
+ * resumes only after the others have ended, so a typical short statement must finish within this time, even on a busy
+ * computer. This is also the time limit of a statement's first attempt while another statement is suspended for it; the
+ * limit doubles with each further attempt.
  */
 const FIRST_TURN_MS = 200;
 /**
- * How long a statement runs between two turns of others, in ms: as long as they took, within these limits. Nothing new
- * begins in a longer turn. Each short statement waits for up to the lower limit, which is still long compared with the
- * cost of looking who waits.
+ * Bounds in ms for how long a statement runs between two suspensions: it runs as long as the other requests just did.
+ * No new request starts once a suspension has lasted the upper bound. A short statement may wait for up to the lower
+ * bound, which is still long compared with the cost of checking for waiting requests.
  */
 const TURN_MS = 2;
 const TURN_MS_MAX = 200;
@@ -34,8 +34,8 @@ const TURN_MS_MAX = 200;
 const SUSPENDED_MAX = 8;
 
 /**
- * Limits for all requests that share a SQLite transaction: calls of the progress hook, one for each thousand
- * operations, and pages.
+ * Budget for all requests that share one SQLite transaction: calls of the progress hook (one per thousand operations),
+ * and pages read.
  */
 const SHARED_PROGRESS_MAX = 10;
 const SHARED_PAGES_MAX = 256;
@@ -47,22 +47,22 @@ export interface GuardOptions {
   /** Maximum time in ms for which one call may hold the thread; 0 = no limit, the default. */
   readonly statementMs?: number | undefined;
   /**
-   * Messages that came during an earlier statement and wait for their turn. A message that ends a request may be among
-   * them, after the request itself.
+   * Messages that arrived during an earlier statement and are not handled yet. A message that ends a request may be
+   * among them, queued behind the request itself.
    */
   readonly deferred: readonly SessionMessage[];
-  /** Serves requests that need none of the databases of `underWay`. */
+  /** Serves requests that need none of the databases of the running and suspended statements. */
   readonly serveOthers: () => void;
   /** Time limit in ms for statements without a limit of their own. */
   readonly unlimitedMs: number;
-  /** True if such a statement may continue while no other one is suspended for it. */
+  /** True if a statement may run longer than `unlimitedMs` as long as no other statement is suspended for it. */
   readonly mayOutlast: boolean;
 }
 
 /**
- * Everything that happens while SQLite runs (M8). Messages are handled every thousand operations, and the running
- * statement is interrupted if a message or a time limit demands it. Nothing here calls SQLite, with one exception: a
- * long statement is suspended from time to time, and others run inside its hook.
+ * Supervises SQLite while it runs (M8). Handles messages every thousand operations, and interrupts the running
+ * statement if a message or a time limit demands it. The hooks do not call SQLite, with one exception: a long statement
+ * is suspended from time to time, and other requests run inside its progress hook.
  */
 export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #clock: Clock;
@@ -70,28 +70,28 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #options: GuardOptions;
   /** Suspended statements, the innermost last. */
   readonly #suspended: Job[] = [];
-  /** Requests that were stopped because another statement was suspended for them. They begin again in order. */
+  /** Requests that were stopped because they kept a suspended statement waiting. They restart in this order. */
   readonly #preempted: Job<S>[] = [];
   /** Time when SQLite was called for the running request. */
   #started = 0;
-  /** Time of the hook's first call for the running statement; 0 = not yet. */
+  /** Time of the first call of the progress hook for the running statement; 0 = not called yet. */
   #since = 0;
-  /** Time when others get a turn. */
+  /** Time at which the running statement is next suspended to let other requests run. */
   #turnAt = 0;
-  /** Time when the turn of others ends, for which a statement is suspended. */
+  /** Time at which the suspended statement is due to resume. */
   #turnEnd = 0;
-  /** Own running time of the running statement, in ms, until it last continued, and the time when that was. */
+  /** How long the running statement had run before it last resumed, in ms, and the time when it resumed. */
   #ranMs = 0;
   #wentOn = 0;
-  /** Own running time in ms of statements that cannot be preempted. */
+  /** Total running time in ms of statements that cannot be preempted, not counting their suspensions. */
   #steadyMs = 0;
   /** True if the epoch has ended while statements were running. */
   #epochEnded = false;
   /** The request for which SQLite has been called. */
   running: Job | undefined;
   /**
-   * What the requests that share a transaction now (`GroupCommit`) have used, because all of them wait for its end.
-   * SQLite interrupts the statement that exceeds the limits.
+   * Budget used so far by the requests that share a transaction (`GroupCommit`). It is limited because all of them wait
+   * for the transaction to end. SQLite interrupts the statement that exceeds the limits.
    */
   #shared: { progress: number; pages: number } | undefined;
   /** Code with which commits are refused now; 0 = they are accepted. */
@@ -121,7 +121,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     this.#options = options;
   }
 
-  /** Whether the request has held the thread for so long that others must get a turn before its next statement. */
+  /** Whether the request has held the thread so long that other requests must run before its next statement. */
   mustPause(request: Job): boolean {
     const { busySince } = request;
     if (busySince === undefined) return false;
@@ -130,7 +130,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return true;
   }
 
-  /** Returns why the statement of a request was stopped; undefined = nobody asked for that. */
+  /** Returns why the statement of a request was stopped; undefined = no stop was requested. */
   whyStopped({ stop }: Job): RequestFailure | undefined {
     if (stop === 'timeout') return TIMED_OUT;
     if (stop === 'total') return TRANSACTION_TOO_LONG;
@@ -152,7 +152,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return this.underWay(({ session }) => session.id === sessionId) !== undefined;
   }
 
-  /** Applies a message to the running and suspended requests. Returns true if the message needs nothing more. */
+  /** Applies a message to the running and suspended requests. Returns true if the message is fully handled. */
   heeds(message: ToMachine | ToReader): boolean {
     if (message.kind === 'close-session') {
       this.underWay(({ session }) => session.id === message.session)?.end('closed');
@@ -172,7 +172,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     for (const request of this.#suspended) request.end(reason);
   }
 
-  /** None of the running statements may commit any longer. */
+  /** Stops all running statements and refuses their commits, because this node may no longer write. */
   endEpoch(): void {
     this.stopAll('epoch');
     this.#epochEnded = true;
@@ -235,7 +235,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       if (dml && cursor.rows === 'refuse' && hasColumns) throw rowsNotExpected();
       failedAtWork = dml;
       this.#enter(request);
-      // A plain client that has asked for rows gets a row set in any case.
+      // A plain dqlite client that has asked for rows gets a row set even if the statement has no columns.
       if (hasColumns || format === 'dqlite') request.keepRows(statement, cursor.rows);
       else while (statement.step());
       const changed = connection.count(dml);
@@ -259,8 +259,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * Runs several requests, each of which the others wait for. Another one may begin if half of the budget is left, which
-   * is far more than a short statement needs.
+   * Runs several requests that share a transaction, and so wait for each other. `hasRoom` allows another request while
+   * half of the budget is left, which is far more than a short statement needs.
    */
   runTogether<T>(action: (hasRoom: () => boolean) => T): T {
     const shared = { progress: 0, pages: 0 };
@@ -283,8 +283,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * True after a commit into head whose answer does not name its seal yet. SQLite also calls the progress hook at the
-   * very end of a COMMIT. A seal made there would get the number that the answer is about to name as the next one.
+   * True from a commit until its answer has recorded the number of the next seal. Sealing in between would make the
+   * answer wait for the wrong seal, and SQLite calls the progress hook even at the very end of a COMMIT.
    */
   get hasUnansweredCommit(): boolean {
     return this.#changed;
@@ -313,7 +313,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return request.stop !== undefined;
   }
 
-  /** A single operation of SQLite may read a whole table from the disk, while nothing else happens on this thread. */
+  /** Checks the limits at each page read, since one SQLite operation may block the thread reading a whole table. */
   #readsPage(): boolean {
     const request = this.running;
     if (this.#shared !== undefined) return ++this.#shared.pages > SHARED_PAGES_MAX;
@@ -323,15 +323,15 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return true;
   }
 
-  /** Whether others are suspended for the statement, and its attempt has taken long enough. */
+  /** Whether to preempt the statement: another one is suspended for it, and this attempt has used up its time. */
   #mustMakeRoom(request: Job, now: number): boolean {
     if (this.#suspended.length === 0 || !request.isRepeatable || this.#changed) return false;
     return this.#ranMs + now - this.#wentOn >= tryMs(request);
   }
 
   /**
-   * Keeps a request whose statement was stopped for others, so that it begins again later. Nothing of the statement may
-   * have happened.
+   * Queues a preempted request to restart later; returns false if it was not preempted. Call this only if the statement
+   * has had no effect.
    */
   keepPreempted(request: Job<S>): boolean {
     if (request.stop !== 'preempted') return false;
@@ -363,9 +363,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * Whether a preempted request may begin now. Beside a statement that cannot be preempted, it may do so once that
-   * statement has run for as long as the new attempt may take, so that both get an equal share. Beside one that can be
-   * preempted, it would only delay the statements below.
+   * Whether a preempted request may restart now. If the innermost suspended statement cannot be preempted, the request
+   * waits until that statement has run as long as the new attempt may take, so both get an equal share. If that
+   * statement can be preempted, the request keeps waiting: it would only delay the statements suspended further out.
    */
   #mayRepeat(request: Job): boolean {
     const beside = this.#suspended.at(-1);
@@ -374,17 +374,17 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return this.#steadyMs - (request.preemption?.steadyMs ?? 0) >= tryMs(request);
   }
 
-  /** Whether the last suspended request, or the running one, keeps its changes when others run. */
+  /** Whether a request cannot be preempted: it is not repeatable, or it is the outermost suspended one. */
   #isSteady(request: Job): boolean {
     return !request.isRepeatable || this.#suspended[0] === request;
   }
 
-  /** True if a statement is suspended while others have their turn. */
+  /** True while a statement is suspended to let other requests run. */
   get isNested(): boolean {
     return this.#suspended.length > 0;
   }
 
-  /** True if a statement is suspended and the others have had their turn. */
+  /** True if a statement is suspended and the time allowed for other requests is used up. */
   get turnIsOver(): boolean {
     return this.isNested && this.#clock.now() >= this.#turnEnd;
   }
@@ -399,11 +399,11 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return this.#suspended.length > 0 ? 'room' : undefined;
   }
 
-  /** Suspends the statement while others have a turn. */
+  /** Suspends the statement and serves other requests. */
   #giveWay(request: Job, now: number): void {
-    // A statement that may not take long needs no turns of others.
+    // With `statementMs` set, statements are short and need not be suspended.
     if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
-    // The answer to a commit must name its seal before another one is made.
+    // The answer to a commit must record the number of its seal before other requests can make a seal.
     if (this.#changed) return;
     const { refusal } = this;
     const since = this.#since;
@@ -429,7 +429,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 }
 
-/** Returns how long the next attempt of a request may take while others are suspended for it, in ms. */
+/** Returns how long a request's next attempt may take while other statements are suspended for it, in ms. */
 function tryMs({ preemption }: Job): number {
   return FIRST_TURN_MS * 2 ** (preemption?.times ?? 0);
 }

@@ -2,9 +2,9 @@ import type { Connection } from '../../engine/index.ts';
 import { guess } from './placement.ts';
 
 /**
- * Pragmas that change how SQLite works, but never its answers or the stored data. Programs send them once when they
- * start, and lose nothing if the next call runs without them. That also holds for secure_delete, which clears unused
- * parts of pages, while the log keeps the old ones.
+ * Pragmas that tune SQLite but never change its answers or the stored data. Programs send them once at startup, and
+ * lose nothing if the next call runs without them. secure_delete is among them: it clears unused parts of pages, but
+ * the log keeps the old pages anyway.
  */
 const TUNING: ReadonlySet<string> = new Set(
   (
@@ -14,8 +14,8 @@ const TUNING: ReadonlySet<string> = new Set(
 );
 
 /**
- * Whether a statement would leave something behind in its connection that the program's next statement misses. Pragmas
- * are tried on `connection`, which nobody uses afterwards. A pragma that sets the present value loses nothing.
+ * Whether a statement sets connection state that the program's next statement would not see. Pragmas are tried on
+ * `connection`, which must not be used afterwards. A pragma that sets the current value loses nothing.
  */
 export function losesState(connection: Connection, sql: string): boolean {
   const { pragma } = guess(sql);

@@ -14,11 +14,11 @@ import { RAW_CODE } from './failure.ts';
  *
  * - `reader`: may run on a reader if SQLite says that it only reads;
  * - `shared`: the writer connection of the database;
- * - `begin`: opens a transaction, so a session connection until its end;
+ * - `begin`: opens a transaction, so it needs a session connection until the transaction ends;
  * - `end`: COMMIT, END, ROLLBACK or RELEASE;
- * - `state`: changes the connection itself (temporary objects, pragmas, ATTACH), so a session connection for good.
+ * - `state`: changes the connection (temporary objects, pragmas, ATTACH), so it needs a permanent session connection.
  *
- * A reader and the machine use the same function: a statement that one of them redirects the other one takes.
+ * Readers and the machine use the same function, so a statement that one of them redirects is accepted by the other.
  */
 export type Placement = 'reader' | 'shared' | 'begin' | 'end' | 'state';
 
@@ -81,15 +81,13 @@ const DML = new Set(['insert', 'update', 'delete', 'replace', 'with']);
 
 const MAINTENANCE = new Set(['vacuum', 'reindex', 'analyze', 'alter', 'drop']);
 
-/** Guesses by text, since programs repeat few texts. Emptied when it is full. */
+/** Cache of guesses by SQL text, since programs repeat a few texts. Cleared when it is full. */
 const guesses = new Map<string, Guess>();
 const GUESSES_MAX = 1024;
-/** Longer texts are not remembered. */
+/** Guesses for SQL longer than this are not cached. */
 export const GUESSED_LENGTH_MAX = 2048;
 
-/**
- * Guesses from the first words of a statement. A wrong guess costs a detour or a refusal, but never damages anything.
- */
+/** Classifies a statement by its first words. A wrong guess causes a redirect or a refusal, but never damages data. */
 export function guess(sql: string): Guess {
   const known = guesses.get(sql);
   if (known !== undefined) return known;

@@ -42,17 +42,17 @@ export interface LoopOptions extends EngineOptions {
 }
 
 /**
- * What the machine and a reader have in common: they work in turns, each started by a message or a timer, and follow
- * requests from their arrival to their last answer. The node sends the next request of a session after that answer.
+ * Base class of the machine and of readers. Both work in turns, each started by a message or a timer, and track each
+ * request from its arrival to its last answer. The node sends a session's next request only after that answer.
  */
 export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | undefined }> {
   abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
   readonly #options: LoopOptions;
   readonly clock: Clock;
   readonly limits: Limits;
-  /** Replaced when its memory has grown too large. */
+  /** The SQLite instance. Replaced when its memory has grown too large. */
   engine: Engine;
-  /** Runs while the engine uses more memory than most work needs. */
+  /** Timer that replaces the engine. Set while the engine uses more memory than most work needs. */
   #renewal: Timer | undefined;
   readonly guard: SqlGuard<S>;
   /** Time limits of transactions. */
@@ -62,7 +62,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   readonly jobs = new IdTable<Job<S>>();
   /** Messages of sessions that are not handled yet. */
   readonly messages: SessionMessage[] = [];
-  /** Those of `messages` that may end a request. Listed separately, since each new statement looks through them. */
+  /** The entries of `messages` that may end a request. Kept separately, since each new statement searches them. */
   readonly #endings: SessionMessage[] = [];
   readonly #timers = new Set<Timer>();
   #inTurn = false;
@@ -94,7 +94,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected abstract settle(): void;
   /** Receives messages while a statement runs. */
   protected abstract poll(): void;
-  /** Does everything that is possible beside suspended statements, including what timers would do. */
+  /** Serves other requests while a statement is suspended. Also checks time limits, since timers cannot fire. */
   protected abstract serveOthers(): void;
   /** Forgets all connections, since the engine is about to be replaced. False = a session still needs one. */
   protected abstract releaseEngine(): boolean;
@@ -103,12 +103,12 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected abstract leave(session: S): void;
   /** Runs one step of a request. Returns false if it must wait or has ended. */
   protected abstract advance(job: Job<S>): boolean;
-  /** Ends a request with a failure, even if it waits or its rows do. */
+  /** Ends a request with a failure, even if it is waiting or has rows that its client has not read. */
   abstract fail(job: Job<S>, reason: RequestFailure): void;
-  /** Returns what an answer has seen if its statements have recorded nothing. */
+  /** Returns the published state that an answer counts as having seen if its statements recorded none. */
   abstract observedPublished(session: S): Observed;
 
-  /** Runs an action, and then everything that it has made possible. All work starts here. */
+  /** Runs an action, and then all work that the action has made possible. All work starts here. */
   protected turn(action?: () => void): void {
     if (this.isDead) return;
     if (this.#inTurn) {
@@ -174,7 +174,6 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     this.limitEngine();
   }
 
-  /** Gives a new engine its limits. */
   protected limitEngine(): void {}
 
   /** Closes all connections. No messages are handled afterwards. */
@@ -202,7 +201,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     if (message.kind === 'submit') this.run(this.accept(message));
     else if (message.kind === 'close-session') this.#closeSession(message.session);
     else {
-      // The guard has taken such messages for running requests (`SqlGuard.heeds`).
+      // The request is not running: `SqlGuard.heeds` has already handled these messages for running requests.
       const job = this.jobs.get(message.request);
       if (job === undefined) return;
       if (message.kind === 'credit') this.credit(job, message.batches);
@@ -225,7 +224,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     return job;
   }
 
-  /** The client of a request has read batches. */
+  /** Called when the client has read row batches. Lets the query produce that many more. */
   protected credit(job: Job<S>, batches: number): void {
     job.credits += batches;
     if (job.stream === undefined) return;
@@ -258,7 +257,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     this.fail(job, job.placed(reason));
   }
 
-  /** Continues a request after others have had their turn; always returns false. */
+  /** Resumes a request after other work has had a chance to run; always returns false. */
   pause(job: Job<S>): boolean {
     job.timer = this.after(0, () => this.run(job));
     return false;

@@ -4,7 +4,7 @@ import { COLUMN_TYPE, type Statement } from '../../engine/index.ts';
 import type { RowFormat, RowMode } from '../messages.ts';
 import { RAW_CODE } from './failure.ts';
 
-/** Pins a version and reads its schema, as the first statement of a transaction. */
+/** A query that makes SQLite pin a version and read its schema. Run as the first statement of a transaction. */
 export const LOOK = 'SELECT 1 FROM sqlite_schema LIMIT 1';
 
 export function rowsWriter(format: RowFormat): RowsWriter {
@@ -12,8 +12,8 @@ export function rowsWriter(format: RowFormat): RowsWriter {
 }
 
 /**
- * An empty row set in our own format, for a statement without result columns in a batch, where end markers count
- * statements. Its memory is not shared, and nobody writes into it.
+ * An empty row set in Quorate's format. In a batch it stands for a statement without result columns, since the client
+ * counts statements by end markers. Its memory is not shared, and is never written to.
  */
 export const COLUMNLESS_ROWS = emptyRowSet();
 
@@ -80,7 +80,6 @@ export class StatementRun {
   }
 }
 
-/** Appends the current row of a statement. */
 function writeRow(writer: RowsWriter, statement: Statement, columns: number): void {
   writer.beginRow();
   for (let i = 0; i < columns; i++) {

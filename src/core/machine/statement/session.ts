@@ -13,7 +13,7 @@ export abstract class SqlSession {
   base: Observed | undefined;
   /** Time on the clock at which the open transaction must end. */
   transactionDeadline = Number.POSITIVE_INFINITY;
-  /** Limits of the open transaction in ms: without work, and in total. */
+  /** Time limits of the open transaction in ms: idle time, and total time. */
   idleMs = 0;
   totalMs = 0;
   idleTimer: Expiry | undefined;

@@ -2,30 +2,30 @@ import { LIMITS, type Limits, limitNamed, PAGE_SIZE_BYTES } from '../../../commo
 import { newerSyntax, ROW_LOG, vectorFunction } from '../../../common/sql/index.ts';
 import type { MemberProgram } from '../messages.ts';
 
-/** Maximum number of unsealed pages beside C nodes, which keep their whole log in memory (M13). */
+/** Maximum number of unsealed pages if the cluster has C nodes, which keep their whole log in memory (M13). */
 const UNSEALED_PAGES_WITH_C = 64;
 
 /**
- * Limits of all members: C nodes, whose SQLite is older and which find databases in another way, and members with an
- * older version. Written data must suit all of them.
+ * The limits that the cluster's members impose: written data must suit all of them. C nodes have an older SQLite and
+ * look up databases differently, and older Quorate versions lack some features.
  */
 export class Members {
   readonly #limits: Limits;
-  /** Undefined until the node has reported them. */
+  /** Undefined until the node has reported the members. */
   all: readonly MemberProgram[] | undefined;
 
   constructor(limits: Limits) {
     this.#limits = limits;
   }
 
-  /** Addresses of C nodes, and of members that have not said what they are. */
+  /** Addresses of C nodes, and of members that have not reported which software they run. */
   get #c(): readonly string[] {
     return this.#addressesOf(({ make }) => make === 'c' || make === 'silent');
   }
 
   /**
    * Addresses of members that must get a transaction as one log entry: C nodes, older versions, and members that have
-   * not said what they are.
+   * not reported which software they run.
    */
   get #old(): readonly string[] {
     return this.#addressesOf(({ largeTransactions }) => !largeTransactions);
@@ -35,26 +35,26 @@ export class Members {
     return this.all?.filter(isMeant).map(({ address }) => address) ?? [];
   }
 
-  /** Old members lower the limit, unless `transactionBytes` was set, which always applies. */
+  /** Whether old members lower the transaction size limit. A configured `transactionBytes` always applies instead. */
   get #isHeldBack(): boolean {
     return this.#limits.transactionBytes === LIMITS.transactionBytes && this.#old.length > 0;
   }
 
-  /** Maximum change of a transaction now, in bytes of pages. */
+  /** Current size limit of a transaction, in bytes of changed pages. */
   get transactionBytes(): number {
     return this.#isHeldBack ? this.#limits.singleEntryBytes : this.#limits.transactionBytes;
   }
 
   /**
-   * Returns the maximum number of pages of a database. A new member that has not yet said what it is does not lower the
-   * limit.
+   * Maximum number of pages of a database. A new member that has not yet reported which software it runs does not lower
+   * the limit.
    */
   get databasePages(): number {
     const isSmall = this.all?.some((one) => !one.largeDatabases && one.make !== 'unknown');
     return isSmall ? LIMITS.smallDatabasePages : LIMITS.databasePages;
   }
 
-  /** Only then do all members understand the deletion of a database, unlike those older than C-1.18.3 (S11). */
+  /** Whether all members run Quorate. Deleting a database requires this: C nodes before 1.18.3 cannot do it (S11). */
   get allQuorate(): boolean {
     return this.all?.every(({ make }) => make === 'quorate') !== false;
   }
@@ -68,8 +68,8 @@ export class Members {
   /** Returns how many pages each entry may hold for a seal of `pages` pages. */
   entryPagesOf(pages: number): number {
     const { entryPages, unsealedPages } = this.#limits;
-    // This is more than one transaction and the permitted unsealed pages before it. It was committed here just before
-    // an old member joined, and consensus refuses it.
+    // A seal above one transaction plus the allowed unsealed pages was committed locally just before an old member
+    // joined. It is still split into entries, and consensus refuses it.
     const isTooLarge = pages > this.transactionBytes / PAGE_SIZE_BYTES + unsealedPages;
     return this.#old.length === 0 || isTooLarge ? entryPages : pages;
   }
@@ -106,7 +106,7 @@ export class Members {
     return `${all} runs an older version or C dqlite, which cannot write to a table with ${what}: upgrade or replace that member first`;
   }
 
-  /** Returns why a C node could not read the schema. It would then stop at the next write and at each start. */
+  /** Returns why a C node could not read the schema. Such a node would stop at the next write and at every start. */
   #syntaxRefused(sql: string): string | undefined {
     const syntax = this.#c.length === 0 ? undefined : newerSyntax(sql);
     if (syntax === undefined) return undefined;
@@ -117,8 +117,8 @@ export class Members {
   }
 
   /**
-   * Returns why a new database may not have this name. Up to version 1.15.0, C dqlite finds a database by the beginning
-   * of its name.
+   * Returns why a new database may not have this name. C dqlite up to version 1.15.0 looks up databases by prefix, so
+   * no name may be a prefix of another.
    */
   nameRefused(name: string, databases: Iterable<string>): string | undefined {
     if (this.#c.length === 0) return undefined;

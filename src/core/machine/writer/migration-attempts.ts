@@ -51,7 +51,7 @@ export interface SchemaWork {
 
 type Request = MigrationClaim & MigrationOptions;
 
-/** Thrown if a migration would break or change statements that copies of an older release run. */
+/** Thrown if a migration would break or change statements that running instances of an older release send. */
 class BreaksOlderCode extends QuorateError {
   readonly broken: BrokenCode;
 
@@ -106,7 +106,7 @@ export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object
   });
 }
 
-/** Opens the write transaction of a migration in code. The session keeps the connection. */
+/** Opens the write transaction of a migration written in code. The session keeps the connection. */
 export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object {
   const { state, job, database, connection } = work;
   const { session } = job;
@@ -161,8 +161,8 @@ function who(id: string, release: string): string {
 }
 
 /**
- * Checks that the migration may run now; undefined = it is already applied. `checksum`: of the text that was sent; '' =
- * not to be compared. Throws the errors of `readiness`.
+ * Checks that the migration may run now; undefined = it is already applied. `checksum` is that of the SQL that was
+ * sent; '' = do not compare. Throws the errors of `readiness`.
  */
 function turnOf(
   { state: { clock }, participants }: SchemaWork,
@@ -218,7 +218,7 @@ function already(sql: SchemaSql, { namespace, name }: MigrationClaim): object {
   return { outcome: 'already', name, version: store.state().version, run, by };
 }
 
-/** Returns why a migration failed: the limit that it exceeded, and the place. */
+/** Returns why a migration failed, naming the limit that it exceeded and the statement where that happened. */
 export function reasonOf(work: SchemaWork, request: Request, error: unknown): RequestFailure {
   const { state, job, connection } = work;
   const { name } = request;
@@ -286,7 +286,7 @@ function note(
     });
     work.state.sealer.sealAll();
   } catch (error) {
-    // The caller gets the error of the migration in any case.
+    // Ignore a failure to write the record: the caller gets the migration's own error in any case.
     ignoreFailure(error);
   } finally {
     connection.close();

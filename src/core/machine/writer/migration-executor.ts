@@ -52,7 +52,7 @@ export class MigrationExecutor {
     const request = parseSchemaRequest(work.json);
     this.#participants.newEpoch();
     if (request.op === 'end') return this.#end(job, database, request.run);
-    // The answer comes from memory, so it need not wait for its turn to write.
+    // These answers come from memory, so the request need not wait for its turn to write.
     if (request.op === 'presence') return this.#tell(job, this.#participants.report());
     if (request.op === 'statements') {
       return this.#tell(job, { statements: this.#participants.sentStatements() });
@@ -82,12 +82,12 @@ export class MigrationExecutor {
       if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
       return state.requests.end(job, reason);
     } finally {
-      // A migration in code goes on with it.
+      // Keep the connection open if a migration written in code continues on it.
       if (job.session.ownConnection !== connection) connection.close();
     }
   }
 
-  /** Ends the session's migration in code: checks, records and commits it. */
+  /** Ends the session's migration that is written in code: checks, records and commits it. */
   #end(job: SessionJob, database: MachineDatabase, run: string): boolean {
     const state = this.#state;
     const { session } = job;
@@ -112,7 +112,7 @@ export class MigrationExecutor {
     const { request } = migration.transaction.turn;
     const work = { state, participants: this.#participants, job, database, connection };
     const reason = failed === undefined ? undefined : reasonOf(work, request, failed);
-    // The client ended the transaction itself, so it has nothing to roll back.
+    // The client asked to end the transaction, so pass no failure: the session must not wait for a ROLLBACK.
     state.transactions.follow(job, base, undefined);
     session.leaveSessionConnection();
     if (reason !== undefined) {
@@ -163,7 +163,7 @@ function perform(work: SchemaWork, request: Single): object {
       participants.hear(request.by);
       return migrate(work, request);
     case 'batch':
-      // A program does not register while it runs a backfill.
+      // Count the batch as a sign of life, because a program does not re-register while it runs a backfill.
       participants.hear(request.by);
       return batch(work, request);
     case 'begin':
@@ -178,7 +178,7 @@ function perform(work: SchemaWork, request: Single): object {
 type Registration = Pick<SchemaRequest<'register'>, 'participant' | 'manifests'> &
   Partial<SchemaRequest<'register'>>;
 
-/** Registers a participant and takes the statements that it reports. With `pretend` nothing is noted. */
+/** Registers a participant and stores the statements that it reports. With `pretend`, nothing is stored. */
 function answerRegistration(
   { state, participants }: SchemaWork,
   sql: SchemaSql,

@@ -16,10 +16,10 @@ const KEYS =
   /^pragma\s+(?:main\s*\.\s*)?foreign_keys\s*(?:=|\()\s*['"]?(?:(off|no|false|0)|on|yes|true|1)\b/i;
 
 /**
- * Runs a statement of a transaction that is not an INSERT, UPDATE or DELETE. Programs rebuild a table as SQLite's
- * documentation says, with `PRAGMA foreign_keys = OFF` first. Inside a transaction SQLite ignores this pragma, and the
- * DROP TABLE that follows would remove the rows that refer to the table. So the DROP TABLE, and nothing else, then runs
- * without foreign keys.
+ * Runs a statement of a transaction, other than INSERT, UPDATE or DELETE. Programs rebuild a table as SQLite's
+ * documentation says, starting with `PRAGMA foreign_keys = OFF`. Inside a transaction SQLite ignores this pragma, so
+ * the DROP TABLE that follows would delete the rows that refer to the table. To prevent that, the DROP TABLE alone runs
+ * with foreign keys off.
  */
 export function runKeepingReferences<T>(
   session: WriterSession,
@@ -38,8 +38,8 @@ export function runKeepingReferences<T>(
 }
 
 /**
- * Throws DROP_CASCADES if a table dropped in this way does not exist again, and rows refer to it. Call this before a
- * transaction is committed.
+ * Throws DROP_CASCADES if a table that was dropped with foreign keys off has not been recreated, and rows still refer
+ * to it. Call this before a transaction is committed.
  */
 export function checkReferences(session: WriterSession, connection: Connection): void {
   const queries = new SchemaSql(connection);
@@ -61,7 +61,7 @@ export function checkReferences(session: WriterSession, connection: Connection):
   }
 }
 
-/** Returns the error of `checkReferences` for a statement that commits the transaction, and then releases it. */
+/** If the statement would commit and `checkReferences` fails, releases the statement and returns that error. */
 export function refusedCommit(
   session: WriterSession,
   connection: Connection,

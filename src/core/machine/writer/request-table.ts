@@ -17,16 +17,16 @@ export class RequestTable {
     this.#state = state;
   }
 
-  /** Accepts a request while a statement of the same database runs. It can continue when that has ended. */
+  /** Accepts a request while another statement runs on the same database. The request continues after that one. */
   hold(submit: Submit): void {
     const job = this.#state.accept(submit);
-    // A transaction that has begun must not fail because its next statement came at a bad time.
+    // No queue timeout inside a transaction: it must not fail just because its next statement came at a bad time.
     if (!job.session.inTransaction) job.waitsSince = this.#state.clock.now();
     if (this.ready.length >= this.#state.limits.writeQueue) this.fail(job, QUEUE_FULL);
     else this.ready.push(job);
   }
 
-  /** Ends a request with a failure. For statements that wait, or whose rows wait. */
+  /** Ends a request with a failure. For requests that are queued, or whose client has not read all rows. */
   fail(job: SessionJob, reason: RequestFailure): void {
     if (job.done) return;
     this.#state.queue.forget(job);

@@ -5,8 +5,8 @@ import type { MachineParts } from './parts.ts';
 import type { SessionJob } from './session.ts';
 
 /**
- * Chooses the request that goes on next. While a statement holds the SQL thread for long, requests for other databases
- * continue in turns with it, and those for the same database get their timeouts in time.
+ * Chooses the request that runs next. While a long statement holds the SQL thread, requests for other databases take
+ * turns with it, and requests for the same database still time out on schedule.
  */
 export class Scheduler {
   readonly #state: MachineParts;
@@ -23,7 +23,7 @@ export class Scheduler {
     this.#groupCommit = new GroupCommit(state);
   }
 
-  /** Does everything that is possible beside the running statements. */
+  /** Serves other requests and checks time limits while a statement is suspended. */
   serve(): void {
     const { clock, guard, transactions, queue, requests } = this.#state;
     transactions.expire();
@@ -33,8 +33,8 @@ export class Scheduler {
   }
 
   /**
-   * Lets the next request continue, if one can: first those that had begun, then new ones, then those that wait for
-   * their turn to write. Beside a suspended statement the kinds alternate, since time may end before all have a turn.
+   * Runs the next request that can proceed: first those already begun, then new ones, then those in the write queue.
+   * While a statement is suspended, the three kinds alternate, since time may run out before all are served.
    */
   step(): boolean {
     if (!this.#state.guard.isNested) this.#kind = 0;

@@ -8,7 +8,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { MachineState } from './state.ts';
 
-/** Within this time, running programs register again and tell a new leader their statements. In ms. */
+/** Time in ms within which running programs register again and report their statements to a new leader. */
 const TELLING_MS = 8_000;
 
 /** Maximum number of statements that are kept per release, and of releases. */
@@ -23,12 +23,12 @@ interface Release {
 }
 
 /**
- * Participants of migrations that this leader has heard, and the statements that their releases have sent lately. Kept
- * in memory, so the next leader must hear them itself. Running programs register again every few seconds.
+ * Tracks the migration participants that have contacted this leader, and the statements that their releases have sent
+ * recently. Kept only in memory: the next leader learns it anew, as running programs register again every few seconds.
  */
 export class SchemaParticipants {
   readonly #state: MachineState;
-  /** When each was last heard in this epoch. */
+  /** Time of the last contact with each participant in this epoch. */
   readonly #heard = new Map<string, number>();
   readonly #releases = new Map<string, Release>();
   /** For each participant that has reported all its statements to this leader, its release. */
@@ -40,7 +40,7 @@ export class SchemaParticipants {
     this.#state = state;
   }
 
-  /** Forgets what an earlier leadership has heard. */
+  /** Forgets everything that was learned in an earlier epoch. */
   newEpoch(): void {
     if (this.#epoch === this.#state.epoch) return;
     this.#epoch = this.#state.epoch;
@@ -50,7 +50,7 @@ export class SchemaParticipants {
     this.#told.clear();
   }
 
-  /** Returns what is known of all participants, for decisions that wait for them. */
+  /** Returns which participants are alive, for decisions that must wait for them. */
   presence(): Presence {
     const { members, clock } = this.#state;
     return presenceOf(members.all, clock.wallMs(), (id) => this.#silentMs(id));
@@ -59,11 +59,11 @@ export class SchemaParticipants {
   hear(id: string): void {
     const most = this.#state.limits.schemaClients;
     if (this.#heard.size >= most) {
-      // Participants that were silent longer than this are treated the same without an entry.
+      // Drop participants whose lease has expired: without an entry they still count as silent.
       for (const each of this.#heard.keys()) if (!this.#isHeard(each)) this.#heard.delete(each);
     }
     if (this.#heard.size >= most) {
-      // A forgotten participant counts as just heard, so that a full list cannot open a barrier.
+      // Forgotten participants count as just seen, so that a full list cannot let a migration run too early.
       this.#heard.clear();
       this.#since = this.#state.clock.now();
     }
@@ -78,7 +78,7 @@ export class SchemaParticipants {
     return this.#state.clock.now() - (this.#heard.get(id) ?? this.#since);
   }
 
-  /** Returns the report for clients that ask. */
+  /** Returns the answer to a client's `presence` request. */
   report(): object {
     const { clock, members } = this.#state;
     const now = clock.now();
@@ -90,12 +90,12 @@ export class SchemaParticipants {
     };
   }
 
-  /** Whether a participant was heard in this epoch, and less than `silentMs` ago. */
+  /** Whether a participant has contacted this leader in this epoch, less than `silentMs` ago. */
   wasHeard(id: string, silentMs: number): boolean {
     return this.#heard.has(id) && this.#silentMs(id) < silentMs;
   }
 
-  /** Takes the statements of a registration; undefined = an old release sends none. False = all must be sent again. */
+  /** Stores a registration's statements (undefined from old releases). False = the participant must resend all. */
   tell(
     { id, release: name }: ParticipantClaim,
     declaration: string,
@@ -134,7 +134,7 @@ export class SchemaParticipants {
     this.#told.delete(id);
   }
 
-  /** Whether this leader is new and the participant has not told its statements yet. */
+  /** Whether this leader is new and the participant has not yet reported its statements. */
   isYetToTell(id: string): boolean {
     return !this.#told.has(id) && this.#state.clock.now() - this.#since < TELLING_MS;
   }

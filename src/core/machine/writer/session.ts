@@ -11,24 +11,24 @@ import type { MachineDatabase } from './database.ts';
 /** A transaction that the server ended (M12). */
 export interface Aborted {
   readonly failure: RequestFailure;
-  /** True if SQLite ended it, as it would in C. ROLLBACK of a plain client then finds no transaction. */
+  /** True if SQLite ended the transaction, as it would on a C node. A plain client's ROLLBACK then finds none. */
   readonly bySqlite: boolean;
 }
 
-/** A migration in code, whose statements its session sends. */
+/** A migration written in code. Its statements arrive through the session. */
 export interface OpenMigration {
   readonly transaction: SchemaTransaction;
   readonly run: string;
 }
 
-/** The turn to write while a transaction on another thread has it, or keeps it for the next one. */
+/** The turn to write, while it is lent to a transaction on another thread or kept there for the next transaction. */
 export interface LentTurn {
   /** Number of the turn (`Turn`). */
   readonly number: number;
   readonly store: PageStore;
-  /** Version with which it was lent. */
+  /** Pin of the version that was lent with the turn. */
   readonly pin: Pin;
-  /** True if somebody waits for the transaction. */
+  /** True if another writer is waiting for the transaction to end. */
   isWanted: boolean;
   /** `Turn.activity` when it was last read. */
   activity: number;
@@ -36,7 +36,7 @@ export interface LentTurn {
 
 /** A session on the SQL thread. */
 export class WriterSession extends SqlSession {
-  /** Its own connection, while it has a transaction or the connection has state (M11). */
+  /** The session's own connection, kept while it has a transaction or the connection has state (M11). */
   ownConnection: Connection | undefined;
   /** Database of `ownConnection`. */
   database: MachineDatabase | undefined;
@@ -49,7 +49,7 @@ export class WriterSession extends SqlSession {
   deletes = false;
   /** True if the transaction or batch has switched foreign keys off, which SQLite ignores inside a transaction. */
   keysOffInVain = false;
-  /** Tables dropped since then, without regard to rows that refer to them. */
+  /** Tables that were dropped with foreign keys off, after the transaction asked for that (`keysOffInVain`). */
   readonly droppedAlone = new Set<string>();
   /** The migration in code whose statements this session sends. */
   migration: OpenMigration | undefined;
@@ -77,14 +77,14 @@ export class WriterSession extends SqlSession {
     return this.ownConnection;
   }
 
-  /** Returns the session connection, unless the session still needs its transaction or settings. */
+  /** Gives the session connection back, unless the session still needs its transaction or settings. */
   leaveUnneededConnection(): void {
     const { ownConnection } = this;
     if (ownConnection === undefined || this.inTransaction || ownConnection.hasSessionState) return;
     this.leaveSessionConnection();
   }
 
-  /** Returns the session connection. If it has state that nobody else may see, it is closed. */
+  /** Gives the session connection back. The connection is closed if it has state that no other session may see. */
   leaveSessionConnection(): void {
     const { ownConnection, database } = this;
     this.ownConnection = undefined;
@@ -122,5 +122,4 @@ function lastWord(sql: string): string | undefined {
   return /([^\s;]+)[\s;]*$/.exec(sql)?.[1].toLowerCase();
 }
 
-/** A request of a `WriterSession`. */
 export type SessionJob = Job<WriterSession>;

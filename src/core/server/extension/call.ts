@@ -15,7 +15,7 @@ const STATEMENT_END = 0xff;
 /** Most batches requested from the node at a time, even if the client accepts more. This bounds the unsent bytes. */
 const AHEAD = 4;
 
-/** A longer batch of rows is sent as it is, since copying one of 60 MB into its message would delay heartbeats. */
+/** Row batches of this size are sent without a copy: copying 60 MB into a message would delay heartbeats. */
 const LONG_BYTES = 64 * 1024;
 
 interface CallOwner {
@@ -28,12 +28,12 @@ interface CallOwner {
 /** One unanswered request of the extension. Turns the answer of the node into messages. */
 export class ExtensionCall implements AnswerSink {
   readonly request: number;
-  /** 0 = no stream. */
+  /** ID of the request's stream; 0 = none. */
   readonly stream: number;
   /** Length of the request's message. */
   readonly bytes: number;
   readonly #session: CallOwner;
-  /** Undefined until the node has the request. */
+  /** Undefined until the request has been passed to the node. */
   running: RunningRequest | undefined;
   /** Batches that the client will accept and that were not yet requested from the node. */
   #credits = 0;
@@ -55,7 +55,7 @@ export class ExtensionCall implements AnswerSink {
     this.drained();
   }
 
-  /** The connection accepts more bytes, so the batches that the client is ready for may come. */
+  /** Requests more row batches from the node, as far as the client's credits and the output buffer allow. */
   drained(): void {
     const batches = Math.min(this.#credits, AHEAD - this.#asked);
     if (this.running === undefined || this.#done || batches <= 0) return;

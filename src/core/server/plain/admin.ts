@@ -2,7 +2,7 @@ import type { ClientResponse, DecodedRequest } from '../../../common/wire/index.
 import type { NodeServices } from '../../node/index.ts';
 import { adminFailure, BAD_SERVER_ID, FAILURE, failure, NOT_LEADER } from './failure.ts';
 
-/** The heartbeat timeout that C announces; nothing depends on it. */
+/** The heartbeat timeout that C dqlite announces; nothing depends on it. */
 const HEARTBEAT_TIMEOUT_MS = 15_000;
 
 const EMPTY: ClientResponse = { type: 'empty' };
@@ -56,7 +56,7 @@ async function change(
   make: () => Promise<void>,
 ): Promise<ClientResponse> {
   if (!services.isLeader()) return NOT_LEADER;
-  // C stops on an assertion for id 0; only Transfer gives it a meaning (client-protocol.md §8.10, 8.11).
+  // C dqlite fails an assertion for id 0; only Transfer gives that id a meaning (client-protocol.md §8.10, 8.11).
   if (id === 0n && type !== 'transfer') return BAD_SERVER_ID;
   return make().then(() => EMPTY, adminFailure);
 }

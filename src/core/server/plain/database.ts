@@ -34,7 +34,7 @@ export class PreparedTexts {
   readonly #texts: (string | undefined)[] = [];
   readonly #max: number;
   #characters = 0;
-  /** All lower ids are in use. */
+  /** Where the search for a free id starts: all lower ids are in use. */
   #lowest = 0;
 
   constructor(max: number) {
@@ -104,7 +104,7 @@ export class PlainDatabase {
     });
   }
 
-  /** Returns what the node must do for the request, or the failure if no node is needed. */
+  /** Translates a request into one for the node, or returns a failure if the request is invalid. */
   begin(request: SqlRequest): NodeRequest | ClientResponse {
     if (request.type === 'prepare') return this.#beginPrepare(request);
     const exec = request.type === 'exec' || request.type === 'exec-sql';
@@ -149,7 +149,7 @@ export class PlainDatabase {
   #prepared(request: Prepare, result: RequestResult): ClientResponse {
     if (result.kind !== 'described') return EXEC_FAILED;
     const { description } = result;
-    // Only the first statement, without the text after it.
+    // Keep only the first statement, without the text after it.
     const text = fromUtf8(utf8(request.sql).subarray(0, description.tail));
     const rest = request.sql.slice(text.length);
     if (request.schema === 0 && statementStart(rest) < rest.length) return STATEMENT_TAIL;
@@ -162,7 +162,7 @@ export class PlainDatabase {
     };
   }
 
-  /** The counters stay as the last statement left them (§8.6). A reader does not know them and returns zeroes. */
+  /** Stores the counters of the last statement (§8.6). Zeroes from a query are ignored: readers do not know them. */
   #remember(request: SqlRequest, { results }: Exclude<RequestResult, { kind: 'described' }>): void {
     // Only the results of a batch are encoded, and this protocol has no batches.
     const last = results instanceof Uint8Array ? undefined : results.at(-1);
@@ -178,7 +178,7 @@ export function isQuery({ type }: SqlRequest): boolean {
   return type === 'query' || type === 'query-sql';
 }
 
-/** Returns why a database of this name cannot be opened; undefined if it can. Only existing ones may have any name. */
+/** Returns why this name cannot be opened; undefined if it can. Existing databases are exempt from naming rules. */
 export function refuseName({ services, limits }: SessionContext, name: string): string | undefined {
   const lengthMax = limits.databaseNameBytes;
   if (name === '') return 'a database needs a name';
@@ -192,8 +192,8 @@ export function refuseName({ services, limits }: SessionContext, name: string): 
 }
 
 /**
- * Returns the declaration in the `vfs` text of a plain client's Open, `volatile;q=DIGITS`; '' = none. C nodes ignore
- * that text. undefined = it is malformed, which must not count as none.
+ * Extracts the declaration of known migrations from the `vfs` text of a plain client's Open, `volatile;q=DIGITS`. C
+ * nodes ignore that text. '' = no declaration; undefined = a malformed one, which must not be treated as none.
  */
 export function openDeclaration(vfs: string): string | undefined {
   const field = vfs.split(';').find((each) => each.startsWith('q='));
@@ -201,8 +201,8 @@ export function openDeclaration(vfs: string): string | undefined {
 }
 
 /**
- * Returns the request about the schema in `select quorate_knows(CLIENT, RELEASE, MIGRATION)`, with which drivers such
- * as go-dqlite's declare the newest migration that they know. undefined = an ordinary statement.
+ * Translates `select quorate_knows(CLIENT, RELEASE, MIGRATION)` into a schema request. Drivers such as go-dqlite's use
+ * this query to declare the newest migration that they know. Returns undefined for any other statement.
  */
 function knowsRequest(sql: string, parameters: readonly Value[]): string | undefined {
   if (!KNOWS.test(sql)) return undefined;

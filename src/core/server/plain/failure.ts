@@ -22,7 +22,7 @@ export const FAILURE = {
   leadershipLost: 10506,
 } as const;
 
-/** Returns a Failure with C's code and text. */
+/** Returns a Failure response with C dqlite's code and text. */
 export function failure(code: number, message: string): Failure {
   return { type: 'failure', code, message };
 }
@@ -35,8 +35,8 @@ export const STATEMENT_TAIL = failure(FAILURE.error, 'nonempty statement tail');
 export const NO_STATEMENT = failure(FAILURE.notFound, 'no statement with the given id');
 
 /**
- * Codes for plain clients of failures that are not SQLite's (S3). Never 10250 or 10506 for an unknown outcome, since
- * such clients repeat those by themselves.
+ * Maps Quorate's own error codes to the codes that plain clients get (S3). An unknown outcome never maps to 10250 or
+ * 10506, since plain clients retry those automatically.
  */
 const OF_OURS: Readonly<Record<string, number>> = {
   EMPTY_STATEMENT: FAILURE.emptyStatement,
@@ -66,13 +66,13 @@ export function executionFailure({ code, rawCode, message }: RequestFailure): Fa
       return NOT_LEADER;
     case FAILURE.leadershipLost:
       return failure(plain, 'leadership lost');
-    // Detailed reasons are only for our own clients. These are C's texts.
+    // Plain clients get C dqlite's texts. Only Quorate's own clients get the detailed reasons.
     case FAILURE.notAuthorized:
       return failure(plain, 'not authorized');
     case FAILURE.busy:
       return failure(plain, 'database is locked');
     case FAILURE.error:
-      // C has no failures of the schema, so the text begins with our code, for programs and people.
+      // C dqlite has no codes for schema failures, so the text begins with Quorate's code, for programs and people.
       return failure(plain, OF_SCHEMA.test(code) ? `${code}: ${message}` : message);
     default:
       return failure(plain, message);
@@ -81,7 +81,7 @@ export function executionFailure({ code, rawCode, message }: RequestFailure): Fa
 
 export const BAD_SERVER_ID = failure(FAILURE.error, 'server ID is not valid');
 
-/** Codes for refused membership requests, of which the others are FAILURE.error. */
+/** Codes for refused membership requests. All other refusals get FAILURE.error. */
 const ADMIN: Readonly<Record<string, number>> = {
   NOT_LEADER: FAILURE.notLeader,
   LEADERSHIP_LOST: FAILURE.leadershipLost,
@@ -89,8 +89,8 @@ const ADMIN: Readonly<Record<string, number>> = {
 };
 
 /**
- * Returns what a plain client gets for a refused membership request (client-protocol.md §10.3). The node's errors have
- * C's texts.
+ * Returns what a plain client gets for a refused membership request (client-protocol.md §10.3). The node's errors
+ * already have C dqlite's texts.
  */
 export function adminFailure(error: unknown): Failure {
   const code = error instanceof QuorateError ? ADMIN[error.code] : undefined;

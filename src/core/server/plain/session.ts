@@ -30,7 +30,7 @@ import { FAILURE, failure, NO_DATABASE, NO_STATEMENT, NOT_LEADER } from './failu
 const QUEUE_REQUESTS = 64;
 const QUEUE_BYTES = 1024 * 1024;
 
-/** Requests that have other schemas than 0 (client-protocol.md §4). */
+/** Request types that have message schema versions other than 0 (client-protocol.md §4). */
 const SCHEMAS: ReadonlySet<number> = new Set([
   REQUEST.prepare,
   REQUEST.exec,
@@ -47,7 +47,7 @@ const BAD_DECLARATION = failure(
   "the q= of an Open has the 32 digits of a declaration, as the answer to 'register' gives them",
 );
 
-/** A request at the node, and the database that was open when it came. */
+/** A request that was passed to the node, and the database that was open when it arrived. */
 interface Asked {
   readonly request: SqlRequest;
   readonly database: PlainDatabase;
@@ -68,10 +68,10 @@ export class PlainSession implements AnswerSink {
   #asked: Asked | undefined;
   /** Set once the node has accepted the request. */
   #running: RunningRequest | undefined;
-  /** Batches of rows that the node has returned and the client has not taken. */
+  /** Row batches that the node has returned and for which it has not yet been given new credit. */
   #owed = 0;
   #hasRows = false;
-  /** Whether an Interrupt came. The client then wants no more rows, only the Empty after them. */
+  /** Whether an Interrupt has arrived. The client then wants no more rows, only the Empty response. */
   #interrupted = false;
   #wakeDump: (() => void) | undefined;
 
@@ -105,14 +105,14 @@ export class PlainSession implements AnswerSink {
     this.#pump();
   }
 
-  /** Everything that was sent has been written. */
+  /** Called when all buffered output has been written. */
   drained(): void {
     this.#wakeDump?.();
     this.#credit();
     this.#pump();
   }
 
-  /** The connection has ended. The running request is ended, and what is open is rolled back. */
+  /** Called when the connection has ended. Stops the running request, and rolls back any open transaction. */
   close(): void {
     this.#closed = true;
     this.#queue.length = 0;
@@ -144,7 +144,7 @@ export class PlainSession implements AnswerSink {
     }
     this.#busy = true;
     const hasSchemas = SCHEMAS.has(message.type);
-    // Of a type with several schemas, only a request with another one is unknown.
+    // A type with several schema versions decodes as `unknown` only if its version is not supported.
     if (request.type === 'unknown' ? hasSchemas : message.schema !== 0 && !hasSchemas) {
       this.#finish(failure(FAILURE.parse, 'unrecognized schema version'));
     } else this.#run(request);
@@ -207,7 +207,7 @@ export class PlainSession implements AnswerSink {
   #lost(database: PlainDatabase): void {
     if (this.#database !== database) return;
     this.#database = undefined;
-    // The running request is answered first.
+    // If a request is running, the session is closed after its answer instead.
     if (this.#asked === undefined) database.session.close();
   }
 
@@ -240,7 +240,7 @@ export class PlainSession implements AnswerSink {
     this.#credit();
   }
 
-  /** The client has taken what was sent, so more rows may come. */
+  /** Lets the node produce more rows. Called when the client has taken what was sent. */
   #credit(): void {
     if (this.#running === undefined || this.#owed === 0) return;
     const owed = this.#owed;
@@ -277,7 +277,7 @@ export class PlainSession implements AnswerSink {
   async #dump(name: string): Promise<void> {
     this.isDumping = true;
     const image = await this.#context.services.image(name);
-    // The node keeps the pages until somebody reads or returns them.
+    // The node keeps the image's pages pinned until the iterator is read to its end or closed.
     if (this.#closed) await image?.chunks().return?.();
     else if (image !== undefined) await this.#sendFiles(name, image);
     this.isDumping = false;
@@ -305,7 +305,7 @@ export class PlainSession implements AnswerSink {
     await this.#sendPart(tail);
   }
 
-  /** Resolves when the client has taken enough, or is gone. */
+  /** Sends part of a dump. Resolves when the output buffer has room again, or the client is gone. */
   async #sendPart(part: Uint8Array): Promise<void> {
     this.#output.send([part]);
     while (!this.#closed && this.#output.bufferedBytes >= OUTPUT_HIGH_BYTES) {
