@@ -39,7 +39,7 @@ function limited(workingBytes: number) {
       state.collections++;
       state.buffers = Math.min(state.buffers, 40 * MB);
     },
-    memory: () => ({ external_memory: state.buffers, used_heap_size: state.heap }),
+    memory: () => ({ external_memory: state.buffers, total_heap_size: state.heap }),
     workedMs: () => state.workedMs,
     now: () => Date.now(),
   });
@@ -62,7 +62,7 @@ test('a thread is cleaned once after it has worked, and below its limit never wh
   expect(collectionsAfter(70, 30)).toBe(2);
 });
 
-test('a working thread is cleaned when its buffers have grown by the limit, or by a quarter of a large heap', () => {
+test('a working thread is cleaned when buffers or heap have grown by the limit, or by a quarter of a large heap', () => {
   const { state, used } = limited(8 * MB);
   const collectionsAfter = (megabytes: number) => {
     state.buffers = megabytes * MB;
@@ -74,5 +74,5 @@ test('a working thread is cleaned when its buffers have grown by the limit, or b
   // V8 has freed some by itself.
   expect([20, 27, 28].map(collectionsAfter)).toEqual([2, 2, 3]);
   state.heap = 200 * MB;
-  expect([77, 78].map(collectionsAfter)).toEqual([3, 4]);
+  expect([28, 77, 78].map(collectionsAfter)).toEqual([4, 4, 5]);
 });

@@ -28,13 +28,13 @@ export function collectGarbage(): void {
 /** This thread, as V8 and Node describe it. `external_memory` is that of its buffers. */
 const THIS_THREAD = {
   collect: collectGarbage,
-  memory: (): { external_memory: number; used_heap_size: number } => getHeapStatistics(),
+  memory: (): { external_memory: number; total_heap_size: number } => getHeapStatistics(),
   workedMs: (): number => performance.eventLoopUtilization().active,
   now: (): number => performance.now(),
 };
 
 /**
- * Limits the unused buffers of a thread. V8 by itself frees them when 64 MiB more are taken, and never while the thread
+ * Limits the garbage of a thread. V8 by itself frees buffers when 64 MiB more are taken, and never while the thread
  * rests. Call the returned function with each message.
  */
 export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => void {
@@ -55,17 +55,21 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
 }
 
 /**
- * Returns a function that collects garbage if buffers have grown by `limitBytes` since the last collection. A large heap
- * takes long to collect, so it raises the limit.
+ * Returns a function that collects garbage if heap and buffers have grown by `limitBytes` since the last collection. A
+ * large heap takes long to collect, so it raises the limit.
  */
 function collector(limitBytes: number, { collect, memory }: typeof THIS_THREAD): () => void {
   /** Bytes that the last collection has left, or fewer. */
-  let keptBytes = memory().external_memory;
-  return () => {
-    const { external_memory: bytes, used_heap_size: heapBytes } = memory();
+  let keptBytes = Number.POSITIVE_INFINITY;
+  const look = (): void => {
+    const { external_memory: bufferBytes, total_heap_size: heapBytes } = memory();
+    const bytes = bufferBytes + heapBytes;
     keptBytes = Math.min(keptBytes, bytes);
     if (bytes < keptBytes + Math.max(limitBytes, heapBytes / 4)) return;
     collect();
-    keptBytes = memory().external_memory;
+    keptBytes = Number.POSITIVE_INFINITY;
+    look();
   };
+  look();
+  return look;
 }

@@ -12,7 +12,7 @@ export interface Packing<Out, In> {
   unpack?(row: readonly unknown[]): In;
   /** Returns buffers that this thread no longer needs. They are moved, since copying long ones blocks both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
-  /** Called when messages have come or gone. */
+  /** Called when messages come or go, and with each `drain`. */
   readonly used?: () => void;
 }
 
@@ -73,6 +73,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   }
 
   readonly #flush = (): void => {
+    this.#packing.used?.();
     if (this.#outbox.length === 0 || this.#closed) return;
     const batch = this.#outbox;
     const transfer = this.#transfer;
@@ -83,7 +84,6 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
       // Several messages may share a buffer, which can be moved only once.
       this.#port.postMessage(batch, [...new Set(transfer)]);
     }
-    this.#packing.used?.();
   };
 
   #receive(batch: readonly In[]): void {
