@@ -2,7 +2,16 @@ import { onAbort, QuorateError } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../errors.ts';
 import { rowsAs } from '../rows/results.ts';
-import type { Args, CallOptions, Change, ChangesOptions, ResultSet, Session } from '../types.ts';
+import type {
+  Args,
+  CallOptions,
+  Change,
+  ChangesOptions,
+  Consistency,
+  ResultSet,
+  Row,
+  Session,
+} from '../types.ts';
 import type { Site } from './lease.ts';
 import { SCHEMA, SCHEMA_ROWS, type ToldBy, tableNames } from './table-names.ts';
 import { mayPass } from './tables.ts';
@@ -85,8 +94,13 @@ export class TableChanges {
     session: Session,
     signal: AbortSignal,
   ): Promise<ToldBy> {
-    const rows = await this.patiently(signal, () => session.query(SCHEMA_ROWS, [], { signal }));
-    const { unknown, toldBy } = tableNames(wanted, rows);
+    const read = async (consistency: Consistency): Promise<ReturnType<typeof tableNames>> => {
+      const query = (): Promise<Row[]> => session.query(SCHEMA_ROWS, [], { signal, consistency });
+      return tableNames(wanted, await this.patiently(signal, query));
+    };
+    const seen = await read('session');
+    // A node that is behind may lack a table that was just created.
+    const { unknown, toldBy } = seen.unknown.length === 0 ? seen : await read('linearizable');
     if (unknown.length > 0) {
       const text = `changes of ${unknown.join(', ')}: the database ${this.#site.name} has no such table`;
       this.#site.context.warn?.(new QuorateError('NO_SUCH_TABLE', text));
