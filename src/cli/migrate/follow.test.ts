@@ -80,3 +80,8 @@ test('an interruption is not a timeout, and a database that does not answer is a
   expect((await followed([NOTHING], { timeoutMs: 60_000, abortAt: 2 })).end).toBe('interrupted');
   await expect(followed([new TypeError('a defect')])).rejects.toThrow('a defect');
 });
+
+test('a name that no database can have ends the wait at once', async () => {
+  const impossible = new QuorateError('DATABASE_NAME', '"customer-%" cannot be a name');
+  await expect(followed([impossible], { timeoutMs: 1_000 })).rejects.toBe(impossible);
+});

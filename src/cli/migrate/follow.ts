@@ -86,7 +86,8 @@ async function lookOnce(
     return step;
   } catch (error) {
     if (stop.aborted) return undefined;
-    if (!(error instanceof QuorateError)) throw error;
+    // No wait makes an impossible name possible.
+    if (!(error instanceof QuorateError) || error.code === 'DATABASE_NAME') throw error;
     const { code, message } = error;
     const text = printable(`the database cannot be asked: ${code}: ${message}`);
     view.board({ lines: [text], progress: [] }, { event: 'unreachable', code, message });
