@@ -2,6 +2,7 @@ import {
   fillRandom,
   hexadecimal,
   isInternalDatabase,
+  isNewNameAllowed,
   QuorateError,
   type Random,
 } from '../common/base/index.ts';
@@ -56,8 +57,10 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
       if (typeof name !== 'string' || !NAME.test(name)) {
         throw invalidArgument('the name of a token has 1 to 100 characters that can be shown');
       }
-      if (typeof databases !== 'string' || databases === '' || isInternalDatabase(databases)) {
-        throw invalidArgument("databases: name a database, or a pattern such as 'customer-*'");
+      const isName =
+        typeof databases === 'string' && isNewNameAllowed(databases.replaceAll('*', 'x'));
+      if (!isName || isInternalDatabase(databases)) {
+        throw invalidArgument("databases: name a database, or one pattern such as 'customer-*'");
       }
       if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly: true or false');
       const [id, secret] = [ID_BYTES, SECRET_BYTES].map((length) => {

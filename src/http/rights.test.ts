@@ -76,7 +76,10 @@ test('the databases of Quorate itself are open only to the tokens of the node', 
   const json = { 'content-type': 'application/json', ...bearer(all) };
   const question = { sql, database: '_quorate-tokens', mayWrite: true };
   expect((await port.post('/dashboard/api/sql', question, json)).status).toBe(403);
-  await expect(add({ databases: '_quorate-tokens' })).rejects.toThrow('name a database');
+  // Such a token would open nothing.
+  for (const databases of ['_quorate-tokens', 'one,two', 'one two', 'customer-%']) {
+    await expect(add({ databases })).rejects.toThrow('name a database');
+  }
 });
 
 describe('a token that only reads', () => {
