@@ -104,7 +104,8 @@ export class Access {
 /** Throws HttpError unless the rights cover `database` (undefined = the whole node). */
 export function requireRight(rights: Rights, database: string | undefined): void {
   if (database === undefined ? rights.isWhole : rights.opens(database)) return;
-  const what = database === undefined ? 'what concerns the whole node' : `the database ${database}`;
+  const what =
+    database === undefined ? "this path, which needs one for '*'" : `the database ${database}`;
   throw new HttpError(403, 'FORBIDDEN', `the token does not open ${what}`);
 }
 

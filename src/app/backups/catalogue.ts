@@ -166,7 +166,8 @@ export function chooseBackup(
   if (newest === undefined || chosen === undefined) {
     const when = Number.isFinite(at) ? ` from before ${new Date(at).toISOString()}` : '';
     const others = skipped.length === 0 ? '' : `; ${skipped.join('; ')}`;
-    throw new QuorateError('BACKUP_NOT_FOUND', `${from} has no backup${when}${others}`);
+    const cure = later.length > 0 ? '' : '; files of quorate backup are restored as DATABASE=FILE';
+    throw new QuorateError('BACKUP_NOT_FOUND', `${from} has no backup${when}${others || cure}`);
   }
   for (const other of series.slice(0, -1)) {
     const last = other.at(-1);

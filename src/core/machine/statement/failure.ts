@@ -133,10 +133,13 @@ export const QUEUE_FULL: RequestFailure = failure(
 
 export const EMPTY_STATEMENT: RequestFailure = failure('EMPTY_STATEMENT', 'empty statement');
 
+const NAME_RULE =
+  'use 1 to 255 of A-Z a-z 0-9 . _ -, no leading dot, and neither -wal nor -journal at the end';
+
 export const badName = (name: string): RequestFailure =>
   failure(
     'DATABASE_NAME',
-    `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: use 1 to 255 of A-Z a-z 0-9 . _ -, no leading dot, and neither -wal nor -journal at the end`,
+    `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: ${name.includes('*') ? 'it is a pattern, and one database is needed here' : NAME_RULE}`,
     { rawCode: RAW_CODE.error },
   );
 
