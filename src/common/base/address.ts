@@ -19,7 +19,7 @@ export function parseAddress(address: string): HostPort {
   return { host, port };
 }
 
-/** Compares host names without regard to case. Stored addresses keep theirs, because C nodes compare bytes. */
+/** Compares addresses case-insensitively. Stored addresses keep their case, because C nodes compare bytes. */
 export function sameAddress(a: string, b: string): boolean {
   return a === b || a.toLowerCase() === b.toLowerCase();
 }

@@ -102,7 +102,7 @@ function translate(tokens: string[], variables: readonly string[]): Code {
   return join(...operands, must(INSTRUCTIONS[name], `${name} is no instruction`));
 }
 
-/** A function with one result. */
+/** A WebAssembly function with one result. */
 export interface WasmFunction {
   readonly parameters: readonly string[];
   readonly locals: readonly string[];

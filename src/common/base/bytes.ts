@@ -6,7 +6,7 @@ export class DecodeError extends QuorateError {
     super('MALFORMED', message);
   }
 
-  /** Without this the inherited check would take every QuorateError for a DecodeError. */
+  /** Without this override, the inherited `instanceof` check would accept every QuorateError as a DecodeError. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof QuorateError && value.code === 'MALFORMED';
   }
@@ -15,7 +15,7 @@ export class DecodeError extends QuorateError {
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** Converts eight bytes to a number and back. A view of each buffer would cost more than reading from it. */
+/** Scratch view for 64-bit numbers. Creating a DataView for each buffer would cost more than the reads themselves. */
 const word = new DataView(new ArrayBuffer(8));
 
 function wordAt(bytes: Uint8Array, at: number): DataView {
@@ -118,12 +118,12 @@ function putU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
-/** Up to this length, a loop writes an ASCII text faster than a call of the platform. */
+/** Up to this length, a loop writes ASCII text faster than TextEncoder does. */
 const SHORT_TEXT = 24;
 
-/** Size of the memory that pooled writers share. It stays alive as long as anything that one of them wrote. */
+/** Size of the buffer that pooled writers share. It stays alive while the output of any of them is referenced. */
 const POOL_BYTES = 8 * 1024;
-/** What each pooled writer gets of it. A writer that needs more continues in a buffer of its own. */
+/** Bytes of the pool that each pooled writer gets. A writer that needs more moves to a buffer of its own. */
 const POOLED_BYTES = 512;
 
 const EMPTY = new Uint8Array(0);
@@ -145,8 +145,8 @@ export class ByteWriter {
   }
 
   /**
-   * Returns a writer for a short message, in memory that it shares with others. Only for what is copied or sent soon:
-   * its `buffer` must not be transferred, nor kept for long.
+   * Returns a writer for a short message, backed by a buffer shared with other writers. Use it only for data that is
+   * copied or sent soon: the result's `buffer` must not be transferred or kept for long.
    */
   static pooled(): ByteWriter {
     if (poolTaken + POOLED_BYTES > POOL_BYTES) {
@@ -166,7 +166,7 @@ export class ByteWriter {
     return this.#end - this.#start;
   }
 
-  /** Makes room for `count` bytes and returns their offset. It may replace the buffer, so call it before using that. */
+  /** Reserves `count` bytes and returns their offset. May replace `#bytes`, so call this before reading `#bytes`. */
   #reserve(count: number): number {
     if (this.#end + count > this.#limit) this.#grow(count);
     const at = this.#end;
@@ -240,7 +240,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** Writes UTF-8 without length, end or padding. Returns its length in bytes. */
+  /** Writes UTF-8 without a length prefix, terminator or padding. Returns the number of bytes written. */
   utf8(text: string): number {
     const { length } = text;
     const at = this.#reserve(length);
@@ -294,12 +294,12 @@ export class ByteWriter {
   }
 }
 
-/** Up to this length, copying bytes again for another thread is cheaper than shared memory. */
+/** Below this length, copying bytes again to send them to another thread is cheaper than using shared memory. */
 const SHARED_BYTES = 64 * 1024;
 
 /**
- * Returns a copy for other threads. A long one is in shared memory, so that it is not copied again. This is not for
- * large data such as the parameters of a batch, because V8 does not count shared memory and collects it too late.
+ * Returns a copy to send to other threads. A long copy is put in shared memory, so that sending does not copy it again.
+ * Not for large data such as a batch's parameters: V8 does not count shared memory and so collects it too late.
  */
 export function copyToShare(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHARED_BYTES) return bytes.slice();
@@ -308,12 +308,11 @@ export function copyToShare(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Returns the next multiple of 8. */
+/** Rounds up to a multiple of 8. */
 export function pad8(length: number): number {
   return Math.ceil(length / 8) * 8;
 }
 
-/** UTF-8 bytes of a text. */
 export function utf8(text: string): Uint8Array {
   return encoder.encode(text);
 }

@@ -1,16 +1,16 @@
 /** A pending call of `Clock.after`. */
 export interface Timer {
   cancel(): void;
-  /** Lets a process that has nothing else to do end before the call. Missing where time is simulated. */
+  /** Lets the process exit even though this timer is pending. Missing if time is simulated. */
   unref?(): void;
 }
 
-/** Time, as everything outside `platform` uses it. */
+/** The source of time and timers for all code outside `platform`. */
 export interface Clock {
   /** Monotonic milliseconds, with a fraction; the origin has no meaning. */
   now(): number;
   /** Wall-clock milliseconds since 1970, only for what users see. */
   wallMs(): number;
-  /** Calls `run` once, not earlier than `delayMs` from now, unless cancelled; with 0 after the current events. */
+  /** Calls `run` once after at least `delayMs`, unless cancelled. A delay of 0 runs it after the current events. */
   after(delayMs: number, run: () => void): Timer;
 }

@@ -2,10 +2,10 @@ import { assert } from './assert.ts';
 import { ByteReader, ByteWriter, DecodeError, pad8 } from './bytes.ts';
 import type { Configuration, Member, Role } from './types.ts';
 
-/** Role codes inside raft configurations; the client protocol has others (raft-rpc.md §4.2). */
+/** Roles by their code in raft configurations. The client protocol uses different codes (raft-rpc.md §4.2). */
 const ROLES: readonly Role[] = ['stand-by', 'voter', 'spare'];
 const FORMAT = 1;
-/** id, an address of one byte, its terminator, role. */
+/** Size of the smallest encoded member: id, a one-byte address, its terminator, and the role. */
 const MEMBER_BYTES_MIN = 11;
 
 /** Encodes a configuration as in entries, InstallSnapshot and `.meta` files; zero-padded to a multiple of 8. */

@@ -1,9 +1,9 @@
 const SHOWN = 5;
 
-/** Lists names of databases for people: the first few, and the number of the others. */
+/** Formats database names for a message: the first few names, then a count of the rest. */
 export function namesText(names: readonly string[]): string {
   const rest = names.length - SHOWN;
-  // One more name is as short as its number.
+  // A single extra name takes no more space than "and 1 more".
   if (rest <= 1) return names.join(', ');
   return `${names.slice(0, SHOWN).join(', ')} and ${rest} more`;
 }

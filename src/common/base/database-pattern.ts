@@ -1,4 +1,4 @@
-/** Whether Quorate has made this database for itself, such as the notes on backups. */
+/** Whether Quorate created this database for its own use, for example to keep records of backups. */
 export function isInternalDatabase(name: string): boolean {
   return name.startsWith('_quorate');
 }

@@ -2,20 +2,20 @@ import type { Clock, Timer } from './clock.ts';
 
 /** Something that ends at a deadline. */
 export interface Limited {
-  /** Clock.now() in ms. */
+  /** Expiry time, in ms as returned by `Clock.now()`. */
   readonly deadline: number;
-  /** Position in `Deadlines`, from 1; 0 = not there. */
+  /** Position in the list of `Deadlines`, from 1; 0 = not in the list. */
   deadlineNumber: number;
   expire(): void;
 }
 
-/** Greatest delay of a deadline, in ms. One timer for all deadlines costs less than one for each. */
+/** A deadline fires at most this late, in ms. One timer for all deadlines costs less than one timer each. */
 const GRAIN_MS = 10;
 
-/** The deadlines of everything that is under way, with a single timer. */
+/** Tracks the deadlines of all pending operations with a single timer. */
 export class Deadlines {
   readonly clock: Clock;
-  /** Unordered: the last element replaces one that is removed. */
+  /** Unordered, because removing an element moves the last element into its place. */
   readonly #limited: Limited[] = [];
   #timer: Timer | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
@@ -44,7 +44,7 @@ export class Deadlines {
     if (this.#slow) this.rest();
   }
 
-  /** From now on there is a timer only while something is under way, since it keeps the process alive. */
+  /** From now on, keeps the timer only while a deadline is pending, because a timer keeps the process alive. */
   rest(): void {
     this.#slow = true;
     if (this.#limited.length > 0) return;
@@ -69,7 +69,7 @@ export class Deadlines {
     const now = this.clock.now();
     let next = Number.POSITIVE_INFINITY;
     for (const limited of [...this.#limited]) {
-      // An expired one may have ended others.
+      // An earlier `expire` callback may have removed this entry.
       if (limited.deadlineNumber === 0) continue;
       if (limited.deadline <= now) {
         this.remove(limited);
@@ -79,7 +79,7 @@ export class Deadlines {
       }
     }
     next = Math.max(next, now + GRAIN_MS);
-    // An expired one may have started another one.
+    // An `expire` callback may have added a deadline and already set an earlier timer.
     if (next < this.#timerAt) this.#arm(next);
   }
 }

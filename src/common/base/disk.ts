@@ -29,7 +29,7 @@ export type OpenMode =
 
 /** One open file. Operations on one file run in the order in which they were called. */
 export interface DiskFile {
-  /** Fills `target` from `offset`; resolves to the number of bytes read, less only at the end. */
+  /** Fills `target` from `offset`. Resolves to the number of bytes read, which is short only at end of file. */
   read(offset: number, target: Uint8Array): Promise<number>;
   /** Writes all chunks one after another from `offset`. They are durable only after `sync`. */
   write(offset: number, chunks: readonly Uint8Array[]): Promise<void>;
@@ -46,17 +46,17 @@ export interface DiskFile {
 /** Lets other threads of the process read a temporary file. */
 export interface SharedFile {
   readonly descriptor: number;
-  /** Key of an encrypted file, which is nowhere else. */
+  /** Key of the file if it is encrypted. The key is not stored anywhere else. */
   readonly secret?: Uint8Array | undefined;
 }
 
 /**
- * A file for what memory has no room for: intermediate data of SQLite while it sorts or rewrites a table, and pages of
- * large transactions. It disappears after its use. Synchronous, because SQLite is. Every failure is a DiskError.
+ * A file for data that does not fit in memory: SQLite's intermediate data for sorting or rewriting a table, and pages
+ * of large transactions. Deleted after use. Synchronous, because SQLite is. Every failure is a DiskError.
  */
 export interface TemporaryFile {
   readonly shared: SharedFile;
-  /** Returns the number of bytes read, less only at the end. */
+  /** Returns the number of bytes read, which is short only at end of file. */
   read(offset: number, target: Uint8Array): number;
   write(offset: number, bytes: Uint8Array): void;
   truncate(sizeBytes: number): void;
@@ -81,8 +81,8 @@ export interface Disk {
   syncDirectory(): Promise<void>;
   /**
    * Takes the exclusive lock `dqlite-lock` (disk-format.md §10). Throws DiskError ELOCKED if another process holds it.
-   * `lost` is called once if another process has taken the directory over, as may happen after this one was frozen.
-   * Then every change fails.
+   * `lost` is called once if another process takes over the directory, which can happen while this process is frozen.
+   * From then on, every change to the directory fails.
    */
   lock(lost?: (error: DiskError) => void): Promise<DiskLock>;
 }

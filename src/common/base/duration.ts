@@ -17,7 +17,7 @@ const UNITS = [
   ['min', 60_000],
 ] as const;
 
-/** Returns a duration in the largest unit of which there are two. Seconds would change a repeated message. */
+/** Formats a duration in the largest unit that fits twice. Omits seconds, so that a repeated message stays equal. */
 export function roughDuration(ms: number): string {
   if (ms < 60_000) return 'some seconds';
   const [unit, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? UNITS[2];

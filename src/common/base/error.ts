@@ -1,4 +1,4 @@
-/** What became of a write, as far as that is known. */
+/** Whether a write took effect, as far as is known. */
 export type Outcome = 'committed' | 'rolled-back' | 'unknown';
 
 export interface QuorateErrorOptions {
@@ -45,7 +45,7 @@ export class QuorateError extends Error {
     this.statementIndex = options.statementIndex;
   }
 
-  /** Recognises errors of other copies of the package in the same process; for a subclass only its own instances. */
+  /** Also matches errors from other copies of this package in the process. A subclass matches only its instances. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (typeof value !== 'object' || value === null) return false;
     // biome-ignore lint/complexity/noThisInStatic: a subclass asks for its own instances

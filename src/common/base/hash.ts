@@ -5,5 +5,5 @@ export interface Hash {
   digest(): Uint8Array;
 }
 
-/** Starts a hash. Rooms receive this function because the platform has the fast implementations. */
+/** Starts a hash. Other modules receive this function as a parameter, because the fast hashes are in `platform`. */
 export type HashFactory = () => Hash;

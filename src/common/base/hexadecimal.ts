@@ -2,7 +2,7 @@ import { fromUtf8 } from './bytes.ts';
 
 const DIGITS = new TextEncoder().encode('0123456789abcdef');
 
-/** Returns two lower-case digits for each byte. A text that grows byte by byte would take far more memory. */
+/** Returns two lower-case digits per byte. Uses a buffer, because appending to a string takes far more memory. */
 export function hexadecimal(bytes: Uint8Array): string {
   const digits = new Uint8Array(2 * bytes.length);
   for (const [i, byte] of bytes.entries()) {
@@ -12,7 +12,7 @@ export function hexadecimal(bytes: Uint8Array): string {
   return fromUtf8(digits);
 }
 
-/** The bytes of a text that `hexadecimal` has made, in letters of any case. */
+/** The inverse of `hexadecimal`. Accepts upper and lower case. */
 export function fromHexadecimal(digits: string): Uint8Array {
   return Uint8Array.from(digits.match(/../g) ?? [], (byte) => Number.parseInt(byte, 16));
 }

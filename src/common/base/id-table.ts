@@ -1,15 +1,15 @@
-/** Numbers within this distance have places of their own. */
+/** Size of the ring of recent entries. Ids that are closer together than this never collide. */
 const RECENT = 256;
 
 /**
- * A table of what is under way, by number. Numbers rise one by one, and most things end in the order in which they
- * began. A `Map` would create a new table for every few dozen of them, and an old table keeps its former content alive.
+ * A table of pending operations by id, for ids that rise by one and mostly finish in order. A `Map` would allocate a
+ * new hash table every few dozen entries, and each old hash table keeps its former contents alive.
  */
 export class IdTable<T> {
-  /** Empty until something begins, since many tables are never used. */
+  /** Allocated on first use, because many tables are never used. */
   #numbers: number[] = [];
   #recent: (T | undefined)[] = [];
-  /** Entries whose place a later number needed. */
+  /** Entries that were pushed out of the ring by a later id. */
   readonly #older = new Map<number, T>();
   /** Number of entries. Only this class changes it. */
   size = 0;

@@ -1,6 +1,6 @@
 import type { QuorateError } from './error.ts';
 
-/** Checks a value from JSON and returns it with its type. `name` is its place, for messages. */
+/** Checks a parsed JSON value and returns it typed. `name` is the value's path, for error messages. */
 export type Shape<T> = (value: unknown, name: string) => T;
 export type Shaped<S> = S extends Shape<infer T> ? T : never;
 
@@ -17,7 +17,7 @@ function wrong(name: string, expected: string): WrongShape {
   return new WrongShape(`${name === '' ? 'it' : name} must be ${expected}`);
 }
 
-/** Parses JSON. If the value has another form, throws the error that `refuse` makes of the reason. */
+/** Parses JSON. If it is invalid or does not match `shape`, throws the error that `refuse` builds from the reason. */
 export function readJson<T>(
   json: string,
   shape: Shape<T>,
@@ -78,7 +78,7 @@ export function recordOf<T>(shape: Shape<T>): Shape<Readonly<Record<string, T>>>
   };
 }
 
-/** Unknown fields are dropped: other versions may have more. */
+/** An object with the given fields. Unknown fields are dropped, because other versions may write more. */
 export function objectOf<S extends Shapes>(shapes: S): Shape<ShapedObject<S>> {
   return (value, name) => {
     const fields = fieldsOf(value, name);
@@ -86,7 +86,7 @@ export function objectOf<S extends Shapes>(shapes: S): Shape<ShapedObject<S>> {
     const pairs = Object.entries(shapes).map(([key, shape]) => {
       return [key, shape(fields[key], `${prefix}${key}`)];
     });
-    // Each field is what its shape returns.
+    // The cast is safe because each field has the type that its shape returns.
     return Object.fromEntries(pairs) as ShapedObject<S>;
   };
 }
@@ -100,7 +100,7 @@ export function variantOf<T extends string, S extends Readonly<Record<string, Sh
   return (value, name) => {
     const word = oneOf(...words)(fieldsOf(value, name)[tag], tag);
     const found: object = { [tag]: word, ...objectOf(variants[word] ?? {})(value, name) };
-    // The tag and its fields belong together.
+    // The cast is safe because the fields were checked against the variant of this tag.
     return found as Variant<T, S>;
   };
 }

@@ -15,5 +15,4 @@ export interface LogRecord {
   readonly fields: Readonly<Record<string, string | number | boolean>>;
 }
 
-/** A logger that drops everything. */
 export const silent: Logger = () => undefined;

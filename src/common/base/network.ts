@@ -1,9 +1,9 @@
 export interface ConnectionEvents {
   /** Bytes have arrived. The receiver may use the buffer only during the call. */
   data(bytes: Uint8Array): void;
-  /** `bufferedBytes` has fallen to 0 after it was above 0. Missing if nobody waits for that. */
+  /** Called when `bufferedBytes` falls back to 0. Omitted if the owner does not need this event. */
   readonly drain?: (() => void) | undefined;
-  /** The connection has ended, and nothing follows. `reason` is missing after a proper end. Called exactly once. */
+  /** Called exactly once, as the last event, when the connection ends. `reason` is missing after a clean end. */
   close(reason?: Error): void;
 }
 
@@ -13,11 +13,11 @@ export interface Connection {
   readonly remoteAddress: string;
   /** Bytes that were written and not yet accepted by the operating system. */
   readonly bufferedBytes: number;
-  /** Like `bufferedBytes`, but falls with each piece of a large write. Missing if both are the same. */
+  /** Like `bufferedBytes`, but decreases as each piece of a large write is sent. Missing if the two are equal. */
   readonly leftToSend?: number;
   /** Must be called right after dial or accept. A new owner calls it again to receive all further events. */
   start(events: ConnectionEvents): void;
-  /** Queues bytes, which must not change afterwards. Ignored after the end. */
+  /** Queues bytes, which must not change afterwards. Ignored once the connection has ended. */
   write(bytes: Uint8Array): void;
   /** Queues several chunks as one write. */
   writeAll(chunks: readonly Uint8Array[]): void;
@@ -37,7 +37,7 @@ export function hangUp(connection: Connection): void {
 }
 
 export interface Listener {
-  /** The bound address, in which port 0 has become a real one. */
+  /** The bound address. If port 0 was requested, it has the port that was assigned. */
   readonly address: string;
   close(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import type { Logger, LogLevel } from './log.ts';
 
 const MINUTE_MS = 60_000;
 
-/** Reports a lasting condition: the same sentence at most once a minute, or once in `repeatMs`. */
+/** Logs a lasting condition. Repeats the same sentence at most once per `repeatMs`, by default a minute. */
 export class Notice {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #logger: Logger;
@@ -28,7 +28,7 @@ export class Notice {
     return true;
   }
 
-  /** The condition has ended. This is logged only if its beginning was. */
+  /** Logs that the condition has ended, but only if the condition itself was logged. */
   over(sentence: string): void {
     if (this.#saidAt.size === 0) return;
     this.#saidAt.clear();

@@ -1,6 +1,6 @@
 import { QuorateError } from './error.ts';
 
-/** The form of an option in words, and its check. Bounds that depend on more than the value are checked later. */
+/** A description of an option's valid values, and the check. Bounds that depend on other values are checked later. */
 export type OptionRule = readonly [form: string, holds: (value: unknown) => boolean];
 export type OptionRules<T> = { readonly [K in keyof Required<T>]: OptionRule };
 
@@ -14,7 +14,7 @@ export function oneWord(...words: readonly string[]): OptionRule {
 }
 
 /**
- * Checks a form that TypeScript would check, since JavaScript programs and files of settings may pass any value. Throws
+ * Checks an option's type at run time, because JavaScript programs and settings files can pass any value. Throws
  * INVALID_ARGUMENT.
  */
 export function checkOption(

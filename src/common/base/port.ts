@@ -7,9 +7,7 @@ export interface Port<Out, In> {
   post(message: Out, transfer?: readonly ArrayBuffer[]): void;
   /** Sets the function that is called for each message, in order. It replaces an earlier one. */
   onMessage(handler: (message: In) => void): void;
-  /**
-   * Delivers at once what has already arrived, so that a thread inside a long SQLite call hears urgent messages (M8).
-   */
+  /** Delivers queued messages synchronously, so that a thread inside a long SQLite call receives urgent ones (M8). */
   drain(): void;
   close(): void;
 }

@@ -2,12 +2,12 @@
 const CONTROL = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** Escapes the control characters of a foreign text, to print it on one line of a terminal or a log. */
+/** Escapes the control characters of untrusted text, so that it prints on one line of a terminal or a log. */
 export function printable(text: string): string {
   return text.replace(CONTROL, escapeControl);
 }
 
-/** Does the same for a text of several lines, whose line breaks and tabs stay. */
+/** Like `printable`, but keeps line breaks and tabs. */
 export function printableLines(text: string): string {
   return text.replace(CONTROL, (char) =>
     char === '\n' || char === '\t' ? char : escapeControl(char),

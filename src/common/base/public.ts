@@ -1,4 +1,4 @@
-// The part of this room that belongs to the package's public API.
+// The part of this folder that belongs to the package's public API.
 export { type Outcome, QuorateError, type QuorateErrorOptions } from './error.ts';
 export type { Limits } from './limits.ts';
 export type { LogLevel, LogRecord } from './log.ts';

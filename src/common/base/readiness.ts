@@ -1,10 +1,10 @@
-/** Whether a copy of an application may replace an older one. */
+/** Whether an instance of an application is ready to replace an older instance. */
 export interface Readiness {
   /**
-   * 'serving': it answers requests. 'waiting': only for the end of older copies. 'not-ready': older copies must stay.
+   * 'serving': answers requests. 'waiting': needs only older instances to stop. 'not-ready': they must keep running.
    */
   readonly state: 'serving' | 'waiting' | 'not-ready';
-  /** Why the copy does not serve, and what to do; '' while it serves. */
+  /** Why the instance is not serving, and what to do; '' while it is serving. */
   readonly reason: string;
 }
 
@@ -14,7 +14,7 @@ export function notReady(reason: string): Readiness {
   return { state: 'not-ready', reason };
 }
 
-/** Returns the readiness of a copy that needs all of these parts. */
+/** Returns the readiness of an application instance that needs all of these parts. */
 export function overallReadiness(parts: readonly Readiness[]): Readiness {
   const first = (state: Readiness['state']) => parts.find((part) => part.state === state);
   return first('not-ready') ?? first('waiting') ?? SERVING;

@@ -1,6 +1,6 @@
 /**
- * How a member gets its data again. The old directory may hold the only copy of something, so the advice keeps it until
- * the others are known to have everything.
+ * Advice on how a member gets its data back from the cluster. The old directory may hold the only copy of some data, so
+ * the advice is to keep the directory until the other members are known to have everything.
  */
 export const REPLACEMENT_ADVICE =
   'While the other members have a leader (quorate cluster list): stop this node, rename its data directory, and ' +
@@ -8,7 +8,7 @@ export const REPLACEMENT_ADVICE =
   'Delete the old directory only when that is done. ' +
   'While they have no leader, or if there are no others, keep it as it is: it may hold the only copy';
 
-/** The same advice if the rest of the log is sound. */
+/** `REPLACEMENT_ADVICE` plus a way to recover, for when the rest of the log is intact. */
 export const REST_ADVICE: string =
   `${REPLACEMENT_ADVICE}. If they never get one again, or this is a single node, ` +
   'continue with the remaining data: quorate recover DIRECTORY';

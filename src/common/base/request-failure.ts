@@ -1,6 +1,6 @@
 import { QuorateError, type QuorateErrorOptions } from './error.ts';
 
-/** Why a request failed: a QuorateError as a message between threads and nodes. */
+/** Why a request failed: a QuorateError as plain data that can be sent between threads and nodes. */
 export interface RequestFailure extends Omit<QuorateErrorOptions, 'cause'> {
   readonly code: string;
   readonly message: string;

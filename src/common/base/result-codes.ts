@@ -1,4 +1,4 @@
-/** Result codes by name (sqlite.org/rescode.html), as far as users can get them. */
+/** SQLite's result codes by name (sqlite.org/rescode.html), limited to those that users can get. */
 export const SQLITE = {
   OK: 0,
   ERROR: 1,
@@ -64,7 +64,7 @@ export function baseName(code: number): string {
   return `SQLITE_${BASE[code & 255] ?? 'ERROR'}`;
 }
 
-/** Returns SQLITE_…_… for an extended code, or the base name if it has no other. */
+/** Returns SQLITE_…_… for an extended code, or the base name if the code has no extended name. */
 export function extendedName(code: number): string {
   const detail = EXTENDED[BASE[code & 255] ?? 'ERROR']?.split(' ')[(code >>> 8) - 1];
   return DQLITE.get(code) ?? (detail ? `${baseName(code)}_${detail}` : baseName(code));

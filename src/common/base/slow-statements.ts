@@ -1,20 +1,20 @@
 /** Most texts that are remembered. */
 const TEXTS = 256;
-/** How many times a text takes the slow way before the quick one is tried again. */
+/** How many times a statement takes the slow path before the fast path is tried again. */
 const RESTS = 64;
 
-/** Texts of statements that failed in the quick way. For a while they take the slow way at once. */
+/** Remembers SQL texts that failed on the fast path, so that they go straight to the slow path for a while. */
 export class SlowStatements {
-  /** By text: how many more times it takes the slow way. */
+  /** By SQL text: how many more times the statement takes the slow path. */
   readonly #rests = new Map<string, number>();
 
-  /** The quick way has failed for this text. */
+  /** Records that the fast path failed for this text. */
   add(text: string): void {
     if (this.#rests.size >= TEXTS) this.#rests.clear();
     this.#rests.set(text, RESTS);
   }
 
-  /** Whether this text should take the slow way this time. */
+  /** Whether this text should take the slow path this time. */
   skip(text: string): boolean {
     const left = this.#rests.get(text);
     if (left === undefined) return false;

@@ -1,12 +1,12 @@
 import { wasmProgram } from './assembler.ts';
 
-/** 8-byte values in a frame, and frames: 64 KB in all. SQLite and a request of the client need up to half of that. */
+/** Size of the stack probe: 16 frames of 512 8-byte values, 64 KB. SQLite and a client request need up to half. */
 const FRAME_VALUES = 512;
 const FRAMES = 16;
 
 /**
- * Calls itself `frames` times. The first branch never runs, but gives each frame room for its values. Frames of
- * JavaScript would have to fill that room, which takes 60 times as long.
+ * A function that recurses `frames` times to probe the stack. The first branch never runs, but makes each frame reserve
+ * space for its values. JavaScript frames would have to fill that space, which takes 60 times as long.
  */
 const newProgram = wasmProgram({
   parameters: ['frames'],
@@ -20,8 +20,8 @@ const newProgram = wasmProgram({
 let descend: ((frames: number) => number) | undefined;
 
 /**
- * Throws the RangeError of a full stack unless there is room for the following work. A program may catch that error and
- * continue, so this must come before any change of shared state that must not be interrupted.
+ * Throws a stack overflow RangeError unless the stack has room for the work that follows. A program may catch that
+ * error and continue, so call this before any change to shared state that must not be interrupted.
  */
 export function requireStack(): void {
   descend ??= newProgram(0).run;

@@ -1,2 +1,2 @@
-/** "starting", in place of a protocol version: a connection that only asks how far the start of a node is. */
+/** The bytes "starting", sent instead of a protocol version to ask only for the progress of a node's startup. */
 export const STARTING_QUESTION = 0x676e_6974_7261_7473n;

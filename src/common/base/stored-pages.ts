@@ -4,14 +4,14 @@ import type { SharedFile } from './disk.ts';
 export interface ChangedPages {
   readonly database: string;
   readonly pages: number;
-  /** Whether the file has nothing of this database yet, except perhaps of an earlier one with the same name. */
+  /** True if the page file has no pages of this database yet. It may have those of an earlier one of that name. */
   readonly isNew: boolean;
   readonly numbers: readonly number[];
   /** The images one after another, in the order of `numbers`. */
   readonly images: Uint8Array;
 }
 
-/** Places of some pages of one database in a page file. */
+/** Positions of some pages of one database in a page file. */
 export interface StoredPages {
   readonly database: string;
   readonly numbers: readonly number[];
@@ -20,10 +20,10 @@ export interface StoredPages {
   readonly checksums: Uint32Array;
 }
 
-/** Places of all pages of one database in a page file, page 1 first. */
+/** Positions of all pages of one database in a page file, page 1 first. */
 export interface PlacedDatabase {
   readonly name: string;
-  /** Places from 1; 0 = the page is empty. */
+  /** Positions start at 1; 0 = the page is empty. */
   readonly places: Int32Array<ArrayBuffer>;
   readonly checksums: Uint32Array<ArrayBuffer>;
 }
@@ -33,8 +33,8 @@ export const PAGES_NAME = 'quorate-pages';
 export const CHECKPOINT_NAME = 'quorate-checkpoint';
 
 /**
- * Reads the page at a place of the page file, or of a temporary `file`, into `target`, synchronously. Throws if the
- * page is missing or damaged, and if this thread must not wait for a disk.
+ * Synchronously reads the page at position `place` of the page file, or of a temporary `file`, into `target`. Throws if
+ * the page is missing or damaged, or if this thread is not allowed to block on the disk.
  */
 export type ReadPlace = (
   place: number,

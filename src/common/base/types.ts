@@ -21,7 +21,7 @@ export function term(value: number): Term {
   return value as Term;
 }
 
-/** Role of a member: it votes and stores the log, only stores it, or waits in reserve. */
+/** Role of a member: a voter votes and stores the log, a stand-by only stores the log, a spare waits in reserve. */
 export type Role = 'voter' | 'stand-by' | 'spare';
 
 /** A member of a configuration. Clients know the node by its address. */
@@ -38,11 +38,11 @@ export interface Configuration {
 
 /** State of the scheduled backups, as far as the reporting node knows it. */
 export interface BackupReport {
-  /** Name of the newest backup, whichever member has made it; '' = there is none yet. It begins with its time. */
+  /** Name of the newest backup by any member; '' = none yet. The name begins with the time of the backup. */
   readonly last: string;
   /** Why this node could not make a backup, and what to do; '' = nothing is wrong. */
   readonly problem: string;
-  /** If this node writes the log beside the newest backup: the time, in ms since 1970, up to which a restore can go. */
+  /** Latest time a restore can reach, in ms since 1970. Set if this node saves the log with the newest backup. */
   readonly loggedTo?: number | undefined;
 }
 
@@ -57,8 +57,8 @@ export interface Entry {
 }
 
 /**
- * Whether an entry may follow one of this term. Terms never fall, except that dqlite's tool writes term 1 when it gives
- * a cluster without a majority new members (disk-format.md §11).
+ * Whether an entry may follow an entry of `previousTerm`. Terms never decrease, except that dqlite's recovery tool
+ * writes term 1 when it sets new members for a cluster that has lost its majority (disk-format.md §11).
  */
 export function mayFollow({ term, type }: Entry, previousTerm: number): boolean {
   return term >= previousTerm || (type === 'configuration' && term === 1);

@@ -58,7 +58,7 @@ function histogramLines(name: string, labels: Labels, histogram: LatencyHistogra
   return [...buckets, `${name}_sum${text} ${totalMs / 1_000}`, `${name}_count${text} ${count}`];
 }
 
-/** OpenMetrics requires a point in each bound, and the other format allows it. */
+/** Formats a bucket bound with a decimal point, which OpenMetrics requires and Prometheus' format allows. */
 function boundText(seconds: number): string {
   return Number.isInteger(seconds) ? `${seconds}.0` : `${seconds}`;
 }

@@ -3,7 +3,7 @@ import type { LatencyHistogram, NodeMeasurements } from './public.ts';
 
 /** Only the largest databases, up to this number, have series of their own. */
 export const DATABASES_SHOWN = 100;
-/** Failures with alerts. They begin with 0, because Prometheus sees no increase in a series that begins with 1. */
+/** Error codes that have alerts. They start at 0, because Prometheus sees no increase in a series that starts at 1. */
 const ALERTED = {
   DISK_FULL: 0,
   OUTCOME_UNKNOWN: 0,
@@ -13,14 +13,14 @@ const ALERTED = {
 };
 const STATES = ['running', 'starting', 'busy', 'stopped'] as const;
 
-/** What the text format says of a metric, and its value, or several with labels. */
+/** A metric's help text, and either its value or several labelled samples. */
 type Metric = readonly [
   help: string,
   value: number | boolean | LatencyHistogram | undefined | readonly Sample[],
 ];
 type Metrics = Readonly<Record<string, Metric>>;
 
-/** Turns measurements into metrics. Unknown values are left out, because a wrong zero would look like a value. */
+/** Turns measurements into metrics. Unknown values are left out, because a zero would look like a real value. */
 export function metricFamilies(measured: NodeMeasurements): readonly MetricFamily[] {
   const parts = [ofNode, ofRaft, ofRequests, ofLog, ofData, ofBackups, ofWork];
   return parts.flatMap((part) => Object.entries(part(measured)).map(familyOf));

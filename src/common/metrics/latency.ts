@@ -1,6 +1,6 @@
 import type { LatencyHistogram } from './public.ts';
 
-/** Upper bounds of the histogram: from a read of one row to a statement that reaches the default deadline. */
+/** Upper bounds of the buckets. They range from a one-row read to a statement that reaches the default deadline. */
 const BOUNDS_MS = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000,
 ];

@@ -12,7 +12,7 @@ export class NodeRecorder {
 
   readonly work: WorkTracker;
 
-  /** `tell`: see `WorkTracker`. */
+  /** `tell` receives the progress of long work; see `WorkTracker`. */
   constructor(
     clock: Clock,
     log: Logger = silent,

@@ -1,18 +1,16 @@
-// The part of this room that belongs to the package's public API.
+// The part of this folder that belongs to the package's public API.
 import type { BackupReport, LogRecord, Role } from '../base/public.ts';
 
-/**
- * Measurements of a node at one moment: `node.measurements()`, and JSON at the HTTP port. Counts begin with the node.
- */
+/** A node's current measurements, from `node.measurements()` or as JSON on the HTTP port. Counters begin at startup. */
 export interface NodeMeasurements {
   /** Time of the measurements, in ms since 1970. */
   readonly at: number;
   readonly startedAt: number;
   readonly version: string;
   readonly address: string;
-  /** 'starting': it reads its directory. 'busy': it did not answer in time, and these are its last measurements. */
+  /** 'starting': the node is loading its data. 'busy': it did not answer in time, so these are earlier values. */
   readonly state: 'starting' | 'running' | 'busy' | 'stopped';
-  /** End of the node's certificate, if it has one. */
+  /** Expiry time of the node's certificate, if it has one. */
   readonly certificateEndsAt?: number | undefined;
   /** Long work that is under way. */
   readonly work: readonly WorkProgress[];
@@ -26,7 +24,7 @@ export interface NodeMeasurements {
   /** Delays of timers on the consensus thread: how long the thread was busy or had no processor. */
   readonly timerDelay: LatencyHistogram;
   readonly memory: MemoryMeasurements;
-  /** By name. */
+  /** Sorted by name. */
   readonly databases: readonly DatabaseMeasurements[];
   /** The statements that took most time in total, in descending order. */
   readonly slowStatements: readonly SlowStatement[];
@@ -36,16 +34,16 @@ export interface NodeMeasurements {
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
 }
 
-/** What a node tells the others about its program and its computer. */
+/** What a node reports to the other members about its program and its computer. */
 export interface NodeProfile {
   readonly version: string;
   readonly startedAt: number;
   /** Times between which the node's certificate is valid, if it has one. */
   readonly certificateBeginsAt?: number | undefined;
   readonly certificateEndsAt?: number | undefined;
-  /** URL of its dashboard, if it has one. */
+  /** URL of the node's dashboard, if it has one. */
   readonly dashboard?: string | undefined;
-  /** Free bytes on the disk of its data directory, and the size of that disk. */
+  /** Free bytes on the disk of the node's data directory, and the size of that disk. */
   readonly freeBytes?: number | undefined;
   readonly diskBytes?: number | undefined;
   /** Memory of the whole process. */
@@ -55,7 +53,7 @@ export interface NodeProfile {
   readonly dataBytesInMemory?: number | undefined;
 }
 
-/** The profile, with what the node itself measures. */
+/** A node's profile, plus measurements taken by that node. */
 export interface ProfileReport extends NodeProfile {
   /** Time of the report by the node's own clock, in ms since 1970. */
   readonly at: number;
@@ -71,14 +69,14 @@ export interface WorkProgress {
   /** 0 = unknown. */
   readonly total: number;
   readonly startedAt: number;
-  /** Estimated; missing if unknown. */
+  /** Estimated time left; missing if unknown. */
   readonly remainingMs?: number | undefined;
 }
 
 export interface RaftMeasurements {
   readonly id: string;
   readonly role: 'leader' | 'candidate' | 'follower';
-  /** Missing if the node is no member. */
+  /** Missing if the node is not a member. */
   readonly memberRole?: Role | undefined;
   readonly term: number;
   readonly leader?: { readonly id: string; readonly address: string } | undefined;
@@ -89,7 +87,7 @@ export interface RaftMeasurements {
   readonly commit: number;
   readonly applied: number;
   readonly snapshotIndex: number;
-  /** Entry from which a start applies the log; 0 = it begins with the snapshot. */
+  /** Entry from which the log is applied after a restart; 0 = a restart begins with the snapshot. */
   readonly checkpointIndex: number;
   /** Number of times that this node became leader. */
   readonly elections: number;
@@ -100,9 +98,9 @@ export interface MemberMeasurements {
   readonly id: string;
   readonly address: string;
   readonly role: Role;
-  /** Log entries that the member lacks. Only the leader knows this of the others. */
+  /** Number of log entries that the member lacks. Only the leader knows this for other members. */
   readonly lag?: number | undefined;
-  /** As in `NodeStatus.followers`: 'silent' = the leader does not hear it. */
+  /** As in `NodeStatus.followers`: 'silent' = the leader gets no answers from the member. */
   readonly replication?: string | undefined;
 }
 
@@ -110,7 +108,7 @@ export interface LogMeasurements {
   /** Bytes of log and snapshots on the disk. */
   readonly bytes: number;
   readonly state: 'ok' | 'full' | 'failed';
-  /** Free bytes on that disk, and its size; missing while unknown. */
+  /** Free bytes on the log's disk, and the size of that disk; missing while unknown. */
   readonly freeBytes?: number | undefined;
   readonly diskBytes?: number | undefined;
   readonly syncs: number;
@@ -124,22 +122,22 @@ export interface LogMeasurements {
 
 /** Requests that this node has run itself. The leader runs all writes. */
 export interface RequestMeasurements {
-  /** Requests that changed something, until a majority had the change. */
+  /** Durations of requests that changed data, measured until a majority had the change. */
   readonly commits: LatencyHistogram;
-  /** Requests that changed nothing, outside of transactions. */
+  /** Durations of requests that changed nothing, outside of transactions. */
   readonly reads: LatencyHistogram;
-  /** By `QuorateError.code`. */
+  /** Number of failed requests by `QuorateError.code`. */
   readonly failures: Readonly<Record<string, number>>;
-  /** Number of writers that wait for their turn. */
+  /** Number of writers that are waiting for the right to write to a database. */
   readonly waitingWriters: number;
 }
 
 export interface LatencyHistogram {
   readonly count: number;
   readonly totalMs: number;
-  /** Upper bounds of the ranges. */
+  /** Upper bounds of the buckets. */
   readonly boundsMs: readonly number[];
-  /** Number of durations in each range, and at the end those above the last bound. */
+  /** Number of durations in each bucket. The last element counts those above the last bound. */
   readonly counts: readonly number[];
 }
 
@@ -167,11 +165,11 @@ export interface DatabaseMeasurements {
 /** Statements with the same text that took 100 ms or more. */
 export interface SlowStatement {
   readonly database: string;
-  /** The text as it was sent, without parameters. Long texts are cut. */
+  /** The text as it was sent, without parameters. Long texts are truncated. */
   readonly sql: string;
   readonly count: number;
   readonly totalMs: number;
   readonly maxMs: number;
-  /** Time of the last one, in ms since 1970. */
+  /** Time of the latest slow execution, in ms since 1970. */
   readonly lastAt: number;
 }

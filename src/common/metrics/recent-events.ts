@@ -4,7 +4,7 @@ const EVENTS = 200;
 /** Most characters of a message, or of a field. */
 const TEXT_LENGTH = 500;
 
-/** The last log records. A record that repeats the one before replaces it. */
+/** The most recent log records. A record that repeats the previous record replaces it. */
 export class RecentEvents {
   readonly #records: LogRecord[] = [];
   readonly #counts = { info: 0, warn: 0, error: 0 };

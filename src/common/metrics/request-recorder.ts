@@ -2,7 +2,7 @@ import type { Clock } from '../base/index.ts';
 import { Latency } from './latency.ts';
 import type { RequestMeasurements, SlowStatement } from './public.ts';
 
-/** There are few codes. This bounds the memory if a defect creates many. */
+/** Most error codes counted separately. There are few codes; this bounds memory if a bug creates many. */
 const CODES = 100;
 /** Statements that take this long are remembered, in ms. */
 export const SLOW_MS = 100;
@@ -28,7 +28,7 @@ export class RequestRecorder {
     this.#failures.set(known, (this.#failures.get(known) ?? 0) + 1);
   }
 
-  /** A statement has kept a thread busy for `SLOW_MS` or more. */
+  /** Records a statement that kept a thread busy for `SLOW_MS` or more. */
   slow(database: string, text: string, ms: number): void {
     const sql = text.length > TEXT_LENGTH ? `${text.slice(0, TEXT_LENGTH)}…` : text;
     const key = JSON.stringify([database, sql]);

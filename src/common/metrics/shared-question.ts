@@ -6,7 +6,7 @@ export interface LatestAnswer<T> {
   readonly isCurrent: boolean;
 }
 
-/** Asks a question only once at a time, so that questions to a busy thread do not pile up. */
+/** Lets concurrent callers share one pending request, so that requests to a busy thread do not pile up. */
 export class SharedQuestion<T> {
   readonly #clock: Clock;
   readonly #patienceMs: number;
@@ -20,7 +20,7 @@ export class SharedQuestion<T> {
     this.#ask = ask;
   }
 
-  /** Resolves within the given patience. Never rejects. */
+  /** Resolves within `patienceMs`, with the previous answer if there is no new one. Never rejects. */
   async latest(): Promise<LatestAnswer<T>> {
     this.#asking ??= this.#next();
     const { promise, resolve } = withResolvers<boolean>();

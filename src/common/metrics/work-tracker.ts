@@ -1,18 +1,18 @@
 import type { Clock, Logger } from '../base/index.ts';
 import type { WorkProgress } from './public.ts';
 
-/** Shorter work is not reported, and longer work no more often than this, in ms. */
+/** Shortest interval between log messages about progress, in ms. Work that ends sooner is not logged. */
 const SAY_MS = 5_000;
 const TELL_MS = 1_000;
 
 /** Long work that is under way. */
 export interface Work {
-  /** `amount` more of the work is done. Returns whether that was all. */
+  /** Records that `amount` more units are done. Returns whether the total has been reached. */
   advance(amount: number): boolean;
   end(): void;
 }
 
-/** Reports the progress of long work, in the log and to listeners. Without progress it reports nothing. */
+/** Reports the progress of long work to the log and to listeners. Reports nothing while work does not advance. */
 export class WorkTracker {
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -23,7 +23,7 @@ export class WorkTracker {
   /** Whether the last report had any work. */
   #hasTold = false;
 
-  /** `tell` is called from time to time with all work that has been under way for a second, and once at the end. */
+  /** `tell` receives all running work from time to time, starting after a second, and once more at the end. */
   constructor(clock: Clock, log: Logger, tell: (work: readonly WorkProgress[]) => void) {
     this.#clock = clock;
     this.#log = log;

@@ -1,36 +1,36 @@
 import { QuorateError } from '../base/index.ts';
 import { tlsReason } from './credentials.ts';
 
-/** A server checks a certificate at once. If it ends a connection later than this, there is another reason. */
+/** A server checks a certificate at once, so a connection that it closes later than this was not refused. */
 const LOOK_MS = 5_000;
 /** Number of ended connections that count as a refusal. A single one may come from a server that is stopping. */
 const ENDS = 3;
-/** TLS alerts about the certificate of their receiver. */
+/** Matches the TLS alerts that reject the receiver's certificate. */
 const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
 
 /**
- * Finds out that a server refuses the certificate of this side. In TLS 1.3 a connection counts as open for the client
- * before the server has checked the client's certificate. The client learns of a refusal from an alert or, if the
- * server runs on Node, only because each of its connections ends.
+ * Detects that a server refuses this side's certificate. In TLS 1.3 the client sees the connection as open before the
+ * server has checked the client's certificate. The client learns of a refusal from an alert or, if the server runs on
+ * Node, only from the server closing every connection.
  */
 export class CertificateRefusals {
   /** By server: number of consecutive connections that it ended without sending anything. */
   readonly #counts = new Map<string, number>();
-  /** Servers that have accepted the certificate. A proxy also ends connections, so only an alert counts for these. */
+  /** Servers that once accepted the certificate. Only an alert counts for them, as proxies also close connections. */
   readonly #heard = new Set<string>();
 
-  /** The server has sent something. */
+  /** Records that the server has sent data, and so has accepted the certificate. */
   heard(address: string): undefined {
     this.#heard.add(address);
     this.forget(address);
   }
 
-  /** The server could not be reached. */
+  /** Resets the count of closed connections, for example when the server could not be reached. */
   forget(address: string): void {
     this.#counts.delete(address);
   }
 
-  /** Returns QuorateError TLS_REFUSED once the certificate is certainly the reason; else the known reason. */
+  /** Explains a closed connection: QuorateError TLS_REFUSED if the certificate is surely the cause, else `reason`. */
   explain(address: string, reason: Error | undefined, afterMs: number): Error | undefined {
     if (afterMs > LOOK_MS) return reason;
     const isTold = reason !== undefined && 'code' in reason && ALERT.test(String(reason.code));

@@ -2,10 +2,10 @@ import { performance } from 'node:perf_hooks';
 import { clearImmediate, setImmediate } from 'node:timers';
 import type { Clock, Timer } from '../base/index.ts';
 
-/** Longest delay of one timer of the platform. Longer ones consist of several. */
+/** Longest delay that `setTimeout` supports. Longer delays use several timers in a row. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** The platform's timers may fire a millisecond early and last 2^31 ms at most, so the clock is checked again. */
+/** Re-checks the clock on firing, because `setTimeout` may fire a millisecond early and waits at most 2^31 ms. */
 function later(delayMs: number, run: () => void): Timer {
   const dueMs = performance.now() + delayMs;
   let isKept = true;
@@ -26,7 +26,7 @@ function later(delayMs: number, run: () => void): Timer {
   };
 }
 
-/** Runs after the current events. A timer of the platform would wait for a millisecond. */
+/** Runs after the current events. `setTimeout` would wait for a millisecond. */
 function soon(run: () => void): Timer {
   const handle = setImmediate(run);
   return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };
@@ -39,7 +39,7 @@ export const systemClock: Clock = {
   after: (delayMs, run) => (delayMs <= 0 ? soon(run) : later(delayMs, run)),
 };
 
-/** The same clock for background work: its timers do not keep a process alive. */
+/** Like `systemClock`, but for background work: its timers do not keep the process alive. */
 export const backgroundClock: Clock = {
   ...systemClock,
   after: (delayMs, run) => {

@@ -16,7 +16,7 @@ const ENCRYPTED = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED
 const ONE_LINE = /-----BEGIN [A-Z ]+-----[ \t]*[^\s]/;
 const DNS_NAME = /(?:^|, )DNS:([^,"]+)/;
 
-/** `TlsOptions` that were read and match each other. */
+/** `TlsOptions` that were parsed, and whose certificate, key and authorities were checked to match. */
 export class Credentials {
   readonly options: SecureContextOptions;
   /** Context for outgoing connections with the same options. */
@@ -53,7 +53,7 @@ export class Credentials {
       key: privateKey(options.key),
       ca,
       minVersion: 'TLSv1.2',
-      // Nobody needs renegotiation, and each one costs as much as a new connection.
+      // Disable renegotiation: it is never needed, and costs as much as a new connection.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     };
     this.#name = own.subjectAltName?.match(DNS_NAME)?.[1];
@@ -68,8 +68,8 @@ export class Credentials {
   }
 
   /**
-   * Returns why the server at `host` may not use this certificate of a trusted authority; undefined = it may. It must
-   * name the host or, as the shared certificates of go-dqlite do, the first DNS name of this side's certificate.
+   * Returns why the server at `host` may not use this certificate from a trusted authority; undefined = accepted. The
+   * certificate must name the host or, like go-dqlite's shared ones, the first DNS name of this side's certificate.
    */
   refuse(host: string, certificate: PeerCertificate): Error | undefined {
     if (this.#trusted.has(certificate.fingerprint256)) return undefined;
@@ -80,7 +80,7 @@ export class Credentials {
   }
 }
 
-/** Returns the complaint of OpenSSL without the place in its sources. */
+/** Returns OpenSSL's error message without the source location. */
 export function tlsReason(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if ('reason' in error && typeof error.reason === 'string') return error.reason;
@@ -88,7 +88,7 @@ export function tlsReason(error: unknown): string {
   return error.message.replace(/; if the root CA.*/, '');
 }
 
-/** OpenSSL does not count a self-signed certificate that may not sign others as issued by itself. Here it is. */
+/** Unlike OpenSSL, treats a self-signed certificate as its own issuer even if it may not sign other certificates. */
 function isIssuedBy(certificate: X509Certificate, other: X509Certificate): boolean {
   if (certificate.checkIssued(other)) return true;
   const { fingerprint256, subject, issuer } = certificate;

@@ -8,8 +8,8 @@ import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
 
 /**
- * The name of a claim says everything, so a claim is complete or missing, even on a full disk: the boot of the
- * computer, whether the owner also has the system's lock, and a random number. The content is for people.
+ * File name of a claim: the computer's boot id, whether the owner also has the system's lock, and a random number. The
+ * name holds all data, so a claim is never half written, even on a full disk. The content is only for people.
  */
 const CLAIM = /^quorate-lock-([0-9a-f]{8})-(flock|alone)-[0-9a-f]{12}$/;
 /** Suffix of a socket beside a claim, which accepts connections as long as the claim's process is alive. */
@@ -27,7 +27,7 @@ const TRUST_MS = 2_000;
 /** A claim that was not renewed for this long may be removed. Longer than `TRUST_MS`. */
 const SILENCE_MS = 5_000;
 const LOOK_MS = 100;
-/** If two processes come at the same moment, one gives way, and the other waits this long for that. */
+/** If two processes claim at the same moment, one of them backs off. The other waits this long for it to do so. */
 const GIVE_WAY_MS = 1_000;
 
 export interface ClaimOptions {
@@ -39,13 +39,13 @@ export interface ClaimOptions {
 }
 
 /**
- * Marks a data directory as used by this process. The operating system's lock is not enough: the program that takes it
- * may be missing in a container, and some network file systems keep locks to one computer. Claims work on any file
- * system, without a common clock.
+ * A file that marks a data directory as used by this process. The operating system's lock is not enough: the `flock`
+ * program may be missing in a container, and on some network file systems a lock is visible to one computer only.
+ * Claims work on any file system, without a common clock.
  *
- * Every process first writes a claim and then looks for others, so that of two processes at least one sees the other. A
- * socket tells at once whether an owner on the same computer is alive, also in another container. An owner on another
- * computer must have renewed its claim. If it was frozen for longer, it finds its claim gone before it writes again.
+ * Every process first writes its claim and then looks for others, so that of two processes at least one sees the other.
+ * A socket shows at once whether an owner on the same computer is alive, even in another container. An owner on another
+ * computer must keep renewing its claim. An owner that was frozen too long finds its claim gone before its next write.
  */
 export class DirectoryClaim {
   readonly #directory: string;
@@ -84,12 +84,12 @@ export class DirectoryClaim {
     return claim;
   }
 
-  /** To be called before each write. undefined = the directory is ours. Throws DiskError ELOCKED if it is not (S9). */
+  /** Call before each write. undefined = the claim is valid. Rejects with DiskError ELOCKED if it was lost (S9). */
   check(): Promise<void> | undefined {
     if (this.#loss !== undefined) return Promise.reject(this.#loss);
     const { running, wall } = this.#renewedAt;
-    // The clock that has moved more counts: one may have stopped while the computer slept, and the other may have been
-    // set.
+    // Use the clock that has moved more: the monotonic clock may stop while the computer sleeps, and the wall clock may
+    // have been adjusted.
     const ageMs = Math.max(performance.now() - running, Math.abs(Date.now() - wall));
     return ageMs < TRUST_MS ? undefined : this.#renew();
   }
@@ -142,7 +142,7 @@ export class DirectoryClaim {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
     const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
     if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
-      // The system's lock is reliable on one computer, and this process has it now.
+      // The system's lock is reliable on one computer. This process holds it now, so the previous holder is gone.
       if (lock === 'flock' && this.#options.isLocked) return false;
       const answer = await withSocket(this.#directory, rival, isHeld);
       if (answer !== undefined) return answer;
@@ -168,7 +168,7 @@ export class DirectoryClaim {
   }
 }
 
-/** Describes the user of a directory, if the claim of a live process says who it is. */
+/** Describes the process that uses a directory, if a live process on this computer has a claim there. */
 export async function ownerOf(directory: string): Promise<string | undefined> {
   const boot = await bootId();
   for (const name of await listClaims(directory)) {
@@ -195,8 +195,8 @@ async function ownerName(directory: string, name: string): Promise<string> {
 }
 
 /**
- * Returns when a claim was renewed, by the clock of its owner; undefined if the claim is gone. The file is opened each
- * time, because network file systems then ask their server.
+ * Returns when a claim was renewed, by its owner's clock; undefined if the claim is gone. Opens the file each time,
+ * because that makes network file systems ask their server instead of their cache.
  */
 async function renewalOf(directory: string, name: string): Promise<bigint | undefined> {
   try {
@@ -215,8 +215,8 @@ async function renew(path: string): Promise<void> {
     await urgentCall(`renew ${path}`, ['utimes', path, time, time]);
   } catch (error) {
     if (isGone(error)) throw error;
-    // Some volumes refuse to set times, for example if all files belong to another user. A write sets them, too,
-    // and writing the first byte again needs no space.
+    // Some volumes refuse to set file times, for example if all files belong to another user. A write also updates the
+    // times, and rewriting the first byte needs no disk space.
     const file = await open(path, 'r+');
     await file.write(FIRST_BYTE, 0).finally(() => file.close());
   }
@@ -242,7 +242,7 @@ async function bootId(): Promise<string> {
   return /^[0-9a-f]{8}/.exec(id)?.[0] ?? UNKNOWN_BOOT;
 }
 
-/** Uses the socket beside a claim. Its path may have at most 107 bytes, so a short one leads there. */
+/** Calls `use` with a short path, through /proc, to a claim's socket. Socket paths are limited to 107 bytes. */
 async function withSocket<T>(
   directory: string,
   claim: string,

@@ -24,13 +24,13 @@ export interface DirectoryLock extends DiskLock {
 }
 
 /**
- * Locks a directory for this process (disk-format.md §10). It takes the BSD lock of C nodes, so that only one node of
+ * Locks a directory for this process (disk-format.md §10). Takes the same BSD lock as C nodes, so that only one node of
  * either kind runs on a directory. Node has no flock call, so the program `flock` locks a descriptor that it inherits,
- * and the lock stays with this process's open file when the program ends. A claim in the directory keeps out processes
- * that do not see this lock.
+ * and the lock stays with this process's open file when the program ends. A claim file in the directory keeps out
+ * processes that do not see this lock.
  *
- * `lost` is called once if another process has taken the directory over nevertheless. Throws DiskError ELOCKED if
- * another process (or this one) holds the lock.
+ * `lost` is called once if another process takes over the directory anyway. Throws DiskError ELOCKED if another process
+ * (or this one) holds the lock.
  */
 export async function lockDirectory(
   path: string,
@@ -82,7 +82,7 @@ async function lockByOpening(path: string, log: Logger): Promise<DirectoryLock> 
   return { claim: undefined, release: () => closeFile(file, descriptor) };
 }
 
-/** For Linux without `flock`: an abstract socket named after the directory, which nodes of release 0.1 take, too. */
+/** Lock for Linux without `flock`: an abstract socket named after the directory. Release 0.1 uses the same socket. */
 async function lockBySocket(path: string, log: Logger): Promise<() => Promise<void>> {
   const warning = 'the program "flock" cannot be used: a dqlite C node could open this directory';
   log('warn', warning, { path });

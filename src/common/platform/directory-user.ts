@@ -7,7 +7,7 @@ import { LOCK_NAME } from './directory-lock.ts';
 const LOCKS = '/proc/locks';
 const LOCK_LINE = /^\d+: FLOCK +\S+ +WRITE +(\d+) +[0-9a-f]+:[0-9a-f]+:(\d+) /gm;
 
-/** Describes who uses a data directory, as far as that can be told without taking the lock; undefined = nobody. */
+/** Describes the process that uses a data directory, without taking the lock; undefined = none was found. */
 export async function directoryUser(path: string): Promise<string | undefined> {
   const owner = await ownerOf(path).catch(() => undefined);
   if (owner !== undefined) return owner;
@@ -18,7 +18,7 @@ export async function directoryUser(path: string): Promise<string | undefined> {
       if (BigInt(inode) === ino) return `process ${process}`;
     }
   } catch {
-    // No node has ever locked the directory, or the system does not tell.
+    // No node has ever locked the directory, or the system does not list its locks.
   }
   return undefined;
 }

@@ -27,8 +27,8 @@ export interface DiskOptions {
   /** Receives warnings about weaker guarantees of this platform, such as a lock that C nodes do not see. */
   readonly log?: Logger;
   /**
-   * Whether a tool works in the directory of a node: it is not created if it is missing, and keeps its encryption key.
-   * Default false.
+   * Set by tools that open a node's existing directory. A missing directory is not created, and the directory keeps its
+   * encryption key. Default false.
    */
   readonly existing?: boolean;
   /** Text of a key file; undefined = the directory is not encrypted. */
@@ -48,8 +48,8 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
 }
 
 /**
- * Creates a directory and its missing parents, each durable before its content. Does not use `recursive`, with which
- * Node 20 tries for ever if the system answers ENOENT for an existing parent, as below /proc.
+ * Creates a directory and its missing parents, making each durable before its children. Avoids `recursive`, with which
+ * Node 20 retries for ever if the system answers ENOENT for an existing parent, as it does below /proc.
  */
 async function makeDirectory(path: string): Promise<void> {
   const parent = dirname(path);
@@ -57,7 +57,7 @@ async function makeDirectory(path: string): Promise<void> {
   try {
     await mkdir(path, { mode: 0o700 });
   } catch (error) {
-    // Copies that start at the same moment create the same directories.
+    // Another process that started at the same moment may have created the directory.
     if ((await lookAt(path).catch(() => undefined))?.isDirectory()) return;
     throw diskError(error, `create the directory ${path}`);
   }

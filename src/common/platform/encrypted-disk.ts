@@ -12,7 +12,7 @@ import { EncryptedFile, sizeOfContent } from './encrypted-file.ts';
 import { FileCipher, HEADER_BYTES, keyIdIn, SEALED_BYTES } from './file-cipher.ts';
 import { type FileKey, parseFileKeys } from './file-keys.ts';
 
-/** Marks an encrypted directory. The file is empty, is created before all others, and needs the same key. */
+/** Empty file that marks an encrypted directory. It is created first, and needs the same key as the other files. */
 export const ENCRYPTION_NAME = 'quorate-encryption';
 /** Files that show that a directory contains the data of a node. */
 const DATA = /^(metadata\d|info\.yaml|\d{16}-\d{16}|open-\d+)$/;
@@ -42,13 +42,13 @@ export class EncryptedDisk extends DiskLayer {
       const header = new Uint8Array(HEADER_BYTES);
       if (mode !== 'create') await file.read(0, header);
       const found = this.#cipherOf(name, header);
-      // A file without a readable header reads as noise, which its checksums report. When it is opened for writing, its
-      // old content is not needed any more.
+      // A file without a readable header decrypts to noise, which the file's checksums detect. If such a file is opened
+      // for writing, its old content is no longer needed, so it gets a new header.
       const cipher = found ?? this.#makeCipher();
       if (found === undefined && mode !== 'read') {
         header.fill(0);
         header.set(cipher.sealedWith(this.#keys[0]));
-        // No later sync brings the header to the disk if the first one fails, and without it the file is noise.
+        // Sync the header now: a later sync cannot make up for a failed one, and the file is unreadable without it.
         await file.writeDurable(0, [header]);
       }
       return new EncryptedFile(file, cipher, mode === 'create');
@@ -66,8 +66,8 @@ export class EncryptedDisk extends DiskLayer {
       const names = (await this.disk.list()).map(({ name }) => name);
       const files = names.filter((name) => name !== ENCRYPTION_NAME && !LOCKS.test(name));
       for (const name of files) await this.#rotate(name);
-      // The marker comes last, so that it needs the older key as long as any other file does. A new one must be durable
-      // before any other file exists.
+      // Rotate the marker file's key last, so that the marker needs the older key as long as any other file does. A new
+      // marker must be durable before any other file exists.
       const mode = names.includes(ENCRYPTION_NAME) ? 'write' : 'create';
       const marker = await this.open(ENCRYPTION_NAME, mode);
       await marker.sync().finally(() => marker.close());
@@ -82,8 +82,8 @@ export class EncryptedDisk extends DiskLayer {
 
   async #rotate(name: string): Promise<void> {
     const cipher = this.#cipherOf(name, await readHeader(this.disk, name));
-    // With older keys in the key file, headers that seem to be new are written again: after a failed write, the system
-    // may show a header that never reached the disk.
+    // If the key file has older keys, rewrite even a header that already shows the new key: after a failed write, the
+    // system may show a header that never reached the disk.
     if (cipher === undefined || this.#keys.length === 1) return;
     const file = await this.disk.open(name, 'write');
     // The new header fits into one sector, so a crash leaves the old or the new one.
@@ -92,7 +92,7 @@ export class EncryptedDisk extends DiskLayer {
 
   /**
    * Returns undefined if the header is damaged. Throws DiskError ENOKEY if the file needs another key, as after an
-   * interrupted change of keys: the file must not be taken for damaged, or be overwritten.
+   * interrupted key rotation, so that the file is not treated as damaged or overwritten.
    */
   #cipherOf(name: string, header: Uint8Array): FileCipher | undefined {
     const cipher = FileCipher.open(header, this.#keys);
@@ -104,8 +104,8 @@ export class EncryptedDisk extends DiskLayer {
 }
 
 /**
- * Returns the disk as the owner of these keys sees it. `text` is that of a key file. `keepsKey`: the directory keeps its
- * key, even if that is not the first one. Throws DiskError ENOKEY if the directory needs other keys, or none.
+ * Adds encryption to the disk if `text`, the content of a key file, is given. With `keepsKey` the directory keeps its
+ * key, even if that is not the first key. Throws DiskError ENOKEY if the directory needs other keys or is unencrypted.
  */
 export async function withKeys(
   disk: Disk,
@@ -115,7 +115,7 @@ export async function withKeys(
   const keys = text === undefined ? [] : parseFileKeys(text);
   const isGiven = keys.length > 0;
   const marker = await readHeader(disk, ENCRYPTION_NAME).catch(ignoreMissing);
-  // A copy may lack the marker.
+  // A copied directory may lack the marker file.
   const header = marker ?? (await readHeader(disk, 'info.yaml').catch(ignoreMissing));
   const needed = header && keyIdIn(header);
   if (header === undefined || (marker === undefined && needed === undefined)) {

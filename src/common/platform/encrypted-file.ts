@@ -2,8 +2,8 @@ import type { DiskFile } from '../base/index.ts';
 import { BLOCK_BYTES, type FileCipher, HEADER_BYTES } from './file-cipher.ts';
 
 /**
- * An encrypted file is longer than its content by the header and one block. That block leaves room to fill up the last
- * block of the content.
+ * An encrypted file is longer than its content by the header and one cipher block. The extra block leaves room to pad
+ * the last block of the content.
  */
 const OVERHEAD_BYTES = HEADER_BYTES + BLOCK_BYTES;
 
@@ -20,9 +20,7 @@ function ceil(offset: number): number {
   return floor(offset + BLOCK_BYTES - 1);
 }
 
-/**
- * State of a file that was created through this object, which lets the log append without reading the last block first.
- */
+/** Cached end of a file that this object created. Lets the log append without first reading the last block. */
 interface Known {
   sizeBytes: number;
   /** Nothing was written from this offset on. */
@@ -96,7 +94,7 @@ export class EncryptedFile implements DiskFile {
   async #read(offset: number, target: Uint8Array): Promise<number> {
     const first = floor(offset);
     const end = ceil(offset + target.length);
-    // One more block shows whether the content ends here.
+    // Read one extra block to find out whether the content ends here.
     const bytes = new Uint8Array(end + BLOCK_BYTES - first);
     const count = await this.#file.read(HEADER_BYTES + first, bytes);
     const contentEnd =

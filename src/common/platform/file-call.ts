@@ -29,10 +29,10 @@ function syncDirectory(path: string, done: Done<void>): void {
 const SLOW_MS = 20;
 /** An idle I/O thread answers a trivial call within this time. */
 const IDLE_MS = 5;
-/** While the I/O threads are busy, they are checked again after this time, since calls through them cost less. */
+/** Interval for re-checking busy I/O threads. Calls return to them when possible, because they are cheaper. */
 const LOOK_AGAIN_MS = 1_000;
 
-/** Started when the runtime's I/O threads were busy with other work. It costs memory, and some time for each call. */
+/** Dedicated file thread, started only once the runtime's I/O threads were busy. It costs memory and time per call. */
 let thread: FileThread | undefined;
 let isLooking = false;
 let isPoolBusy = false;
@@ -64,7 +64,7 @@ export function call<T>(what: string, run: (done: Done<T>) => void): Promise<T> 
   });
 }
 
-/** Opens a file, which only its owner may use if it is new. Returns its descriptor. */
+/** Opens a file and returns its descriptor. A new file is accessible only to its owner. */
 export function openFile(path: string, flags: number): Promise<number> {
   return call(`open ${path}`, (done) => open(path, flags, 0o600, done));
 }
@@ -73,7 +73,7 @@ export function closeFile(path: string, descriptor: number): Promise<void> {
   return call(`close ${path}`, (done) => close(descriptor, done));
 }
 
-/** Like `call`, for a call on which others wait. */
+/** Like `call`, for calls that hold up other work. Uses the file thread while the runtime's I/O threads are busy. */
 export async function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
   const begun = performance.now();
   if (isPoolBusy && begun - lookedAt > LOOK_AGAIN_MS) lookAtPool();

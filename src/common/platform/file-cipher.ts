@@ -8,7 +8,7 @@ import {
 import { fromUtf8, utf8 } from '../base/index.ts';
 import type { FileKey } from './file-keys.ts';
 
-/** The header takes a whole page, so that content which fits into one sector or page of the disk still does. */
+/** The header takes a whole page, so that the content keeps its alignment to the disk's sectors and pages. */
 export const HEADER_BYTES = 4096;
 /**
  * The header begins with seven letters and the format version. The id of the wrapping key and the wrapped key of the
@@ -23,7 +23,7 @@ const WRAP_IV = Buffer.alloc(8, 0xa6);
 const CIPHER = 'aes-256-xts';
 const SECRET_BYTES = 64;
 export const BLOCK_BYTES = 16;
-/** One call encrypts at most this much. Each call takes 5 µs in addition to the time for its bytes. */
+/** One cipher call encrypts at most this many bytes. Each call has a fixed overhead of 5 µs. */
 const UNIT_BYTES = 16 * 1024;
 const ZEROS = new Uint8Array(UNIT_BYTES);
 
@@ -59,7 +59,7 @@ export class FileCipher {
     return undefined;
   }
 
-  /** Returns the beginning of the header. */
+  /** Returns the non-zero start of the header, with this file's key wrapped by the given key. */
   sealedWith({ id, secret }: FileKey): Uint8Array {
     const wrapped = createCipheriv(WRAP, secret, WRAP_IV).update(this.secret);
     return Buffer.concat([MAGIC, utf8(id), wrapped]);
@@ -85,8 +85,8 @@ export class FileCipher {
   }
 
   /**
-   * OpenSSL starts at the first block of a unit. Zeroes take the place of the blocks before `bytes`, which does not
-   * change the result.
+   * OpenSSL always starts at the first block of an XTS unit. So the input is padded with zeroes in place of the blocks
+   * before `bytes`, which does not change the result.
    */
   #run(
     make: typeof createCipheriv | typeof createDecipheriv,
@@ -107,7 +107,7 @@ export function keyIdIn(header: Uint8Array): string | undefined {
   return isEncrypted ? fromUtf8(header.subarray(MAGIC.length, ID_END)) : undefined;
 }
 
-/** Splits bytes at the borders of units. */
+/** Splits bytes at the boundaries of XTS units (`UNIT_BYTES`). */
 function units(offset: number, bytes: Uint8Array): [offset: number, unit: Uint8Array][] {
   const parts: [number, Uint8Array][] = [];
   for (let at = 0; at < bytes.length; ) {

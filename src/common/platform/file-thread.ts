@@ -1,7 +1,7 @@
 import type * as FileSystem from 'node:fs';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 
-/** Most bytes of one write. An entry with 512 pages is written at once. */
+/** Most bytes in one write. Large enough for a log entry of 512 pages. */
 const COPY_BYTES = 2.25 * 1024 * 1024;
 
 type Name = 'writev' | 'fdatasync' | 'ftruncate' | 'rename' | 'unlink' | 'utimes';
@@ -15,7 +15,7 @@ export type FileTask =
 type Done = (error: NodeJS.ErrnoException | null, value?: unknown) => void;
 type Answer = readonly [error: { code?: string; message: string } | null, value?: unknown];
 
-/** Runs in the thread, which gets only its source text. So it must not use anything outside of this function. */
+/** Runs in the worker thread, which receives only this function's source text. So it must use nothing outside. */
 function serve(port: MessagePort, fs: typeof FileSystem): void {
   const syncDirectorySync = (path: string): void => {
     const descriptor = fs.openSync(path, 'r');
@@ -41,11 +41,11 @@ function serve(port: MessagePort, fs: typeof FileSystem): void {
 const SOURCE = `(${serve.toString()})(require('node:worker_threads').workerData, require('node:fs'))`;
 
 /**
- * A thread for calls of the file system. The runtime has four threads for them, which also hash the passwords and
- * compress the data of the program. Without this thread each commit would wait behind that work.
+ * A dedicated thread for file system calls. The runtime's four I/O threads also hash passwords and compress data for
+ * the application. Without this thread, each commit would wait behind that work.
  */
 export class FileThread {
-  /** Whether it accepts tasks. Only this class changes it. */
+  /** Whether the thread accepts tasks. Only this class changes the field. */
   isReady = false;
   /** The first task is running. The thread gets one at a time, so all writes can use the same memory. */
   readonly #waiting: (readonly [task: FileTask, done: Done])[] = [];
@@ -80,7 +80,7 @@ export class FileThread {
     this.#post(task);
   }
 
-  /** Of a write, posts as many chunks as fit into the shared memory. */
+  /** Sends a task to the thread. For a write, sends only as many bytes as fit into the shared memory. */
   #post(task: FileTask): void {
     if (task[0] !== 'writev') {
       this.#port.postMessage(task);

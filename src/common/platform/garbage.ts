@@ -2,18 +2,18 @@ import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** A thread rests if it has worked for less than a tenth of three seconds. */
+/** A thread counts as idle if it was busy for less than a tenth of three seconds. */
 const REST_MS = 3_000;
 const RESTING_PART = 0.1;
-/** A resting thread keeps no more garbage than this. Less is not worth a collection of some hundredths of a second. */
+/** Most garbage that an idle thread keeps. Less is not worth a collection, which takes tens of milliseconds. */
 const RESTING_BYTES = 24 * 1024 * 1024;
-/** Shortest time between two looks at the memory of a thread that works. */
+/** Shortest interval between two memory checks of a busy thread. */
 const LOOK_MS = 4;
 const ATTEMPTS = 10;
 
 /**
- * V8's full garbage collection, which programs can call only with an option. All threads share that option, so another
- * one may switch it off too early. If that happens each time, nothing is collected.
+ * Runs V8's full garbage collection, which needs the flag `--expose-gc`. All threads share that flag, so another thread
+ * may switch it off too early. If that happens on every attempt, nothing is collected.
  */
 export function collectGarbage(): void {
   let { gc } = globalThis;
@@ -25,7 +25,7 @@ export function collectGarbage(): void {
   gc?.();
 }
 
-/** This thread, as V8 and Node describe it. `external_memory` is that of its buffers. */
+/** Access to V8's and Node's statistics of this thread. `external_memory` is the memory of the thread's buffers. */
 const THIS_THREAD = {
   collect: collectGarbage,
   memory: (): { external_memory: number; total_heap_size: number } => getHeapStatistics(),
@@ -34,8 +34,8 @@ const THIS_THREAD = {
 };
 
 /**
- * Limits the garbage of a thread. V8 by itself frees buffers when 64 MiB more are taken, and never while the thread
- * rests. Call the returned function with each message.
+ * Limits the garbage of a thread. V8 alone frees buffers only after 64 MiB more are allocated, and never while the
+ * thread is idle. Call the returned function for each message.
  */
 export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => void {
   const whileWorking = collector(workingBytes, thread);
@@ -59,7 +59,7 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
  * large heap takes long to collect, so it raises the limit.
  */
 function collector(limitBytes: number, { collect, memory }: typeof THIS_THREAD): () => void {
-  /** Bytes that the last collection has left, or fewer. */
+  /** Heap and buffer memory after the last collection, or the lowest value seen since. */
   let keptBytes = Number.POSITIVE_INFINITY;
   const look = (): void => {
     const { external_memory: bufferBytes, total_heap_size: heapBytes } = memory();

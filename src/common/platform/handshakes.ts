@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { addressOf } from './tcp-connection.ts';
 
-/** This many consecutive hang-ups have a reason. Members also hang up when they only check whether a node listens. */
+/** This many hang-ups in a row indicate a problem. Fewer may be members that only check whether a node listens. */
 const HANG_UPS = 10;
 
 /** Connections that have not shown a certificate yet. Anybody can open these, so their number is bounded. */
 export class Handshakes {
   readonly #most: number;
-  /** By the address of the other side, oldest first. An encrypted socket does not reveal the socket below it. */
+  /** Raw sockets by remote address, oldest first. Needed because a TLS socket does not expose its raw socket. */
   readonly #sockets = new Map<string, Socket>();
 
   /** By host: number of hang-ups since one of its connections was accepted. */
@@ -31,13 +31,13 @@ export class Handshakes {
     });
   }
 
-  /** `socket`: the encrypted one. */
+  /** Records a completed handshake. `socket` is the TLS socket. */
   succeeded(socket: Socket): void {
     this.#sockets.delete(addressOf(socket));
     this.#hangUps.delete(socket.remoteAddress ?? '');
   }
 
-  /** Whether all recent connections of this host have hung up without being accepted. */
+  /** Records a hang-up. Returns whether all recent connections from this host hung up without being accepted. */
   hungUp(socket: Socket): boolean {
     const host = socket.remoteAddress ?? '';
     if (this.#hangUps.size >= this.#most) this.#hangUps.clear();
@@ -46,7 +46,7 @@ export class Handshakes {
     return count >= HANG_UPS;
   }
 
-  /** Ends these sockets, which have no other owner. */
+  /** Destroys the sockets that are still in their handshake, because they have no other owner. */
   close(): void {
     for (const socket of this.#sockets.values()) socket.destroy();
   }

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 
 /**
- * Listens on a local socket only to show that this process is alive. Returns the function that ends this. Rejects with
- * the system's error.
+ * Listens on a local socket only to show that this process is alive. Returns a function that stops listening. Rejects
+ * with the system's error.
  */
 export async function holdSocket(path: string): Promise<() => Promise<void>> {
   const server = createServer((socket) => socket.destroy());

@@ -13,11 +13,11 @@ import { type DirectoryOptions, StoredFile } from './stored-file.ts';
 import { readShared } from './temporary-file.ts';
 
 /**
- * Reads single pages of the page file in a data directory, or of a temporary file, synchronously. A damaged page ends
- * the node and removes the checkpoint: the next start then builds all pages from snapshot and log.
+ * Synchronously reads single pages from a data directory's page file, or from a temporary file. A damaged page stops
+ * the node and removes the checkpoint, so that the next start rebuilds all pages from snapshot and log.
  *
- * The file stays open, so that reading works even when connections have taken all descriptors. It closes by itself with
- * the node's thread. Reading pages on the consensus thread with `fs.read` has 0.4 to 0.75 times the rate.
+ * The file stays open, so that reads work even when connections have taken all descriptors, and closes with the node's
+ * thread. Reading pages on the consensus thread with `fs.read` reaches only 0.4 to 0.75 times the throughput.
  */
 export class PageFileReader {
   readonly #directory: DirectoryOptions;
@@ -30,7 +30,7 @@ export class PageFileReader {
     try {
       this.#file = this.#open();
     } catch {
-      // The file is missing, or all descriptors are taken. The first page that is needed tries again.
+      // The file is missing, or all descriptors are taken. The first page read tries to open the file again.
     }
   }
 
@@ -44,12 +44,12 @@ export class PageFileReader {
     let reason = 'it has a wrong checksum';
     try {
       if (this.#holds(place, checksum, image)) return;
-      // If the directory was given to another node, there is another file now.
+      // Reopen and retry: if another node has used the directory since, the file has been replaced.
       this.close();
       if (this.#holds(place, checksum, image)) return;
     } catch (error) {
       reason = error instanceof Error ? error.message : String(error);
-      // This error says nothing about the page.
+      // Running out of file descriptors does not mean that the page is damaged.
       if (/^E[MN]FILE/.test(reason))
         throw new QuorateError('DISK_FAILED', reason, { cause: error });
     }

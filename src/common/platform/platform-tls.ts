@@ -3,10 +3,10 @@ import process from 'node:process';
 
 let loaded: typeof import('node:tls') | undefined;
 
-/** Node's TLS, loaded with the first certificate: loading takes a twentieth of a start, and most nodes need none. */
+/** Loads Node's TLS module on first use, because loading takes 5 % of startup time and most nodes do not need it. */
 export function platformTls(): typeof import('node:tls') {
-  // Any file can be the base, since a bundled program need not know its own path. Webpack removes a `createRequire`
-  // that is imported by name.
+  // `createRequire` can start from any file, and a bundled program may not know its own path. It is called through
+  // `module` because Webpack removes a `createRequire` that is imported by name.
   loaded ??= module.createRequire(process.execPath)('node:tls') as typeof import('node:tls');
   return loaded;
 }

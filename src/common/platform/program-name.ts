@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import process from 'node:process';
 
-/** Names this program to people, who can find it by that. */
+/** Describes this process by id and host name, so that an operator can find it. */
 export function programName(): string {
   return `process ${process.pid} on ${hostname()}`;
 }

@@ -1,4 +1,4 @@
 import process from 'node:process';
 
-/** Whether this is Node.js itself. Only there do undocumented parts work, such as the handle of a socket. */
+/** Whether this is Node.js, not Bun or Deno. Undocumented internals, such as a socket's handle, work only on Node. */
 export const isNode = !('bun' in process.versions || 'deno' in process.versions);

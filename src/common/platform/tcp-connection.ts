@@ -2,19 +2,19 @@ import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { type Connection, type ConnectionEvents, formatAddress } from '../base/index.ts';
 import { isNode } from './runtime.ts';
 
-/** After this silence the system probes an idle connection (roles-and-app.md: as dqlite's dialers). */
+/** Idle time after which the system sends TCP keep-alive probes. The same as in dqlite (roles-and-app.md). */
 const KEEP_ALIVE_MS = 3_000;
-/** Time for an ended connection to deliver what is queued and to see the other side's end. */
+/** Time that a connection gets after `end` to send its queued data and to see the other side close. */
 const LINGER_MS = 5_000;
-/** Chunks up to this length are copied into one, which costs less than handing several to a stream. */
+/** Chunks of up to this total length are joined, which costs less than passing several chunks to a stream. */
 const COPY_BYTES = 16 * 1024;
 
-/** Examines the first bytes of a connection. Returns why it ends, and what to answer; undefined = it continues. */
+/** Examines a connection's first bytes. Returns a reason to close it and an optional reply; undefined = continue. */
 export type FirstLook = (
   first: Uint8Array,
 ) => { readonly reason: Error; readonly answer?: Uint8Array } | undefined;
 
-/** Returns why the other side has ended a connection on which it never sent anything. `reason`: the system's error. */
+/** Returns why the other side closed a connection without ever sending data. `reason` is the system's error. */
 export type ExplainSilentEnd = (reason: Error | undefined) => Error | undefined;
 
 const NOTHING = new Uint8Array(0);
@@ -23,12 +23,12 @@ const NOTHING = new Uint8Array(0);
 const READ_BYTES = 64 * 1024;
 
 /**
- * Every socket of this thread reads into this memory, since the receiver keeps nothing of it (`ConnectionEvents.data`).
- * A stream would allocate 64 KiB for each read.
+ * Read buffer shared by all sockets of this thread. Safe because receivers do not keep the bytes
+ * (`ConnectionEvents.data`). A stream would allocate 64 KiB for each read.
  */
 const memory = new Uint8Array(READ_BYTES);
 
-/** Options of Node's sockets that their types lack. `handle`: a connection that another socket has accepted. */
+/** Socket options that Node's types lack. `handle` is the connection that another socket has accepted. */
 interface SocketOptions extends SocketConstructorOpts {
   readonly onread: OnReadOpts;
   readonly handle?: object;
@@ -37,7 +37,7 @@ interface SocketOptions extends SocketConstructorOpts {
 
 /** Passes what a socket reads directly to its receiver. */
 export class SocketReading {
-  /** The socket. The caller may do everything with it except read. */
+  /** The caller may use the socket for anything except reading. */
   readonly socket: Socket;
   #receive: ((bytes: Uint8Array) => void) | undefined;
   #paused = false;
@@ -45,9 +45,9 @@ export class SocketReading {
   readonly #kept: Uint8Array[] = [];
 
   /**
-   * Creates a socket that dials, or replaces an accepted one, which must not have read yet. Node uses our buffer only
-   * for sockets that we create, so an accepted connection moves to a new socket by its handle. That is not documented:
-   * in other runtimes the accepted socket stays and reads as a stream. So does an encrypted socket, accepted or not.
+   * Creates a socket for dialling, or replaces an accepted socket that has not read yet. Node uses our buffer only for
+   * sockets that we create, so an accepted connection's handle is moved to a new socket. That is undocumented, so other
+   * runtimes keep the accepted socket and read it as a stream. TLS sockets are always read as streams.
    */
   constructor(accepted?: Socket) {
     const onread: OnReadOpts = {
@@ -71,11 +71,11 @@ export class SocketReading {
     this.socket.pause();
   }
 
-  /** Starts reading. Nothing is read before. */
+  /** Starts reading. The socket reads nothing before this call. */
   start(receive: (bytes: Uint8Array) => void): void {
     this.#receive = receive;
-    // For a socket without our buffer. The receiver gets a Uint8Array, since `slice` of a Buffer shares memory instead
-    // of copying.
+    // This event fires only for sockets without our buffer. The receiver gets a plain Uint8Array, because a Buffer's
+    // `slice` shares memory instead of copying.
     this.socket.on('data', (bytes) => {
       this.#take(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
     });
@@ -116,12 +116,10 @@ export class SocketReading {
   }
 }
 
-/**
- * Connections with unwritten chunks. They are flushed after the event that wrote them, before the disk gets its data.
- */
+/** Connections with unsent chunks. They are flushed right after the current event, before any disk write starts. */
 let dirty: TcpConnection[] = [];
 
-/** For microtasks. `queueMicrotask` costs several times as much, because it makes each one an asynchronous resource. */
+/** Used to queue microtasks. `queueMicrotask` costs several times as much: it creates an async resource each time. */
 const RESOLVED = Promise.resolve();
 
 function flushAll(): void {
@@ -136,7 +134,7 @@ export class TcpConnection implements Connection {
   bufferedBytes = 0;
   readonly #socket: Socket;
   readonly #reading: SocketReading;
-  /** Whether the socket has no TLS. Then a write has usually finished when it returns. */
+  /** Whether the socket has no TLS. Without TLS, a write has usually finished by the time the call returns. */
   readonly #isPlain: boolean;
   #events: ConnectionEvents | undefined;
   #chunks: Uint8Array[] = [];
@@ -145,7 +143,7 @@ export class TcpConnection implements Connection {
   #closed = false;
   #reason: Error | undefined;
   #linger: ReturnType<typeof setTimeout> | undefined;
-  /** Undefined after the first bytes. */
+  /** Check for the first bytes received; undefined once they have arrived. */
   #look: FirstLook | undefined;
 
   /** Takes over a connected socket. */
@@ -173,8 +171,8 @@ export class TcpConnection implements Connection {
   }
 
   /**
-   * Node reports only the end of a write. The socket's handle knows how much the system has not accepted yet, which is
-   * not documented. An encrypted socket has the handle of the TCP socket below it.
+   * Node reports only the completion of a write, so this reads the unsent bytes from the socket's handle, which is
+   * undocumented. For a TLS socket it uses the handle of the underlying TCP socket.
    */
   get leftToSend(): number {
     const handle: unknown = Reflect.get(this.#socket, '_handle');
@@ -237,13 +235,13 @@ export class TcpConnection implements Connection {
     // The other side has ended the connection, so nobody would read this.
     if (this.#closed || !this.#socket.writable) return;
     const last = chunks.length - 1;
-    // A corked socket puts everything into its queue.
+    // Cork the socket, so that it collects all chunks for one system call.
     if (last > 0) this.#socket.cork();
     for (let i = 0; i < last; i++) this.#socket.write(chunks[i]);
     if (last === 0 && this.#isPlain && this.#socket.writableLength === 0) {
       this.#socket.write(chunks[0]);
-      // The operating system has accepted everything, as it nearly always does. A callback would cost more than the
-      // rest.
+      // Usually the operating system accepts everything at once. This path avoids a callback, which would cost more
+      // than the rest of the write.
       if (this.#socket.writableLength === 0) {
         this.#written(bytes);
         return;
@@ -272,8 +270,8 @@ export class TcpConnection implements Connection {
     this.flush();
     this.#ended = true;
     this.#socket.end();
-    // Without this limit a connection would stay open if its other side neither reads nor closes. Unread input must be
-    // read, or the other side's end is never seen.
+    // Without the linger timer, the connection would stay open if the other side neither reads nor closes. Unread input
+    // must be consumed, or the other side's close is never seen.
     this.#reading.discard();
     this.#linger = setTimeout(() => this.#socket.destroy(), LINGER_MS);
     this.#linger.unref();
@@ -292,7 +290,7 @@ export class TcpConnection implements Connection {
   }
 }
 
-/** A socket that was asked for its address once still knows it after it is closed. */
+/** Returns the remote address. After one such call, the socket remembers the address even when it is closed. */
 export function addressOf(socket: Socket): string {
   return formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0);
 }

@@ -25,14 +25,14 @@ export async function listenOn(server: Server, address: string): Promise<Listene
         ? formatAddress(bound.address, bound.port)
         : address,
     close: async () => {
-      // The callback of `close` waits for all accepted connections, which belong to others.
+      // Do not wait for the callback of `close`: it waits for all accepted connections, which have other owners.
       server.close();
       await new Promise((resolve) => setImmediate(resolve));
     },
   };
 }
 
-/** Resolves to a dialling socket when `event` has come. If that takes too long, nothing stays open. */
+/** Resolves to the connection once the dialling socket emits `event`. On error or timeout, destroys the socket. */
 export function dialled(
   socket: Socket,
   address: string,
@@ -59,7 +59,7 @@ export function dialled(
   });
 }
 
-/** For a name with several addresses the error contains one error for each, and has no text of its own. */
+/** Adds a message to the AggregateError that Node gives for a host with several addresses, whose own is empty. */
 function withText(error: Error): Error {
   if (!(error instanceof AggregateError) || error.message !== '') return error;
   const text = error.errors.map((each: unknown) => (each instanceof Error ? each.message : each));

@@ -7,11 +7,11 @@ import { BLOCK_BYTES, FileCipher } from './file-cipher.ts';
 import type { DirectoryOptions } from './stored-file.ts';
 
 /**
- * Opens a file without a name in the data directory, so that nothing is left of it when the process ends. If a crash
- * comes just before its name is removed, the next start removes it by its prefix.
+ * Opens a file in the data directory and unlinks it at once, so that nothing is left when the process ends. If the
+ * process crashes just before the unlink, the next start removes the file by its prefix.
  */
 export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): TemporaryFile {
-  // Several threads open such files at a time.
+  // The name is random because several threads open temporary files at the same time.
   const path = join(dir, `tmp-sqlite-${randomUUID()}`);
   const attempt = <T>(what: string, run: () => T): T => {
     try {

@@ -2,23 +2,23 @@ import { setImmediate } from 'node:timers';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { Port } from '../base/index.ts';
 
-/** For microtasks. `queueMicrotask` costs ten times as much, because it makes each one an asynchronous resource. */
+/** Used to queue microtasks. `queueMicrotask` costs ten times as much, as it creates an async resource each time. */
 const RESOLVED = Promise.resolve();
 
-/** Encodings of frequent messages, as rows of values. All others are cloned as they are. */
+/** Compact encodings of frequent messages, as arrays of values. Other messages are cloned as they are. */
 export interface Packing<Out, In> {
   /** Undefined = the message should be cloned as it is. */
   pack?(message: Out): readonly unknown[] | undefined;
   unpack?(row: readonly unknown[]): In;
-  /** Returns buffers that this thread no longer needs. They are moved, since copying long ones blocks both threads. */
+  /** Returns the message's buffers to transfer instead of copy. Copying long buffers would block both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
   /** Called when messages come or go, and with each `drain`. */
   readonly used?: () => void;
 }
 
 /**
- * One end of a `MessageChannel` as a Port. Everything posted during one turn travels as one message, since each message
- * between threads costs tens of microseconds. A ring in shared memory would save a sixth of a round trip.
+ * One end of a `MessageChannel` as a Port. Messages posted in one event loop turn travel as one batch, because each
+ * `postMessage` costs tens of microseconds. A ring buffer in shared memory would save a sixth of a round trip.
  */
 export class ThreadPort<Out, In> implements Port<Out, In> {
   readonly #port: MessagePort;
@@ -54,7 +54,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   }
 
   drain(): void {
-    // A thread in a long call does not end its turn, so its messages must be sent now.
+    // A thread inside a long call does not return to its event loop, so send its queued messages now.
     this.#flush();
     for (;;) {
       const received: { message: readonly In[] } | undefined = receiveMessageOnPort(this.#port);
@@ -144,7 +144,7 @@ class LocalPort<Out, In> implements Port<Out, In> {
     this.#inbox.length = 0;
   }
 
-  /** A microtask has the lowest latency. After many messages the next turn comes first, so that nothing starves. */
+  /** Delivers in a microtask for low latency. After many messages, yields to the event loop so I/O does not starve. */
   #schedule(): void {
     if (this.#scheduled || this.#inbox.length === 0 || this.#handler === undefined) return;
     this.#scheduled = true;

@@ -59,7 +59,7 @@ class TlsNetwork implements Network {
     });
     secure.on('tlsClientError', (error, socket) => {
       this.#tellRefused(error, socket, handshakes);
-      // Node only reports the socket after a timeout, and does not end it.
+      // After a handshake timeout Node only reports the error and leaves the socket open, so close it here.
       if (!speaksNoTls(error)) socket.destroy();
       else socketBelow(socket).end(WRONG_PROTOCOL_ALERT, () => socket.destroy());
     });
@@ -84,7 +84,7 @@ class TlsNetwork implements Network {
       host,
       port,
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      // Otherwise a variable of the environment could make any server acceptable.
+      // Set explicitly, because otherwise an environment variable could turn off the check of servers.
       rejectUnauthorized: true,
       checkServerIdentity: (name, certificate) => this.#credentials.refuse(name, certificate),
     });
@@ -103,7 +103,7 @@ class TlsNetwork implements Network {
 
   #dialled(socket: TLSSocket, address: string): Connection {
     const heard = (): undefined => this.#refusals.heard(address);
-    // A server sends a session after it has accepted the certificate.
+    // A server sends a TLS session ticket only after it has accepted the client's certificate.
     socket.once('session', heard);
     const sinceMs = performance.now();
     return new TcpConnection(new SocketReading(socket), heard, (reason) =>
@@ -112,7 +112,7 @@ class TlsNetwork implements Network {
   }
 
   #tellRefused(error: Error, socket: TLSSocket, handshakes: Handshakes): void {
-    // The code of a certificate that was not accepted. Only `authorized`, which is derived from it, is documented.
+    // The error code of a rejected certificate. Only `authorized`, which is derived from this field, is documented.
     const code: unknown = socket.authorizationError;
     const below = socketBelow(socket);
     const hasHungUp = !code && 'code' in error && error.code === 'ECONNRESET';
@@ -125,8 +125,8 @@ class TlsNetwork implements Network {
 }
 
 /**
- * Delays the end of a connection to an untrusted server until this side's certificate was sent, so that the server's
- * log can say who came. Returns a function that undoes this.
+ * Delays closing a connection to an untrusted server until this side's certificate has been sent, so that the server
+ * can log who connected. Returns a function that removes the delay.
  */
 function endAfterHandshake(socket: TLSSocket): () => void {
   const { destroy } = socket;
@@ -139,7 +139,7 @@ function endAfterHandshake(socket: TLSSocket): () => void {
   };
 }
 
-/** In TLS 1.3 a client that does not trust the server says nothing: it only hangs up. */
+/** In TLS 1.3 a client that does not trust the server sends no alert and just closes the connection. */
 const HUNG_UP =
   "it always closes the connection before it shows a certificate: it does not trust this node's certificate, " +
   'or is too slow';
@@ -148,21 +148,21 @@ function speaksNoTls(error: Error): boolean {
   return 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
 }
 
-/** Returns the socket below an encrypted one, which is not documented. It knows its address even when closed. */
+/** Returns the TCP socket under a TLS socket, by an undocumented field. It knows its address even when closed. */
 function socketBelow(socket: TLSSocket): Socket {
   const below: unknown = Reflect.get(socket, '_parent');
   return below instanceof Socket ? below : socket;
 }
 
-/** Codes for another version of the protocol, or none at all. */
+/** Error codes that mean that the other side speaks another TLS version, or no TLS at all. */
 const WRONG_PROTOCOL: ReadonlySet<string> = new Set([
   'ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION',
   'ERR_SSL_WRONG_VERSION_NUMBER',
 ]);
 
 /**
- * Returns an error that says which side is at fault, which OpenSSL's texts do not: TLS_REFUSED if repeating cannot
- * help. `own`: what is wrong with the certificate of this side.
+ * Returns an error that says which side is at fault, which OpenSSL's messages do not. The code is TLS_REFUSED if a
+ * retry cannot help. `own` says what is wrong with this side's certificate.
  */
 function explained(cause: unknown, address: string, own: string | undefined): unknown {
   if (!(cause instanceof Error) || !('code' in cause)) return cause;
@@ -170,7 +170,7 @@ function explained(cause: unknown, address: string, own: string | undefined): un
   // Errors of the system are the same as without TLS.
   if ('syscall' in cause) return cause;
   if (code === 'ECONNRESET') {
-    // Older nodes without certificates answer like this, and nodes that are about to stop.
+    // Older nodes without certificates reset the connection, and so do nodes that are about to stop.
     const text =
       `${address} closed the connection during the TLS handshake: it runs without certificates, or ` +
       'is stopping';

@@ -1,7 +1,7 @@
 import { type Piece, piecesOf } from './tokenizer.ts';
 
 const PLAIN = /^[a-z_\u0080-\uffff][a-z0-9_$\u0080-\uffff]*$/;
-/** Keywords that are never names. `except` and `intersect` are missing, as in the stored fingerprints of schemas. */
+/** Keywords that are never names. `except` and `intersect` are left out to match stored schema fingerprints. */
 export const RESERVED_WORDS: ReadonlySet<string> = new Set(
   (
     'add all alter and as autoincrement between case check collate commit constraint create default deferrable ' +
@@ -15,8 +15,8 @@ export const RESERVED_WORDS: ReadonlySet<string> = new Set(
 export type SchemaRow = readonly [type: string, name: string, table: string, sql: string];
 
 /**
- * Returns a schema as a text in which only its meaning counts: not blanks, comments, the case of words or the kind of
- * quotes, which ALTER TABLE changes. Equal schemas have equal texts, whatever the order of the rows.
+ * Returns a schema as normalized text that ignores blanks, comments, letter case and the kind of quotes, which ALTER
+ * TABLE changes. Equal schemas have equal texts, whatever the order of the rows.
  */
 export function canonicalSchema(rows: readonly SchemaRow[]): string {
   const lines = rows.map(([type, name, table, sql]) => {

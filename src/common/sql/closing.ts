@@ -1,4 +1,4 @@
-/** The end of a text, a quoted name or a comment, by its beginning. */
+/** Maps the opening delimiter of a string, a quoted name or a comment to its closing delimiter. */
 export const CLOSING: ReadonlyMap<string, string> = new Map([
   ["'", "'"],
   ['"', '"'],

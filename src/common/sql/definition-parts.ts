@@ -2,8 +2,8 @@ import { firstKeyword, splitStatements } from './statements.ts';
 import { find, findOutside, isAt, type Word, wordsOf } from './words.ts';
 
 /**
- * Returns statements that compile only if everything that a definition names exists, since SQLite checks views and
- * triggers only when they are used: the query of a view, the condition and statements of a trigger.
+ * Returns statements that compile only if everything that a definition refers to exists: a view's query, or a trigger's
+ * condition and statements. Needed because SQLite checks views and triggers only when they are used.
  */
 export function definitionParts(sql: string): string[] {
   const words = wordsOf(sql);
@@ -42,7 +42,7 @@ function triggerParts(sql: string, words: readonly Word[]): string[] {
   return [`SELECT ${compilable(condition, table)}`, ...parts];
 }
 
-/** Returns a part of a trigger so that it compiles outside, where there is no NEW, OLD or RAISE. */
+/** Rewrites a part of a trigger so that it compiles outside the trigger, where there is no NEW, OLD or RAISE. */
 function compilable(sql: string, table: string): string {
   const words = wordsOf(sql);
   const asWritten = ({ start, end }: Word): string => sql.slice(start, end);

@@ -2,22 +2,22 @@ import { quoteIdentifier } from './quote.ts';
 import { firstKeyword } from './statements.ts';
 import { isAt, nameAt, wordsOf } from './words.ts';
 
-/** Tables that refer to another one (?1), as `name`, with the first `column` of the foreign key. */
+/** Query for the tables with a foreign key to table ?1: their `name`, and the first `column` of that key. */
 export const REFERRING_TABLES = `SELECT s.name, f.[from] AS "column"
   FROM sqlite_schema s, pragma_foreign_key_list(s.name) f
   WHERE s.type = 'table' AND f.seq = 0 AND f."table" = ?1 COLLATE NOCASE AND s.name <> ?1 COLLATE NOCASE`;
 
-/** The tables whose rows SQLite deletes or changes when it drops the other one while foreign keys are on. */
+/** Query for the tables whose rows SQLite deletes or changes if table ?1 is dropped while foreign keys are on. */
 export const CHANGED_TABLES = `${REFERRING_TABLES} AND f.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')`;
 
-/** Returns a query that has a row if the table refers to another one with this column. */
+/** Returns a query that has a row if any row of the table has a value in this foreign key column. */
 export function anyReference(table: string, column: string): string {
   return `SELECT 1 FROM ${quoteIdentifier(table)} WHERE ${quoteIdentifier(column)} IS NOT NULL LIMIT 1`;
 }
 
 /** Returns the table that a statement drops from the main database; undefined for any other statement. */
 export function droppedTable(sql: string): string | undefined {
-  // Other statements may be long.
+  // Check the first keyword before tokenizing, because other statements may be long.
   if (firstKeyword(sql) !== 'DROP') return undefined;
   const words = wordsOf(sql);
   const { end } = nameAt(words, 2);

@@ -21,7 +21,7 @@ function cellsOf({ columns, rows, mode, nullText = mode === 'table' ? 'NULL' : '
   return { names, cells, widths };
 }
 
-/** Prints lines between the columns. */
+/** Prints a result as a grid, with lines between the columns. */
 export function formatGrid(table: Table): string {
   const { columns, rows, mode, width } = table;
   if (columns.length === 0) return '';

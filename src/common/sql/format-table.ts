@@ -17,11 +17,11 @@ const FORMATS: Readonly<Record<TableMode, (table: Table) => string>> = {
 };
 
 /**
- * Prints a result, without a newline at the end. 'table': a grid, numbers to the right; 'csv': RFC 4180; 'json': an
- * array of objects, one a line; 'list': values with `|` between them. The other modes print as SQLite's shell does.
+ * Prints a result, without a final newline. 'table': a grid with right-aligned numbers; 'csv': RFC 4180; 'json': an
+ * array of objects, one per line; 'list': values separated by `|`. The other modes print as SQLite's shell does.
  *
- * Integers are bigint; a number is a float and has a point, as `3.0`. Blobs are x'…'. Modes for people, those with
- * tables and lines, escape control characters. The others, which programs read, leave every text as it is.
+ * Integers are bigint; a number is a float and has a point, as `3.0`. Blobs are x'…'. The modes meant for people
+ * (grids, columns, lines) escape control characters. The modes that programs read leave every text as it is.
  */
 export function formatTable(
   columns: readonly string[],

@@ -5,14 +5,14 @@ import type { Table } from './table-options.ts';
 /** Spreadsheets read texts that begin like this as numbers or formulas, and a formula can send data elsewhere. */
 const FORMULA = /^[=+\-@\t\r]/;
 
-/** Returns a value exactly. Integers are bigint, so a number is a float. */
+/** Formats a value without escaping or rounding. Integers are bigint, so a number is a float. */
 function exactText(value: Value, nullText: string): string {
   if (value === null) return nullText;
   if (value instanceof Uint8Array) return formatBlob(value);
   return typeof value === 'number' ? realText(value) : String(value);
 }
 
-/** Returns a value for people, on one line. */
+/** Formats a value for display on one line, with control characters escaped. */
 export function plainText(value: Value, nullText: string): string {
   return printable(exactText(value, nullText));
 }

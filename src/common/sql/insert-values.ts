@@ -15,15 +15,15 @@ const HEAD = new RegExp(
   `^insert\\s+(?:or\\s+\\w+\\s+)?into\\s*(?:${NAME}\\s*\\.\\s*)?(${NAME})\\s*(\\([^()']*\\)\\s*)?values\\s*(?=\\()`,
   'i',
 );
-/** Characters with a meaning between the parentheses of a row. */
+/** Matches the characters that matter when scanning a row: quotes, parentheses and the start of a comment. */
 const MARK = /['"`[()]|--|\/\*/g;
-/** Functions with which dumps write texts. Their results depend only on their arguments. */
+/** Functions that SQL dumps use to write text values. Their results depend only on their arguments. */
 const PLAIN_CALL = /(?:^|[^\w$])(?:replace|char|unistr|cast)\s*$/i;
 const CALL_LENGTH = 16;
 
 /**
- * Splits an INSERT whose rows depend on nothing else, so that it can run together with others of the same head. Returns
- * undefined for all others: with a subquery, `random()`, ON CONFLICT, RETURNING.
+ * Splits an INSERT of constant rows, so that it can be merged with other INSERTs that have the same `head`. Returns
+ * undefined for any other statement, such as one with a subquery, `random()`, ON CONFLICT or RETURNING.
  */
 export function insertValues(sql: string): InsertValues | undefined {
   const found = HEAD.exec(sql);

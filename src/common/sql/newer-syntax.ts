@@ -27,7 +27,7 @@ interface Parenthesis {
   length: number;
 }
 
-/** Returns the syntax in a definition that SQLite 3.37 cannot read: it would call the whole database malformed. */
+/** Finds syntax in a definition that SQLite 3.37 cannot read. That release would report the database as malformed. */
 export function newerSyntax(definition: string): NewerSyntax | undefined {
   const open: Parenthesis[] = [];
   let last = '';

@@ -58,7 +58,7 @@ export function sqlValue(value: Value): string {
   return typeof value === 'string' ? withoutBreaks(text) : text;
 }
 
-/** Programs may change the line breaks of an SQL text on its way, so those inside a value are written as escapes. */
+/** Writes line breaks in a string literal as escapes, because tools may convert the line endings of SQL text. */
 function withoutBreaks(text: string): string {
   const breaks = (['\r', '\n'] as const).filter((char) => text.includes(char));
   return breaks.reduce((sql, char) => {

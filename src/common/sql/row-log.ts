@@ -1,14 +1,14 @@
 /*
- * The row log is a table in the database whose changed rows it holds. The engine creates the triggers that write it,
- * and renews them when the schema changes (`core/engine/row-triggers.ts`); `db.changes({ rows })` reads it.
+ * The row log is a table that records changed rows, inside the same database. The engine creates the triggers that
+ * write it, and renews them on schema changes (`core/engine/row-triggers.ts`). `db.changes({ rows })` reads it.
  */
 
 export const ROW_LOG = '__quorate_row';
-/** A view with this prefix before the name of a table marks its rows as logged. The view itself is empty. */
+/** An empty view named with this prefix and a table's name marks that table's rows as logged. */
 export const LOGGED = `${ROW_LOG}_of_`;
 
 /**
- * `number`: the last number plus 1, but at least the microseconds since 1970, so that no number returns after a
+ * `number`: the last number plus 1, but at least the microseconds since 1970, so that no number is reused after a
  * restore. `offset`: approximate bytes of all earlier entries. `columns` and the rows, `old` and `new`, are JSON.
  */
 export const ROW_LOG_TABLES = [

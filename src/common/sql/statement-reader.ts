@@ -17,13 +17,13 @@ const MARK = /['"`[;]|--|\/\*/g;
 export class StatementReader {
   /** Pieces of the current statement. A trigger contains semicolons; other statements end with their first one. */
   #pieces: string[] = [];
-  /** Those pieces that came after the last semicolon. */
+  /** The pieces of the current statement that came after its last semicolon. */
   #sinceSemicolon: string[] = [];
   #isTrigger = false;
-  /** Whether there were only blanks and comments so far. */
+  /** Whether the current statement has only blanks and comments so far. */
   #isBlank = true;
   #firstLine = 0;
-  /** End of the quoted text or comment that the last line has left open. */
+  /** Closing delimiter of the quoted text or comment that the last line left open. */
   #closing: string | undefined;
 
   /** Whether the last line ended between two statements, so that the next one can be a command of the shell. */
@@ -90,7 +90,7 @@ export class StatementReader {
     return this.end();
   }
 
-  /** Ends the current statement, as the end of the text does. Returns undefined if the statement is blank. */
+  /** Ends the current statement without a semicolon, as at the end of input. Returns undefined if it is blank. */
   end(): FoundStatement | undefined {
     const text = this.#pieces.join('');
     this.clear();

@@ -15,12 +15,12 @@ const WITHOUT_DATA: Partial<Record<TokenKind, string>> = {
   parameter: '?',
 };
 
-/** Followed by a name. SQLite reads a text there as a name, too. */
+/** Words that are followed by a name. After them, SQLite reads even a string literal as a name. */
 const BEFORE_NAMES = new Set('into update from join as .'.split(' '));
 
 /**
- * Returns a statement about rows without its data: each number is 1, each text is empty, and equal rows of VALUES are
- * merged. The result compiles wherever the original does. undefined for all other statements.
+ * Returns a query or data change with its values blanked: numbers become 1, strings become empty, and equal rows of
+ * VALUES are merged. The result compiles wherever the original does. Returns undefined for all other statements.
  */
 export function statementShape(sql: string): string | undefined {
   if (!ABOUT_ROWS.has(firstKeyword(sql))) return undefined;
@@ -42,7 +42,7 @@ export function statementShape(sql: string): string | undefined {
 export interface InsertTarget {
   /** In lower case; undefined = all columns. */
   readonly columns: ReadonlySet<string> | undefined;
-  /** Whether it removes rows that conflict with the new one. */
+  /** Whether the statement removes rows that conflict with the new row. */
   readonly replaces: boolean;
 }
 

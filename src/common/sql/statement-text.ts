@@ -1,7 +1,7 @@
 import { CLOSING, closingEnd } from './closing.ts';
 import { statementStart } from './tokenizer.ts';
 
-/* What a client must know of the text of a statement before it sends it. */
+/* Facts that a client needs about a statement's text before sending it. */
 
 /** Beginnings of placeholders, and of quotes and comments, which can hide them. */
 const MARK = /['"`[?$@:#]|--|\/\*/g;
@@ -18,7 +18,7 @@ export interface Placeholders {
 }
 
 const NONE: Placeholders = { count: 0, names: new Map() };
-/** Number of remembered texts, and their greatest length. Programs have few texts and repeat them often. */
+/** Bounds of the cache: number of texts, and length of each. Programs use few texts and repeat them often. */
 const TEXTS_MAX = 512;
 const TEXT_LENGTH_MAX = 8192;
 const known = new Map<string, Placeholders>();
@@ -35,7 +35,7 @@ export function placeholdersOf(sql: string): Placeholders {
   return placeholders;
 }
 
-/** `?` and a new name get the number after the greatest so far; a known name keeps its own. */
+/** Numbers placeholders as SQLite does: `?` and new names get the next number, and a repeated name keeps its own. */
 function numbered(sql: string): Placeholders {
   let count = 0;
   const names = new Map<number, string>();
@@ -58,9 +58,7 @@ export function firstPlaceholder(sql: string): string | undefined {
   return placeholdersIn(sql).next().value;
 }
 
-/**
- * Returns the placeholders in order. It looks only at the characters in MARK: a tokenizer takes twenty times as long.
- */
+/** Yields the placeholders in order. Scans only for the characters in MARK, since a tokenizer is 20 times slower. */
 function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
   for (let at = 0; ; ) {
     MARK.lastIndex = at;
@@ -73,13 +71,13 @@ function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
       at = closingEnd(sql, start + mark.length, closing);
       if (at < 0) return;
     } else if (mark === '$' && start > 0 && IN_WORD.test(sql[start - 1])) {
-      // The character belongs to a word.
+      // This `$` is part of an identifier, not a placeholder.
       at = start + 1;
     } else {
       const expression = mark === '?' ? NUMBER : NAME;
       expression.lastIndex = start;
       const placeholder = expression.exec(sql)?.[0];
-      // SQLite refuses the text because of this character.
+      // The character starts no valid placeholder, so SQLite will reject the statement.
       if (placeholder === undefined) return;
       yield placeholder;
       at = start + placeholder.length;
@@ -90,7 +88,7 @@ function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
 const WORD = /^[a-z]/i;
 const READING = /^(?:select|values|explain)\b/i;
 const COMMON_TABLE = /^with\b/i;
-/** The function replace() does not write. */
+/** Matches keywords that write, but not a call of the function replace(). */
 const WRITING = /\b(?:insert|update|delete|replace)\b(?!\s*\()/i;
 
 /** Pragmas that only read, with or without an argument. */
@@ -129,7 +127,7 @@ const LOOKING_ALONE: ReadonlySet<string> = new Set([
 const PRAGMA = /^pragma\s+(?:[a-z_]\w*\s*\.\s*)?([a-z_]\w*)\s*(.*)$/is;
 const NOTHING = /^[\s;]*$/;
 
-/** Whether a statement certainly changes nothing, so that it may run anywhere, and again. False if that is unsure. */
+/** Whether a statement is certainly read-only, so that it may run on any node and be retried. False if unsure. */
 export function surelyReadOnly(sql: string): boolean {
   // Most texts begin with a word.
   const text = WORD.test(sql) ? sql : sql.slice(statementStart(sql));

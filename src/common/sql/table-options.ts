@@ -1,6 +1,6 @@
 import type { Value } from '../base/index.ts';
 
-/** The modes in which a result is printed, with the names of SQLite's shell. 'table' has a look of its own. */
+/** The output modes for results, named as in SQLite's shell. Only 'table' looks different from that shell. */
 export const TABLE_MODES = [
   'table',
   'csv',
@@ -20,7 +20,7 @@ export interface TableOptions {
   readonly mode: TableMode;
   /** Greatest width of a line in mode 'table'. Wide columns are shortened to fit. Default: unlimited. */
   readonly width?: number | undefined;
-  /** Whether to print the names of the columns. Default: not in 'list', 'insert', 'quote' and 'tabs'. */
+  /** Whether to print the column names. Default: true, except in 'list', 'insert', 'quote' and 'tabs'. */
   readonly headers?: boolean | undefined;
   /** Text for NULL, where the mode has none. Default: `NULL` in 'table', else empty. */
   readonly nullText?: string | undefined;

@@ -4,7 +4,7 @@ const WIDE =
 const EMOJI_VARIANT = /\ufe0f/;
 const INVISIBLE = /^[\p{Mark}\p{Format}\u200b-\u200d]+$/u;
 
-/** Created for the first text that needs it. That takes 10 ms or more, and most commands never need it. */
+/** Created on first use, because creating it takes 10 ms or more and most commands never need it. */
 let segmenter: Intl.Segmenter | undefined;
 
 function graphemes(text: string): Intl.Segments {

@@ -27,7 +27,7 @@ const DIGITS = '[0-9](?:_?[0-9])*';
 const HEX_NUMBER = '0[xX][0-9A-Fa-f](?:_?[0-9A-Fa-f])*';
 const NUMBER = `(?:${DIGITS}(?:\\.(?:${DIGITS})?)?|\\.${DIGITS})(?:[eE][+-]?${DIGITS})?`;
 
-/** Tokens without an end mark, by kind. */
+/** Patterns of the tokens that have no closing delimiter, by kind. */
 const PLAIN: readonly (readonly [TokenKind, string])[] = [
   ['space', '[ \\t\\n\\f\\r\\ufeff]+'],
   ['word', `(?![xX]')[A-Za-z_\\u0080-\\uffff]${IN_WORD}*`],
@@ -47,12 +47,12 @@ function tokenAt(text: string, start: number): Token {
   const found = PLAIN_TOKEN.exec(text);
   if (found === null) return enclosed(text, start);
   const [kind] = PLAIN[found.indexOf(found[0], 1) - 1];
-  // Letters after a number.
+  // A number that is directly followed by letters is illegal.
   const isIllegal = found[PLAIN.length + 1] !== undefined;
   return { kind: isIllegal ? 'illegal' : kind, start, end: PLAIN_TOKEN.lastIndex };
 }
 
-/** Returns a token with quotes, brackets or the signs of a comment around it. Any other character is illegal. */
+/** Returns the quoted, bracketed or comment token at `start`. Any other character is an illegal token. */
 function enclosed(text: string, start: number): Token {
   OPENING.lastIndex = start;
   const opening = OPENING.exec(text)?.[0] ?? '';

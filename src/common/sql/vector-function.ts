@@ -2,7 +2,7 @@ import { isAt, wordsOf } from './words.ts';
 
 const VECTOR_FUNCTION =
   /^(?:vector(?:32|_extract|_distance_cos|_distance_l2|_top_k)?|libsql_vector_idx)$/;
-/** After one of these, `vector` before a parenthesis is the name of a table. */
+/** After one of these words, `vector` before a parenthesis is the name of a table, not a function call. */
 const NAMES_TABLE = /^(?:table|exists|into|on|references|\.)$/;
 
 /** Returns the first vector function that a definition calls. SQLite itself has none. */

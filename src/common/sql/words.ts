@@ -1,7 +1,7 @@
 import { unquoted } from './canonical-schema.ts';
 import { piecesOf, type Token } from './tokenizer.ts';
 
-/** A token other than a blank, as rules read it. */
+/** A token other than a blank, in the normalized forms that checks of SQL text compare. */
 export interface Word extends Token {
   /** Names and texts without quotes, everything else as written. */
   readonly written: string;
@@ -77,7 +77,7 @@ export function partsOf(words: readonly Word[]): (readonly Word[])[] {
   return parts;
 }
 
-/** Does the same for the list in parentheses that begins at `at`; empty if there is none. */
+/** Splits the parenthesized list that begins at `at` like `partsOf`; empty if there is no such list. */
 export function partsIn(words: readonly Word[], at: number): (readonly Word[])[] {
   if (!isAt(words, at, '(')) return [];
   const end = findOutside(words, [')'], at + 1);

@@ -3,18 +3,18 @@ import { DecodeError } from '../base/index.ts';
 const MEMORY_BYTES_MIN = 64;
 /** Memory that a stream keeps between its fields. */
 const MEMORY_BYTES_KEPT = 64 * 1024;
-/** Each growth copies what has arrived, and nothing else runs meanwhile, so there are few. */
+/** Growth factor of the buffer. It is large because each growth copies the data so far and blocks the thread. */
 const GROWTH = 8;
-/** Largest memory that is kept for the next long field of any stream. */
+/** Largest buffer that is kept in `spare` for the next long field of any stream. */
 const SPARE_BYTES_MAX = 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** The memory of a long field that was taken. V8 collects garbage more often when such buffers come and go. */
+/** Buffer of the last long field, kept for reuse. Allocating such buffers often makes V8 collect garbage more often. */
 let spare = NO_BYTES;
 
 /**
- * Cuts a stream that arrives in chunks of any size into fields of wanted lengths. Memory grows with the bytes that
- * really came, never with what a length field promises (W3).
+ * Splits a stream that arrives in chunks of any size into fields of requested lengths. Memory grows with the bytes
+ * actually received, never with what a length field announces (W3).
  */
 export class FieldStream {
   readonly #firstBytes: number;
@@ -30,9 +30,9 @@ export class FieldStream {
   }
 
   /**
-   * Calls `take` with each complete field. `take` returns the length of the next one, or 0 if something else follows;
-   * after that the next field has the length of the first one again. A field is valid until the next call, because its
-   * memory is the chunk or is used again. Returns how many bytes of the chunk belonged to fields.
+   * Calls `take` with each complete field. `take` returns the length of the next field, or 0 to stop here and expect a
+   * first field again. A field is valid only until the next call, because it is a view of the chunk or of a reused
+   * buffer. Returns how many bytes of the chunk were consumed.
    */
   write(chunk: Uint8Array, take: (field: Uint8Array) => number): number {
     if (this.partialBytes === 0 && this.#memory.length > MEMORY_BYTES_KEPT) {
@@ -59,7 +59,7 @@ export class FieldStream {
     return at;
   }
 
-  /** Returns the field that was taken last, in memory of its own. */
+  /** Returns the field that was just passed to `take` in a buffer of its own, so that the caller may keep it. */
   own(field: Uint8Array): Uint8Array {
     const isAlone = field.buffer === this.#memory.buffer && field.length === this.#memory.length;
     if (!isAlone) return new Uint8Array(field);
@@ -82,17 +82,17 @@ export class FieldStream {
   }
 }
 
-/** Yields the length of each field that it needs, and gets the field, which is valid until it asks for the next one. */
+/** A generator that yields the length of each field it needs and receives that field, valid until the next yield. */
 export type FieldParser<Result = void> = Generator<number, Result, Uint8Array>;
 
-/** Content that arrives in chunks of any size. Its parser reads it as if it were there. */
+/** Feeds content that arrives in chunks of any size to a parser, which reads it sequentially as if it were complete. */
 export class ParsedStream {
   readonly #name: string;
   readonly #parser: FieldParser;
   readonly #fields: FieldStream;
   #isComplete = false;
 
-  /** `name`: of the content, for messages. */
+  /** `name` names the content in error messages. */
   constructor(name: string, parser: FieldParser) {
     this.#name = name;
     this.#parser = parser;

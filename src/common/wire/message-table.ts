@@ -32,7 +32,7 @@ export type MessageIn<M extends Messages> = {
   [K in keyof M]: { readonly type: K } & Values<M[K][1]>;
 }[keyof M];
 
-/** A field with its name in a message. Objects are read faster here than the pairs of `Object.entries`. */
+/** A field with its name in a message. An object, because that is read faster than a pair from `Object.entries`. */
 interface NamedField {
   readonly name: string;
   readonly field: Field<unknown>;
@@ -64,19 +64,19 @@ export function struct<F extends Fields>(fields: F): Field<Values<F>> {
   const all = named(fields);
   return {
     write: (writer, values) => writeFields(writer, all, values),
-    // Each value is what its field reads.
+    // The cast is safe because each value has the type that its field reads.
     read: (reader) => readFields(reader, all, {}) as Values<F>,
   };
 }
 
-/** Returns a value as bytes of its own. */
+/** Encodes a value into a new buffer. */
 export function encodeField<T>(field: Field<T>, value: T): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
   field.write(writer, value);
   return writer.copy();
 }
 
-/** The messages that one side of a protocol sends: by name, with type numbers and fields in the order of the bytes. */
+/** The messages that one side of a protocol sends. Maps each name to a type number and the fields in wire order. */
 export class MessageTable<const M extends Messages> {
   readonly codes: { readonly [K in keyof M]: M[K][0] };
   readonly #names: string[] = [];
@@ -89,7 +89,7 @@ export class MessageTable<const M extends Messages> {
       this.#names[code] = name;
       this.#fields[code] = named(fields);
     }
-    // Each name has the code that stands beside it.
+    // The cast is safe because the loop above gave each name its code.
     this.codes = codes as this['codes'];
   }
 
@@ -102,7 +102,7 @@ export class MessageTable<const M extends Messages> {
   read(code: number, reader: ByteReader): MessageIn<M> | undefined {
     const fields = this.#fields[code];
     if (fields === undefined) return undefined;
-    // The fields are those that belong to the name.
+    // The cast is safe because these are the fields of the message with this name.
     return readFields(reader, fields, { type: this.#names[code] }) as MessageIn<M>;
   }
 }
@@ -122,7 +122,7 @@ export function listOf<T>(item: Field<T>): Field<readonly T[]> {
   };
 }
 
-/** Reads how many items follow. Each takes a word at least, so a wrong count is refused before memory is taken. */
+/** Reads an item count. Each item takes at least 8 bytes, so an impossible count is refused before allocating. */
 export function readCount(reader: ByteReader, count: number = reader.safe()): number {
   if (count > reader.remaining / 8) throw new DecodeError(`${count} items do not fit the message`);
   return count;
@@ -136,7 +136,7 @@ export const U64: Field<bigint> = {
   write: (writer, value) => writer.u64(value),
   read: (reader) => reader.u64(),
 };
-/** A word with an integer that JavaScript knows exactly. */
+/** An 8-byte word that holds a safe integer. */
 export const INTEGER: Field<number> = {
   write: (writer, value) => writer.safe(value),
   read: (reader) => reader.safe(),
@@ -145,7 +145,7 @@ export const INDEX: Field<LogIndex> = {
   write: INTEGER.write,
   read: (reader) => logIndex(reader.safe()),
 };
-/** The rest of the message. What is read shares memory with it. */
+/** The rest of the message. The bytes that are read share memory with the message. */
 export const REST: Field<Uint8Array> = {
   write: (writer, bytes) => writer.raw(bytes),
   read: (reader) => reader.take(reader.remaining),
@@ -155,7 +155,7 @@ export const SIZED_BYTES: Field<Uint8Array> = {
   write: (writer, bytes) => writer.safe(bytes.length).raw(bytes),
   read: (reader) => reader.take(reader.safe()),
 };
-/** An integer at the end that older programs neither write nor read. */
+/** An optional integer at the end of a message, which older versions neither write nor read. */
 export const INTEGER_IF_ANY: Field<number | undefined> = {
   write: (writer, value) => value !== undefined && writer.safe(value),
   read: (reader) => (reader.remaining > 0 ? reader.safe() : undefined),
@@ -169,7 +169,7 @@ export const TEXT: Field<string> = {
   read: (reader) => reader.text(),
 };
 
-/** The version with which a format begins. Other versions are refused. `name`: of the content, for messages. */
+/** The version number at the start of a format. Other versions are refused. `name` is used in error messages. */
 export function format(name: string, version: number): Field<undefined> {
   return {
     write: (writer) => writer.safe(version),
@@ -180,7 +180,7 @@ export function format(name: string, version: number): Field<undefined> {
   };
 }
 
-/** The first bit of some bytes, whose other bits are reserved. */
+/** A boolean in the first bit of `bytes` bytes. The other bits are reserved. */
 export function flag(bytes: number): Field<boolean> {
   return {
     write: (writer, value) => writer.u8(value ? 1 : 0).zeros(bytes - 1),

@@ -1,7 +1,7 @@
 import { assert, ByteReader, ByteWriter, DecodeError, LIMITS } from '../base/index.ts';
 import { FieldStream } from './field-stream.ts';
 
-/** Words in the body, type, schema, reserved (client-protocol.md §3). */
+/** The header holds the body's length in words, the type, the schema and reserved bytes (client-protocol.md §3). */
 export const MESSAGE_HEADER_BYTES = 8;
 /** Type of the response that carries rows. */
 export const ROWS_MESSAGE = 7;
@@ -42,7 +42,7 @@ export function encodeMessageHeader(
   return writer.patchU32(0, bodyBytes / 8).finish();
 }
 
-/** Cuts the bytes of a connection into messages. */
+/** Splits the bytes of a connection into messages. */
 export class MessageReader {
   readonly #limitBytes: number;
   readonly #fields = new FieldStream(MESSAGE_HEADER_BYTES);
@@ -89,7 +89,7 @@ export class MessageReader {
     return this.#message;
   }
 
-  /** Returns a copy of everything that is left. After Connect, that belongs to the raft stream. */
+  /** Returns a copy of all unread bytes. After a Connect message, they belong to the raft stream. */
   rest(): Uint8Array<ArrayBuffer> {
     const rest = new Uint8Array(this.#chunk);
     this.#chunk = NO_BYTES;
@@ -103,7 +103,7 @@ export class MessageReader {
   /** Handles a header or a body. */
   readonly #take = (field: Uint8Array): number => {
     if (this.#header !== undefined) {
-      // A spread would take ten times as long as the rest of this class.
+      // Copy the fields by name: an object spread would take ten times as long as the rest of this class.
       const { type, schema } = this.#header;
       this.#message = { type, schema, body: field };
       this.#header = undefined;

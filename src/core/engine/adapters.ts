@@ -20,7 +20,7 @@ export type NumberFunction = (...args: number[]) => number;
 export type TypedFunction = readonly [signature: string, call: unknown];
 
 type Code = readonly number[];
-/** How one side passes 64-bit integers. */
+/** The type in which one side, WASM or JavaScript, passes 64-bit integers. */
 type Long = typeof I64 | typeof F64;
 
 /** Returns an unsigned number in WebAssembly's format (LEB128). */
@@ -76,9 +76,9 @@ function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebA
 const compiled = new Map<string, WebAssembly.Module>();
 
 /**
- * Returns adapters through which `caller` calls functions of the other side, with 64-bit integers as doubles in
- * JavaScript. That avoids BigInts, and is exact for safe integers. All adapters share one instance, since creating one
- * for each would take longer than creating SQLite's own.
+ * Returns adapters through which `caller` calls functions of the other side. JavaScript sees 64-bit integers as
+ * doubles, which avoids BigInts and is exact for safe integers. All adapters share one WASM instance, because creating
+ * one per adapter would take longer than instantiating SQLite itself.
  */
 export function adapters(
   caller: 'wasm' | 'javascript',

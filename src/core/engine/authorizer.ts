@@ -27,7 +27,7 @@ export const ACTION = {
 
 /** Prefix of the engine's own tables. */
 const RESERVED_PREFIX = '__quorate_';
-/** Tables for locks, jobs, keys of writes and changed rows, which clients create and write (`client/coordination`). */
+/** Tables for locks, jobs, keyed writes and changed rows. Clients create and write them (`client/coordination`). */
 const COORDINATION = /^__quorate_(?:lock|fence|job|key|row)(?:_|$)/i;
 
 /** Matches REFERENCES with a reserved name anywhere after it. */
@@ -36,7 +36,7 @@ const REFERENCE = new RegExp(`\\breferences\\b[^]*${RESERVED_PREFIX}`, 'i');
 /** Virtual tables that expose raw pages. */
 const RAW_MODULES = new Set(['sqlite_dbpage', 'dbstat']);
 
-/** A question that SQLite asks while it compiles a statement. Texts are SQLite's own; undefined = null pointer. */
+/** The arguments of one authorizer call while SQLite compiles a statement. undefined = null pointer. */
 export interface AuthorizerQuestion {
   readonly action: number;
   readonly first: string | undefined;
@@ -60,7 +60,7 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** True for actions that are allowed whatever their arguments are, which are most. */
+/** True for the most frequent actions, which are allowed whatever their arguments are. */
 export function isAlwaysAllowed(action: number): boolean {
   return action === ACTION.READ || action === ACTION.SELECT;
 }
@@ -82,7 +82,7 @@ function isDefinition(action: number): boolean {
   );
 }
 
-/** Returns why a statement is refused (fsm.md §7, M17, S20); undefined = this question is no reason (E6). */
+/** Returns why a statement is refused (fsm.md §7, M17, S20); undefined = this action is allowed (E6). */
 export function refusalOf(
   question: AuthorizerQuestion,
   context: AuthorizerContext,
@@ -114,11 +114,11 @@ function reservedRefusal(
   context: AuthorizerContext,
 ): string | undefined {
   const { action, first, second, schema, source } = question;
-  // VACUUM rebuilds every table in its own database. Only a name that looks like this hides nothing.
+  // VACUUM rebuilds every table in a database `vacuum_…`. A user's database of such a name exposes nothing.
   if (schema?.startsWith('vacuum_') === true) return undefined;
   if (context.privileged && source === undefined) return undefined;
-  // SQLite does not report the new name of RENAME or of a column, so the text is searched. It does not report the
-  // target of a foreign key either, through which rows of a user's table could block the engine's rows.
+  // SQLite does not report the new name in a RENAME or of a column, so the SQL text is searched. Nor does it report the
+  // target of a foreign key, through which a user's rows could block changes to the engine's rows.
   const creates = action === ACTION.CREATE_TABLE || action === ACTION.CREATE_TEMP_TABLE;
   if (creates && REFERENCE.test(context.sql())) {
     return `no foreign key may refer to a table that starts with ${RESERVED_PREFIX}`;
@@ -136,16 +136,16 @@ function reservedRefusal(
 /** Whether a statement creates, changes or drops an object of the main database, including those for coordination. */
 export function changesObjects({ action, first, schema }: AuthorizerQuestion): boolean {
   if (action === ACTION.ALTER_TABLE) return first === 'main';
-  // ANALYZE creates its own tables.
+  // Tables named `sqlite_…` do not count, because ANALYZE creates them.
   return isDefinition(action) && schema === 'main' && first?.startsWith('sqlite_') !== true;
 }
 
-/** Whether a statement changes the application's schema, and not only that of its session. */
+/** Whether a statement changes the application's schema, as opposed to temporary or coordination objects. */
 export function definesSchema(question: AuthorizerQuestion): boolean {
   return changesObjects(question) && !COORDINATION.test(question.first ?? '');
 }
 
-/** Whether a statement leaves something behind in its connection (M11). */
+/** Whether a statement leaves session state in its connection, such as a temporary table or a setting (M11). */
 export function makesSessionState(question: AuthorizerQuestion): boolean {
   const { action, first, second, schema } = question;
   if (action === ACTION.PRAGMA) {

@@ -1,8 +1,8 @@
-/** Up to this number of comparisons, the platform's search is used. It is faster, unless the bytes were made for it. */
+/** `Buffer.indexOf` is used up to this many comparisons in the worst case. It is faster, except on crafted input. */
 const PLAIN_STEPS = 2 ** 22;
-/** A needle of at most this length is searched in plain steps, however long the haystack is. */
+/** A needle of at most this length always uses the simple search, however long the haystack is. */
 const SHORT_BYTES = 16;
-/** Over this distance a short needle is searched without the platform, whose calls are slow if matches are frequent. */
+/** Positions that a loop checks before calling `Buffer.indexOf`, whose call overhead hurts if matches are frequent. */
 const NEAR_PLACES = 32;
 
 /**
@@ -14,7 +14,7 @@ export function byteSearch(haystack: Buffer, needle: Buffer): (from: number) => 
   if (haystack.length * needle.length <= PLAIN_STEPS)
     return (from) => haystack.indexOf(needle, from);
   if (needle.length > haystack.length) return () => -1;
-  /** For each number of matched bytes, how many of the last ones are also the beginning of the needle. */
+  /** The KMP failure table: for each matched prefix, the length of its longest suffix that starts the needle. */
   const borders = new Int32Array(needle.length + 1);
   const extend = (matched: number, byte: number): number => {
     let length = matched;

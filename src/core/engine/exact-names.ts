@@ -1,7 +1,7 @@
 import { fromUtf8, utf8 } from '../../common/base/index.ts';
 
 /**
- * Meaning of a word in double quotes: only a name, or, as in plain SQLite, also a text if nothing has that name. Stored
+ * What a word in double quotes means: only a name, or, as in plain SQLite, a string if nothing has that name. Stored
  * views and triggers always follow the second rule.
  */
 export type DoubleQuotes = 'names' | 'names-and-texts';
@@ -23,8 +23,8 @@ const LOWER_CASE = 32;
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 
 /**
- * Puts names in double quotes into backquotes, in place; false = there are none. SQLite takes an unknown name in double
- * quotes for a text: `DELETE FROM t WHERE "missing" <> 'x'` would delete every row. No byte changes its position.
+ * Changes double quotes around names to backquotes, in place, keeping all byte offsets; false = none found. Otherwise
+ * SQLite reads an unknown name as a string: `DELETE FROM t WHERE "missing" <> 'x'` would delete every row.
  */
 export function exactNames(sql: Uint8Array, start = statementStart(sql)): boolean {
   let found = false;
@@ -56,7 +56,7 @@ export function exactNames(sql: Uint8Array, start = statementStart(sql)): boolea
   return found;
 }
 
-/** Applies `exactNames`, unless the schema keeps the text of the statement. */
+/** Applies `exactNames`, except to CREATE and ALTER statements, whose text SQLite stores in the schema. */
 export function quotedNames(sql: Uint8Array): 'names' | 'none' | 'definition' {
   const start = statementStart(sql);
   if (isDefinition(sql, start)) return 'definition';
@@ -111,7 +111,7 @@ function requote(sql: Uint8Array, start: number): number {
   return end;
 }
 
-/** Uses brackets, or backquotes if the name contains a bracket. A name that does not fit then stays unchanged. */
+/** Requotes a name that contains quotes: with brackets, or backquotes if it has `]`. Skipped if that is longer. */
 function requoteOddName(sql: Uint8Array, start: number, end: number): void {
   const name = fromUtf8(sql.subarray(start + 1, end)).replaceAll('""', '"');
   const quoted = utf8(name.includes(']') ? `\`${name.replaceAll('`', '``')}\`` : `[${name}]`);
@@ -120,7 +120,7 @@ function requoteOddName(sql: Uint8Array, start: number, end: number): void {
   sql.set(quoted, start);
 }
 
-/** Returns column names as the program wrote them. SQLite names expressions by their text, changed by `exactNames`. */
+/** Restores column names as the program wrote them. SQLite names an expression by the text that `exactNames` made. */
 export function writtenNames(names: readonly string[], sql: string): readonly string[] {
   if (!names.some((name) => name.includes('`') || name.includes('['))) return names;
   const bytes = utf8(sql);

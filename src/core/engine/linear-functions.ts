@@ -18,9 +18,9 @@ type Argument = Buffer | undefined;
 type Result = number | Buffer | 'too long' | undefined;
 
 /**
- * Replaces SQLite's instr, replace and trim, whose time grows with the product of two lengths. Two texts of some
- * megabytes would block the thread for days, and nothing can interrupt a function. These functions take time in
- * proportion to their input, with the same results. Adds soundex, which the build of SQLite lacks.
+ * Replaces SQLite's instr, replace and trim, whose time grows with the product of two lengths. Two texts of a few
+ * megabytes would block the thread for days, and a function cannot be interrupted. These versions take linear time and
+ * give the same results. Also adds soundex, which this build of SQLite lacks.
  */
 export function linearFunctions(library: SqliteLibrary): SqlFunction[] {
   const { exports } = library;
@@ -111,8 +111,8 @@ function trim(bytes: Buffer, unwanted: Buffer, side: 'left' | 'right' | 'both'):
 }
 
 /**
- * Copies short pieces byte by byte, since there may be millions of them, and each call of the platform costs time.
- * Returns the number of copied bytes.
+ * Copies a range and returns its length. Short ranges are copied in a loop, because there may be millions of them and
+ * each call of `Buffer.copy` has an overhead.
  */
 function copyTo(target: Buffer, at: number, source: Buffer, from: number, to: number): number {
   if (to - from > SHORT_PIECE_BYTES) return source.copy(target, at, from, to);
@@ -131,8 +131,8 @@ function charactersBefore(bytes: Uint8Array, end: number): number {
 }
 
 /**
- * Returns the characters up to the first NUL, as SQLite reads them: as numbers made of their bytes, with a set for each
- * length.
+ * Returns the characters before the first NUL, split as SQLite splits them. Each is a number made of its bytes, and
+ * there is one set for each byte length.
  */
 function charactersOf(bytes: Uint8Array): readonly ReadonlySet<number>[] {
   const sets = Array.from({ length: CHARACTER_BYTES_MAX + 1 }, () => new Set<number>());

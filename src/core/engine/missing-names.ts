@@ -6,7 +6,7 @@ import type { Execution } from './execution.ts';
 const MISSING = 'no such column: ';
 const DOUBLE_QUOTE = 34;
 
-/** Returns the error of a statement. For a missing name in double quotes, it has the text that SQLite has for that. */
+/** If the error is about a missing column in double quotes, gives it SQLite's usual message for that case. */
 export function asMissingName(error: unknown, sql: Uint8Array): unknown {
   if (!(error instanceof QuorateError) || error.offset === undefined) return error;
   const name = nameIn(error);
@@ -15,8 +15,8 @@ export function asMissingName(error: unknown, sql: Uint8Array): unknown {
 }
 
 /**
- * Returns the error for a missing name in double quotes in a definition. With foreign keys off, definitions are
- * accepted unchecked, because dumps and table rebuilds begin so and repeat what was stored before.
+ * Returns an error if a definition has a double-quoted name that does not exist. With foreign keys off, definitions are
+ * not checked: dumps and table rebuilds turn foreign keys off, and only repeat definitions stored before.
  */
 export function missingInDefinition(execution: Execution, sql: string): QuorateError | undefined {
   if (!sql.includes('"')) return undefined;

@@ -1,6 +1,6 @@
 import type { Clock, Random, TemporaryFile } from '../../common/base/index.ts';
 
-/** Version that a statement sees when it takes SQLite's shared lock (M4). */
+/** Version that a statement reads: 'published' = stored by a majority, 'head' = the newest, replicated or not (M4). */
 export type PinPolicy = 'published' | 'head';
 
 export interface EngineOptions {
@@ -10,13 +10,11 @@ export interface EngineOptions {
   readonly random: Random;
   /** Maximum size of a transaction, in bytes of page images (M13); default LIMITS.transactionBytes. */
   readonly transactionBytes?: number;
-  /**
-   * Creates files for what `TemporaryFiles` does not keep in memory. Default: all of it is in memory.
-   */
+  /** Creates files for data that `TemporaryFiles` does not keep in memory. Default: all data stays in memory. */
   readonly temporaryFile?: (() => TemporaryFile) | undefined;
   /**
-   * Memory in bytes at which SQLite's caches stop growing: those of databases, sorts and temporary tables. Default: only
-   * each cache has a limit, which is 16 MiB for a temporary table.
+   * Total memory, in bytes, at which SQLite's caches of databases, sorts and temporary tables stop growing. Default: no
+   * total limit, only one per cache, which is 16 MiB for a temporary table.
    */
   readonly cacheBytes?: number | undefined;
   /** Number of compiled statements that each connection keeps; default 64. */
@@ -27,9 +25,9 @@ export interface ConnectionOptions {
   /** Refuses all statements that write to the main database when they are compiled (SQLITE_READONLY). Default false. */
   readonly readOnly?: boolean;
   /**
-   * True if the connection runs statements of several sessions (M11). A statement that would leave something behind in
-   * it (temporary objects, pragmas, ATTACH) then fails with QuorateError SESSION_STATE when it is compiled, before it
-   * has any effect. Default false.
+   * True if the connection runs statements of several sessions (M11). A statement that would leave state in the
+   * connection (temporary objects, pragmas, ATTACH) then fails at compile time with QuorateError SESSION_STATE, before
+   * it has any effect. Default false.
    */
   readonly shared?: boolean;
   /**
@@ -52,7 +50,7 @@ export interface ConnectionHooks {
    * code with which the statement fails, unchanged: one of SQLite's I/O errors (for example 10250, IOERR_NOT_LEADER).
    */
   beforeCommit?(): number;
-  /** The write set is now in head (COMMIT_PHASETWO). `changed` is false if no page has changed. */
+  /** Called once the write set is in the newest version (COMMIT_PHASETWO). `changed` = whether any page changed. */
   committed?(changed: boolean): void;
   /**
    * Called about every 1,000 operations of the virtual machine. True interrupts the statement (SQLITE_INTERRUPT). While
@@ -61,14 +59,14 @@ export interface ConnectionHooks {
   progress?(mayNest: boolean): boolean;
   /** Called before a page is copied from the version that is being read. True ends the statement (SQLITE_INTERRUPT). */
   pageRead?(): boolean;
-  /** Called when a statement that changes the schema was compiled. A returned text refuses it with that message. */
+  /** Called after a schema change was compiled. Return a message to refuse the statement. */
   definition?(sql: string): string | undefined;
   /** Called for a pragma before all other rules; undefined = the usual rules apply. The name is in lower case. */
   pragma?(name: string, argument: string | undefined): PragmaAnswer | undefined;
   /**
-   * Answers the SQL function quorate_changes(after, tables), which exists only with this hook. It returns the tables
-   * that differ between the version with the change number `version`, which the statement sees, and that of a log
-   * index. Undefined becomes NULL.
+   * Answers the SQL function quorate_changes(after, tables), which exists only with this hook. Returns the tables that
+   * differ between the version at log index `after` and the version that the statement sees, whose change number is
+   * `version`. Undefined becomes NULL.
    */
   changes?(version: number, after: number, tables: string): string | undefined;
 }

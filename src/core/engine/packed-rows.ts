@@ -3,7 +3,7 @@ import { type Execution, NO_ROWID } from './execution.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 
-/** Size of the part of the rows that is in the heap at a time. */
+/** Bytes of packed rows that are copied into the WASM heap at a time. */
 const WINDOW_BYTES = 64 * 1024;
 /** SQLITE_STATIC: texts and blobs stay in place until the statement is bound again. */
 const STATIC = 0;
@@ -32,7 +32,7 @@ export interface RowsRun {
   offset: number;
   /** Number of changed rows in the database, including those changed by triggers. */
   changed: number;
-  /** Error of the next row. */
+  /** Error of the row at `offset`, if that row failed. */
   error: unknown;
 }
 
@@ -43,8 +43,8 @@ interface Parameters {
 }
 
 /**
- * Executes a statement without columns for one row of parameters after another, in one plain loop. SQLite needs 2 µs
- * for a short row, and calls and objects around it would double that. A row that needs special treatment ends the loop.
+ * Executes a statement that has no result columns for many rows of parameters, in one tight loop. SQLite needs 2 µs per
+ * short row, and the usual calls and objects would double that. A row that needs special treatment ends the loop.
  */
 export class PackedRowsLoop {
   readonly #library: SqliteLibrary;
@@ -129,7 +129,7 @@ export class PackedRowsLoop {
     return this.#last;
   }
 
-  /** Binds the row at an address and returns the address of the next one; 0 = it is incomplete, or has a wrong size. */
+  /** Binds the row at an address. Returns the next row's address; 0 = this row is incomplete or has a wrong count. */
   #bind(row: Pointer, end: Pointer): Pointer {
     const { exports } = this.#library;
     const { parameterCount } = this.#statement;

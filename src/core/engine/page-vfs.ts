@@ -68,17 +68,17 @@ function damaging(problem: string): FileRefusal {
 }
 
 /**
- * SQLite's file layer over page sources: one VFS per WASM instance, in rollback-journal mode. Each journal is a temporary
- * file that ends with its transaction. Pages that SQLite writes collect in the store's write set. At a COMMIT it announces two moments through
- * xFileControl: at SYNC the commit can still be refused, at COMMIT_PHASETWO the write set moves into head. When SQLite
- * drops its lock without them, the transaction was rolled back. So SQLite may write pages before COMMIT.
+ * SQLite's file layer over page sources: one VFS per WASM instance, in rollback-journal mode. Each journal is a
+ * temporary file that ends with its transaction. Written pages collect in the store's write set. SQLite announces two
+ * steps of a COMMIT through xFileControl: at SYNC it can still be refused, at COMMIT_PHASETWO the write set moves into
+ * head (the newest version). Unlocking without these steps is a rollback, so SQLite may write pages before COMMIT.
  *
  * A write transaction is refused only with I/O errors or "disk full" (E9). SQLite also uses the file while it rolls a
  * transaction back. If the rollback fails, SQLite clears its cache after these codes only. After any other code the
  * pages of the transaction would stay in the cache, and a later commit would include them.
  *
- * This class is long because SQLite calls its functions in turn, and each depends on the state that the one before it
- * left (E8).
+ * This class is long because SQLite calls its functions in sequence, and each depends on the state that the previous
+ * one left (E8).
  */
 export class PageVfs {
   readonly name = VFS_NAME;
@@ -103,7 +103,7 @@ export class PageVfs {
     this.#register();
   }
 
-  /** Runs `open`, during which SQLite opens exactly one database file: this one. */
+  /** Runs `open`, during which SQLite opens exactly one database file, and binds that file to `handle`. */
   opening<T>(handle: FileHandle, open: () => T): T {
     assert(this.#opening === undefined, 'an open inside an open');
     this.#opening = handle;
@@ -149,7 +149,7 @@ export class PageVfs {
     const file = this.#file(at);
     const { pin } = file;
     if (pin === undefined) {
-      // SQLite reads only the header without a lock, when it opens the file.
+      // The only read without a lock is that of the header, when SQLite opens the file.
       file.pin = file.source.pinPublished();
       try {
         return this.#read(at, target, count, offset);
@@ -163,7 +163,7 @@ export class PageVfs {
     }
     if (file.hooks.pageRead?.() === true) return SQLITE.INTERRUPT;
     const { writes } = pin;
-    // A revert has taken the write slot away, and the changes of this transaction with it.
+    // The store was reverted, so this transaction has lost its right to write and its changes.
     if (!writes && file.lock >= LOCK.reserved) return SQLITE.IOERR_READ;
     const { bytes } = this.#library;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
@@ -233,7 +233,7 @@ export class PageVfs {
     return SQLITE.OK;
   }
 
-  /** Refuses a page, so that SQLite rolls the transaction back. Nothing may keep it open after that (E5). */
+  /** Refuses a page, so that SQLite rolls back. Also ends a flush, which would keep the transaction open (E5). */
   #refuse(file: FileHandle, code: number, refusal = file.refusal): number {
     file.refusal = refusal;
     file.flushing = false;
@@ -297,14 +297,14 @@ export class PageVfs {
     if (!file.dirty) return SQLITE.OK;
     const store = must(file.store);
     const set = store.writeSet;
-    // SQLite also comes here after a rollback, the only way to a database without pages.
+    // SQLite also syncs after a rollback, which is the only way for the database to have no pages.
     if (set.pages === 0) return SQLITE.OK;
     // Pages by which the database grows are part of the entry even if SQLite did not write them (M10).
     const growth = set.pages - must(file.pin).version.pages;
     if (Math.max(set.numbers.length, growth) > this.transactionPages) {
       return this.#refuse(file, SQLITE.FULL, TOO_LARGE);
     }
-    // A shrinking database is truncated between this point and the commit.
+    // Check without the final size, because SQLite truncates a shrinking database only after this point.
     const problem = writeProblem(store, false);
     if (problem !== undefined) return this.#refuse(file, SQLITE.IOERR_WRITE, damaging(problem));
     // All pages are written now. BUSY is the only code after which SQLite keeps the transaction open.
@@ -355,7 +355,7 @@ export class PageVfs {
     const answer = file.hooks.pragma?.(text, given) ?? answerPragma(text, given);
     if (answer === undefined) return SQLITE.NOTFOUND;
     file.answer = answer;
-    // `PRAGMA` gets the whole answer from the connection. This one is for `SELECT * FROM pragma_journal_mode`.
+    // Set the result for `SELECT * FROM pragma_journal_mode`. A `PRAGMA` gets its whole answer from the connection.
     const [first] = Object.values(answer);
     if (first !== undefined) {
       const at = library.allocateText(String(first));
@@ -400,7 +400,7 @@ export class PageVfs {
       0,
       ...this.#vfsFunctions(),
     ]);
-    // SQLite seeds random() from the default VFS, and its own would use only the time in seconds.
+    // Register as the default VFS, from which SQLite seeds random(). SQLite's own VFS uses only the time in seconds.
     const code = library.exports.sqlite3_vfs_register(vfs, 1);
     assert(code === SQLITE.OK, () => `sqlite3_vfs_register: ${code}`);
   }
@@ -461,7 +461,7 @@ function patchHeader(
   const end = start + count;
   for (const i of FORMAT_BYTES) if (i >= start && i < end) bytes[header + i] = 1;
   for (const i of COUNTER_BYTES) {
-    // Both numbers start at a multiple of four.
+    // Both big-endian counters start at a multiple of four, so `i % 4` selects the byte.
     if (i >= start && i < end) bytes[header + i] = (change >>> (24 - 8 * (i % 4))) & 255;
   }
 }

@@ -9,7 +9,7 @@ const STATELESS = new Set(
   ).split(' '),
 );
 
-/** Whether a pragma leaves something behind in the connection (M11). The name is in lower case. */
+/** Whether a pragma leaves session state in the connection (M11). The name is in lower case. */
 export function pragmaMakesState(name: string, argument: string | undefined): boolean {
   return (
     argument !== undefined && !STATELESS.has(name) && answerPragma(name, argument) === undefined
@@ -17,9 +17,9 @@ export function pragmaMakesState(name: string, argument: string | undefined): bo
 }
 
 /**
- * Returns SQLite's answer to a pragma that SQLite must not see, or undefined. Programs begin with such pragmas. The
- * settings they ask for are always in force, or have no meaning where writes wait in a queue and are durable in a
- * replicated log. The name is in lower case.
+ * Returns what SQLite would answer to a pragma that must not reach SQLite, or undefined. Programs often send these
+ * pragmas at startup. The settings are either always in force, or meaningless here, where writes wait in a queue and
+ * are made durable by a replicated log. The name is in lower case.
  */
 export function answerPragma(name: string, argument: string | undefined): PragmaAnswer | undefined {
   switch (name) {

@@ -3,11 +3,11 @@ import { LOGGED, NOW_MS, quoteIdentifier, quoteText, ROW_LOG } from '../../commo
 import type { Execution } from './execution.ts';
 import { NestedQuery, SqlError } from './nested-query.ts';
 
-/** Size of the log in bytes above which each change deletes some of the oldest entries. */
+/** Size of the row log, in bytes, above which each change deletes some of the oldest entries. */
 const LOG_BYTES = 64 * 1024 * 1024;
 /** Maximum number of entries that one change deletes. */
 const FORGOTTEN_AT_ONCE = 8;
-/** Size of an entry without its rows. */
+/** Estimated size of a row log entry, not counting the old and new row. */
 const ENTRY_BYTES = 100;
 /** Larger values are left out, since the entry might exceed SQLite's limit. */
 const VALUE_BYTES = 1_000_000;
@@ -23,7 +23,7 @@ const VIEWS = `select name from main.sqlite_schema where type = 'view' and name 
 const PAGE = 'select rootpage from main.sqlite_schema where name = ?';
 const NAME = "select name from main.sqlite_schema where type = 'table' and rootpage = ?";
 const COLUMNS = 'select name from pragma_table_xinfo(?) where hidden <> 1 order by cid';
-/** Lists of columns, as SQL, that identify a row, the primary key first. */
+/** Query for a table's unique keys, each as a JSON list of columns in SQL. The primary key comes first. */
 const KEYS = `
   select json_group_array(printf('"%w"', name)) from pragma_table_xinfo(?1)
   where pk and not exists (select 1 from pragma_index_list(?1) where origin = 'pk') having count(*) > 0
@@ -88,7 +88,7 @@ export class RowTriggers {
       if (name === table) continue;
       known.add(name);
       this.#run(`create view if not exists ${quoteIdentifier(LOGGED + name)} as select 1`);
-      // Readers that have not read these entries yet will ask for the new name.
+      // Rename the table in existing entries too, because readers will ask for them under the new name.
       this.#run(`update ${ROW_LOG} set name = ?1 where name = ?2`, name, table);
     }
     for (const table of this.#run(LOGGED_TABLES)) {
@@ -136,7 +136,7 @@ function triggersOf(
     delete from ${ROW_LOG} where number in (select number from ${ROW_LOG} order by number limit ${FORGOTTEN_AT_ONCE})
       and offset < (select offset from ${ROW_LOG} order by number desc limit 1) - ${LOG_BYTES};`;
   const [old, fresh] = [rowOf('old', columns), rowOf('new', columns)];
-  // REPLACE deletes a row with the same key without firing a trigger. Whether it did so is known only afterwards.
+  // REPLACE deletes conflicting rows without firing a trigger. So they are saved before the change and logged after.
   const same = (key: readonly string[], equals: string): string =>
     `(${key.map((column) => `t.${column} ${equals}.${column}`).join(' and ')})`;
   const conflict = keys.map((key) => same(key, '= new')).join(' or ') || 'false';

@@ -14,7 +14,7 @@ export const FUNCTION = {
   directOnly: 0x80001,
 } as const;
 
-/** Functions of sqlite3.wasm that this room calls. 64-bit integers are BigInt. */
+/** The functions of sqlite3.wasm that the engine calls. 64-bit integers are BigInt. */
 export interface SqliteExports {
   readonly __indirect_function_table: WebAssembly.Table;
   __wasm_call_ctors(): void;

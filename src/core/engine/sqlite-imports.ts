@@ -11,7 +11,7 @@ const GROWTH_BYTES_MAX = 96 * 1024 * 1024;
 type Imports = Record<string, Record<string, unknown>>;
 type ImportedFunctions = readonly { readonly module: string; readonly name: string }[];
 
-/** Asked once for each module, since each answer is a new list. */
+/** Cache of each module's imported functions, because `WebAssembly.Module.imports` builds a new list on every call. */
 const functionsOf = new WeakMap<WebAssembly.Module, ImportedFunctions>();
 
 function importedFunctions(module: WebAssembly.Module): ImportedFunctions {
@@ -70,7 +70,7 @@ function reserveMemory(): WebAssembly.Memory {
   try {
     return new WebAssembly.Memory({ initial: MEMORY_PAGES_INITIAL, maximum: MEMORY_PAGES_MAX });
   } catch (cause) {
-    // The runtime reserves 10 GB of addresses for each instance, however little is used.
+    // The runtime reserves 10 GB of address space for each instance, however little memory is used.
     throw new QuorateError(
       'SQLITE_NOMEM',
       'SQLite cannot start: the system gives this process too little virtual memory. Start it without that limit: ulimit -v unlimited',

@@ -30,7 +30,7 @@ export class SqliteLibrary {
   readonly exports: SqliteExports;
   readonly bindSafeInteger: NumberFunction;
   readonly columnDoubleOfInteger: NumberFunction;
-  /** Exact for safe integers. */
+  /** sqlite3_last_insert_rowid as a double, which is exact for safe integers. */
   readonly lastInsertRowid: NumberFunction;
   /** Buffer for arguments. Its content is lost at the next use. */
   readonly scratch: Pointer;
@@ -45,7 +45,7 @@ export class SqliteLibrary {
   words: Int32Array = new Int32Array(0);
   /** Error that a callback threw during the last call, until it is taken. */
   failure: unknown;
-  /** Functions with places at the end of SQLite's table, which are still empty. */
+  /** Callbacks that have a slot at the end of SQLite's function table, which `link` has not filled yet. */
   readonly #unlinked: TypedFunction[] = [];
   readonly #constants = new Map<string, Pointer>();
 
@@ -57,8 +57,8 @@ export class SqliteLibrary {
     // The exports of a WASM instance have no types; `sqlite-exports.ts` declares the ones used.
     this.exports = instance.exports as unknown as SqliteExports;
     this.exports.__wasm_call_ctors();
-    // No memory for 20 pages in advance, which is most of what a connection to a small database would take. SQLite
-    // expects a third number and finds 0, since its stack is still empty.
+    // Do not preallocate 20 cache pages, which would be most of a small database's connection. SQLite expects a third
+    // argument and reads 0, because its stack is still empty.
     this.exports.sqlite3__wasm_config_ii(CONFIG_PAGECACHE, 0, 0);
     this.exports.sqlite3__wasm_config_ii(CONFIG_LOOKASIDE, LOOKASIDE_BYTES, LOOKASIDE_COUNT);
     const code = this.exports.sqlite3_initialize();
@@ -102,7 +102,7 @@ export class SqliteLibrary {
     return at;
   }
 
-  /** Does the same for a text that stays there, and must not be freed. */
+  /** Like `allocateText`, but the copy is cached for the life of the instance and must not be freed. */
   constantText(text: string): Pointer {
     const at = this.#constants.get(text) ?? this.allocateText(text);
     this.#constants.set(text, at);
@@ -191,7 +191,7 @@ export class SqliteLibrary {
     });
   }
 
-  /** Pointers to the arguments of the SQL function start at `values`, an index into the 32-bit words of the heap. */
+  /** Creates an SQL function. `answer` gets `values`, the index in `words` of the pointers to the arguments. */
   sqlFunction(
     name: string,
     arity: number,
@@ -205,7 +205,7 @@ export class SqliteLibrary {
     return { name: this.allocateText(name), arity, flags, call };
   }
 
-  /** Adds a function to a connection. The function is also its user data. */
+  /** Adds a function to a connection, with the connection's pointer as the function's user data. */
   addFunction(db: Pointer, { name, arity, flags, call }: SqlFunction): void {
     const code = this.exports.sqlite3_create_function_v2(db, name, arity, flags, db, call, 0, 0, 0);
     assert(code === 0, () => `sqlite3_create_function_v2: ${code}`);

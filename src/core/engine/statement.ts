@@ -25,7 +25,7 @@ const STATUS_REPREPARE = 5;
 
 /** Names and declared types of the columns. The type of an expression is ''. */
 interface Columns {
-  /** How often SQLite had compiled the statement again when these were read. */
+  /** How often SQLite had recompiled the statement when the columns were read. */
   readonly compilation: number;
   readonly names: readonly string[];
   readonly types: readonly string[];
@@ -53,18 +53,18 @@ export class Statement {
   readonly quotes: DoubleQuotes | undefined;
   /** Text under which the connection caches the statement while it is unused; undefined = not cached. */
   readonly cacheKey: string | undefined;
-  /** True if it leaves something behind in the connection: temporary objects, pragmas, ATTACH (M11). */
+  /** True if the statement leaves session state in the connection: temporary objects, pragmas, ATTACH (M11). */
   readonly makesSessionState: boolean;
-  /** True if it changes the application's schema: CREATE, ALTER, DROP of objects that are not temporary. */
+  /** True if the statement changes the application's schema: CREATE, ALTER or DROP of a non-temporary object. */
   readonly definesSchema: boolean;
   /** Like `definesSchema`, but also true for objects that clients create for coordination. */
   readonly changesObjects: boolean;
-  /** True if it uses last_insert_rowid(), changes() or total_changes(), perhaps in a view or trigger. */
+  /** True if the statement uses last_insert_rowid(), changes() or total_changes(), even in a view or trigger. */
   readonly usesCounters: boolean;
-  /** sqlite3_stmt_readonly: true if it does not change the database. BEGIN and COMMIT count as read-only. */
+  /** sqlite3_stmt_readonly: true if the statement does not change the database, as with BEGIN and COMMIT. */
   readonly readonly: boolean;
   readonly parameterCount: number;
-  /** True if it can return rows. */
+  /** True if the statement can return rows. */
   readonly hasColumns: boolean;
   readonly #execution: Execution;
   readonly #library: SqliteLibrary;
@@ -193,7 +193,7 @@ export class Statement {
     return this.#exports.sqlite3_bind_text(at, index, library.scratch, bytes, TRANSIENT);
   }
 
-  /** Copies a short text if it is ASCII. The call that copies any text takes longer. */
+  /** Copies a short ASCII text to the scratch buffer, faster than `Buffer.write`. Returns false for other texts. */
   #asciiToScratch(text: string): boolean {
     const { bytes, scratch } = this.#library;
     const { length } = text;
@@ -235,7 +235,7 @@ export class Statement {
     if (code === SQLITE.DONE) {
       // Ends an implicit transaction and its pin. The step has already reported a failed commit.
       this.#exports.sqlite3_reset(at);
-      // In some callbacks, for example for unlocking, SQLite ignores the result.
+      // SQLite ignores the result of some callbacks, such as unlocking, so check here whether one has thrown.
       if (this.#library.failure !== undefined) throw this.#library.takeFailure();
       this.#rowTriggers?.keep();
       return false;
@@ -247,8 +247,8 @@ export class Statement {
   }
 
   /**
-   * Executes the statement for one row of parameters after another, much faster than `bind` and `step`. It must have no
-   * columns and not use counters. Stops before a row with a wrong number of values, or of more than some 10 KB.
+   * Executes the statement for many rows of parameters, much faster than `bind` and `step`. The statement must have no
+   * columns and not use counters. Stops before a row with a wrong number of values, or larger than 64 KiB.
    */
   runRows(rows: PackedRows): RowsRun {
     if (this.#running) this.reset();

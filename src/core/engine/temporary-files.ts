@@ -10,11 +10,11 @@ const FIRST_BYTES = 16 * 1024;
 type CreateFile = (() => TemporaryFile) | undefined;
 
 /**
- * A file of SQLite with its end in memory. So a small file never reaches the disk, and the short writes of a journal
- * become few long ones.
+ * A temporary file of SQLite whose end is buffered in memory. A small file never reaches the disk, and a journal's many
+ * short writes become a few long ones.
  */
 class BufferedFile {
-  /** The memory of a file that is empty again, for the next one. */
+  /** The buffer of a closed or emptied file, kept for the next file. */
   static #spare = new Uint8Array(FIRST_BYTES);
   readonly #create: CreateFile;
   /** Holds everything before `#start`. */
@@ -28,7 +28,7 @@ class BufferedFile {
     this.#create = create;
   }
 
-  /** Returns the number of bytes read, less only at the end. */
+  /** Returns the number of bytes read, which is short only at end of file. */
   read(offset: number, target: Uint8Array): number {
     if (offset < this.#start) {
       this.#flush();
@@ -46,7 +46,7 @@ class BufferedFile {
   write(offset: number, heap: Uint8Array, from: number, count: number): void {
     const end = offset + count;
     const at = offset - this.#start;
-    // The numbers before and after each page of a journal.
+    // Fast path for the 4-byte numbers that SQLite writes before and after each page of a journal.
     if (count === 4 && at >= 0 && at + 4 <= this.#tail.length && offset <= this.size) {
       const tail = this.#tail;
       tail[at] = heap[from];
@@ -60,7 +60,7 @@ class BufferedFile {
     if (!this.#fits(offset, end)) this.#flush();
     if (this.#fits(offset, end)) {
       if (end - this.#start > this.#tail.length) this.#grow(end - this.#start);
-      // Memory of an earlier file is not empty.
+      // Zero the gap, because a reused buffer still holds data of an earlier file.
       if (offset > this.size) this.#tail.fill(0, this.size - this.#start, offset - this.#start);
       this.#tail.set(bytes, offset - this.#start);
       this.size = Math.max(this.size, end);
@@ -173,7 +173,7 @@ export class TemporaryFiles {
     return must(this.#files.get(this.#library.words[(at + 4) >> 2]), 'no temporary file');
   }
 
-  /** A full or failing disk ends only the statement, because nothing in these files must be kept. */
+  /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */
   #function(
     signature: string,
     run: (file: BufferedFile, a: number, b: number, c: number) => number,

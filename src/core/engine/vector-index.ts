@@ -8,7 +8,7 @@ const DEFINITION = new RegExp(
   `\\bon\\s*${NAME}\\s*\\(\\s*libsql_vector_idx\\s*\\(\\s*${NAME}\\s*((?:,\\s*'[^']*'\\s*)*)\\)\\s*\\)\\s*(?:where\\b([^]*))?;?\\s*$`,
   'i',
 );
-/** The other settings are for libSQL's approximate search and have no effect, because the search here is exact. */
+/** Accepted settings. All but `metric` tune libSQL's approximate search and are ignored: this search is exact. */
 const SETTING =
   /^(?:type=diskann|metric=(?:cos|cosine|l2)|(?:alpha|search_l|insert_l|max_neighbors)=[\d.]+|compress_neighbors=\w+)$/;
 const VECTOR_TYPE = /^(?:F32_BLOB|FLOAT32)\s*\(\s*0*([1-9]\d*)\s*\)$/i;
@@ -73,7 +73,7 @@ export function vectorIndex(
   };
 }
 
-/** Returns the problem of a CREATE INDEX; undefined = none, or it is no vector index. */
+/** Returns what is wrong with a CREATE INDEX; undefined = nothing, or it is not a vector index. */
 export function wrongVectorIndex(execution: Execution, sql: string): string | undefined {
   if (!/^\s*create\s+(?:unique\s+)?index\b[\s\S]*\blibsql_vector_idx\b/i.test(sql))
     return undefined;
@@ -110,8 +110,8 @@ const known = new WeakMap<
 >();
 
 /**
- * Returns the dimensions of the vector indexes to which the running statement may write. SQLite does not tell for which
- * index it calls a function. So these are the indexes of all tables in the statement, or all indexes if there are none.
+ * Returns the dimensions of the vector indexes that the running statement may write. SQLite does not say which index a
+ * function call is for, so this uses the indexes of all tables named in the statement, or else all indexes.
  */
 export function indexedDimensions(execution: Execution): ReadonlySet<number> {
   const { library, db, running } = execution;

@@ -23,7 +23,7 @@ export class VectorSearch {
   readonly #vectors: Vectors;
   readonly #name: Pointer;
   readonly #module: Pointer;
-  /** Running queries by cursor. A cursor without one is at its end. */
+  /** Running queries by cursor. A cursor without a query has reached its end. */
   readonly #queries = new Map<Pointer, NestedQuery>();
 
   constructor(library: SqliteLibrary, vectors: Vectors) {
@@ -81,8 +81,8 @@ export class VectorSearch {
   }
 
   /**
-   * SQLite passes the parameters as conditions on hidden columns, in a `sqlite3_index_info`. In a join, they may be
-   * known only if another table is read first. If this plan is refused, SQLite tries another order.
+   * xBestIndex. SQLite passes the parameters as conditions on hidden columns, in a `sqlite3_index_info`. In a join they
+   * may be known only if another table is read first. Refusing the plan makes SQLite try another join order.
    */
   #plan(table: Pointer, plan: number): number {
     const { words, bytes } = this.#library;

@@ -22,7 +22,7 @@ type Distance = (a: Float32Array, b: Float32Array) => number;
 export class Vectors {
   readonly functions: readonly SqlFunction[];
   readonly #library: SqliteLibrary;
-  /** The last text and its vector, since a query compares every row with the same one. */
+  /** The last parsed text and its vector. Cached because a query compares every row with the same vector. */
   #text: Buffer | undefined;
   #vectorOfText: Float32Array = new Float32Array();
 
@@ -45,7 +45,7 @@ export class Vectors {
     const distance =
       (between: Distance): Answer =>
       (context, [first, second]) => {
-        // After this call, reading either value does not move the heap.
+        // Convert the second value first, so that reading it cannot move the heap and invalidate the first view.
         exports.sqlite3_value_blob(second);
         const [a, b] = [this.#read(first), this.#read(second)];
         if (a.length !== b.length) {
@@ -119,7 +119,7 @@ function checkLength(length: number): void {
   if (length > DIMENSIONS_MAX) throw new SqlError(`vector: max size exceeded ${DIMENSIONS_MAX}`);
 }
 
-/** Programs usually send JSON. libSQL also accepts `+1`, `.5`, and white space anywhere. */
+/** Tries JSON first, which programs usually send. libSQL also accepts `+1`, `.5`, and white space anywhere. */
 function parseVector(text: string): Float32Array {
   let numbers: unknown;
   try {

@@ -5,7 +5,7 @@ declare namespace WebAssembly {
     static imports(
       module: Module,
     ): { readonly module: string; readonly name: string; readonly kind: string }[];
-    /** Prevents that other objects are accepted as a module. */
+    /** Prevents other objects from being accepted as a module by the type checker. */
     private readonly brand: never;
   }
   class Instance {

@@ -1,14 +1,14 @@
 import { assert, ByteReader, DecodeError, PAGE_SIZE_BYTES, pad8, utf8 } from '../../base/index.ts';
 
-/** Format, type, `PART`, and unused bytes. */
+/** A command's header has one byte each for format, type and the `PART` flag. The rest is unused. */
 const HEADER_BYTES = 8;
 const FORMAT = 1;
 const TYPE_OPEN = 1;
 const TYPE_FRAMES = 2;
-/** The type between these two is UNDO. */
+/** Type 3 is UNDO, which needs no constant. */
 const TYPE_CHECKPOINT = 4;
 const PAGE_NUMBER_MAX = 2 ** 31 - 1;
-/** Third byte of an entry that is one of several of a transaction. Other programs always write zero there. */
+/** Third byte of an entry that holds only part of a transaction. Other implementations always write zero there. */
 const PART = 1;
 /** Greatest length of a database name in the replicated formats, in bytes (fsm.md §1). */
 export const DATABASE_NAME_BYTES_MAX = 504;
@@ -35,7 +35,7 @@ export interface FramesCommand extends FramesPart {
 /** Data of a log entry of the type command. OPEN, UNDO and CHECKPOINT come from old leaders and have no effect. */
 export type Command = FramesCommand | { readonly kind: 'historic' };
 
-/** Encodes a FRAMES command. `copyPage` writes the image of a page into `target`: the only copy that is made (W5). */
+/** Encodes a FRAMES command. `copyPage` writes a page's image into `target`, so each page is copied once (W5). */
 export function encodeFrames(
   database: string,
   pageNumbers: ArrayLike<number>,
@@ -55,7 +55,7 @@ export function encodeFrames(
   bytes.set(name, HEADER_BYTES);
   let at = headerBytes - count * 8 - 16;
   if (part.before > 0 || !part.isLast) bytes[2] = PART;
-  // Old programs had a transaction id here. Unused fields stay zero.
+  // Old implementations stored a transaction id in this field. Unused fields stay zero.
   view.setUint32(at - 8, part.before, true);
   if (part.isLast) bytes[at + 4] = 1;
   view.setUint32(at + 8, count, true);
@@ -111,7 +111,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   if (isPart ? isLast && before === 0 : !isLast) {
     throw new DecodeError('pages without a commit are not supported');
   }
-  // C-1.11 leaves garbage after the flag.
+  // C dqlite 1.11 leaves garbage in the bytes after the commit flag.
   reader.skip(3);
   const count = reader.u32();
   const pageBytes = reader.u16();
@@ -130,7 +130,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   return { kind: 'frames', database, pageNumbers, images, before, isLast };
 }
 
-/** Reads a database name. Names that are not UTF-8, which C allows, are refused: two could become one here. */
+/** Reads a database name. Refuses invalid UTF-8, which C allows, because two such names could decode to the same. */
 export function readDatabaseName(reader: ByteReader): string {
   const start = reader.offset;
   const end = reader.bytes.indexOf(0, start);

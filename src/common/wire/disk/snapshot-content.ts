@@ -111,8 +111,8 @@ export function* readMainImage(pages: number, events: PageEvents): FieldParser {
 }
 
 /**
- * Returns the size of the database. Salts and checksums are ignored, since a WAL in a snapshot has no stale frames
- * (fsm.md §5).
+ * Reads a WAL and returns the database's size in pages. Ignores salts and checksums, because a WAL in a snapshot has no
+ * stale frames (fsm.md §5).
  */
 export function* readWal(
   mainPages: number,
@@ -136,7 +136,7 @@ export function* readWal(
     if (pageNumber > mainPages) added.add(pageNumber);
     events.page(pageNumber, frame.subarray(WAL_FRAME_HEADER_BYTES));
   }
-  // A frame inside of a transaction has 0 instead of the size.
+  // The last frame must be a commit frame. Other frames have 0 in place of the database size.
   if (pages === 0 || pages > LIMITS.databasePages) {
     throw new DecodeError('a WAL that does not end with a commit');
   }

@@ -11,7 +11,7 @@ import { crc32 } from '../crc32.ts';
 import { format, INDEX } from '../message-table.ts';
 
 const FORMAT = format('snapshot', 1);
-/** The checksum follows the format, and covers everything from here on. */
+/** Offset at which the checksummed bytes begin, after the format and the checksum itself. */
 const CHECKED_FROM = 16;
 const HEADER_BYTES = 32;
 const CONFIGURATION_BYTES_MAX = 1024 * 1024;

@@ -5,7 +5,7 @@ import { MESSAGE_HEADER_BYTES } from '../message.ts';
 import { decodeFailure, type FailureResponse, RESPONSE } from './response.ts';
 
 const WORD_BYTES = 8;
-/** A Failure is a code and a text. */
+/** Largest Failure response that is accepted. It holds only a code and a text. */
 const FAILURE_BYTES_MAX = 64 * 1024;
 /** Longer than any name of a database. */
 const NAME_BYTES_MAX = 4096;
@@ -13,11 +13,11 @@ const NAME_BYTES_MAX = 4096;
 export interface DumpDecoderEvents {
   /** The node refuses the dump, and nothing follows. */
   refused(response: FailureResponse): void;
-  /** dqlite before 1.17 answers like this for a missing database. Nothing follows. */
+  /** The database does not exist, which dqlite before 1.17 reports with two empty files. Nothing follows. */
   absent(): void;
   /** The main image has `pages` pages. */
   begin(pages: number): void;
-  /** As in a snapshot: old C nodes send the WAL apart, and its pages replace those of the main image. */
+  /** A page image. Old C nodes send the WAL separately, and its pages replace those of the main file. */
   page(pageNumber: number, image: Uint8Array): void;
   /** The dump is complete: the database consists of pages 1 to `pages`. */
   end(pages: number): void;
@@ -50,7 +50,7 @@ function* readFiles(bodyBytes: number, events: DumpDecoderEvents): FieldParser {
   const namesBytes = pad8(nameBytes + 1) + pad8(nameBytes + '-wal'.length + 1);
   const filesBytes = bodyBytes - 3 * WORD_BYTES - namesBytes;
   const mainBytes = filesBytes < 0 ? 0 : yield* integer();
-  // A dump has the size of the WAL after the main image, so that size is taken from the length of the message.
+  // The WAL's size field comes only after the main file, so derive the size from the length of the message.
   const walBytes = filesBytes - mainBytes;
   if (walBytes < 0) throw new DecodeError('a dump is longer than its message');
   const isAbsent = mainBytes === 0 && walBytes === 0;
@@ -67,7 +67,7 @@ function* integer(): FieldParser<number> {
   return new ByteReader(yield WORD_BYTES).safe();
 }
 
-/** Returns the length of a name. */
+/** Skips a file name and returns its length in bytes. */
 function* skipName(): FieldParser<number> {
   for (let bytes = 0; bytes <= NAME_BYTES_MAX; bytes += WORD_BYTES) {
     const end = (yield WORD_BYTES).indexOf(0);

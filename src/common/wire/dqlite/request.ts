@@ -3,10 +3,10 @@ import { beginMessage, finishMessage } from '../message.ts';
 import { type Field, MessageTable, reserved, TEXT, U32, U64 } from '../message-table.ts';
 import { type DecodedParameters, MALFORMED_PARAMETERS, readTuple, writeTuple } from './tuple.ts';
 
-/** Roles by their codes in the client protocol; raft configurations have others. */
+/** Roles by their codes in the client protocol. Raft configurations use different codes. */
 export const CLIENT_ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
 
-/** Without the second word an Assign is the historical Promote. Unknown roles mean voter, too. */
+/** An Assign without a role field is the old Promote request and means voter. Unknown roles mean voter too. */
 const ASSIGNED_ROLE: Field<Role> = {
   write: (writer, role) => writer.safe(CLIENT_ROLES.indexOf(role)),
   read: (reader) => CLIENT_ROLES[reader.remaining > 0 ? Number(reader.u64()) : 0] ?? 'voter',
@@ -82,7 +82,7 @@ export function decodeClientRequest(
   const hasParameters =
     code >= REQUEST.exec && code <= REQUEST['query-sql'] && code !== REQUEST.finalize;
   if (hasParameters && schema > 1) return { type: 'unknown', code, schema };
-  // Nearly all requests are of these types, and reading them by the table takes several times as long.
+  // Decoded inline, because nearly all requests have these types and the message table is several times slower.
   if (code === REQUEST.exec || code === REQUEST.query) {
     const type = code === REQUEST.exec ? 'exec' : 'query';
     const [db, statement] = [reader.u32(), reader.u32()];

@@ -29,7 +29,7 @@ const SHORT_ROWS_BYTES = 256;
 const CODE_MAX = 0xffff_ffffn;
 
 const I64: Field<bigint> = { write: U64.write, read: (reader) => reader.i64() };
-/** A text of the server, which may contain NUL. The protocol cannot carry that. */
+/** A message text from the server. NUL is replaced with a space, because the protocol cannot carry it. */
 const MESSAGE: Field<string> = {
   write: (writer, message) => writer.text(message.replaceAll('\0', ' ')),
   read: TEXT.read,
@@ -84,7 +84,7 @@ export interface ResponseContext {
   readonly legacy?: boolean | undefined;
   /** Format that the Cluster request asked for; default 1. */
   readonly clusterFormat?: 0 | 1 | undefined;
-  /** The request was Query or Query SQL: a Failure of C may then be malformed (client-protocol.md §7.1). */
+  /** The request was Query or Query SQL, so a C node's Failure may be malformed (client-protocol.md §7.1). */
   readonly afterQuery?: boolean | undefined;
 }
 
@@ -95,7 +95,7 @@ export function encodeClientResponse(response: ClientResponse): Uint8Array<Array
   const hasTail = response.type === 'stmt' && response.tail !== undefined;
   beginMessage(writer, RESPONSE[response.type], hasTail ? 1 : 0);
   if (response.type === 'result') {
-    // The answer to each statement without rows. The table takes several times as long.
+    // Encoded inline: each statement without rows gets this response, and the message table is several times slower.
     writer.u64(response.lastInsertRowid).u64(response.rowsAffected);
   } else if (response.type === 'server' && response.legacy === true) writer.text(response.address);
   else if (response.type === 'servers' && response.format === 0) {
@@ -147,8 +147,8 @@ export function decodeClientResponse(
 }
 
 /**
- * Decodes a Failure. If a query fails after its start, C leaves the rows that it had encoded before code and message.
- * These are skipped until exactly one word and one text are left.
+ * Decodes a Failure. If a query fails midway, C dqlite leaves the rows that it had encoded in front of the code and
+ * message. Those rows are skipped until exactly one word and one text are left.
  */
 export function decodeFailure(body: Uint8Array, afterQuery: boolean): FailureResponse {
   const reader = new ByteReader(body, afterQuery ? failureOffset(body) : 0);
@@ -158,10 +158,10 @@ export function decodeFailure(body: Uint8Array, afterQuery: boolean): FailureRes
   return { type: 'failure', code: Number(code), message: reader.text() };
 }
 
-/** Returns the first offset between rows at which a code and a text end with the body; 0 if there is none. */
+/** Returns the first row boundary after which the body holds just a code and a text; 0 if there is none. */
 function failureOffset(body: Uint8Array): number {
   if (!body.includes(0, body.length - WORD_BYTES)) return 0;
-  // The text begins after this zero byte. A search at every row would take quadratic time.
+  // The error text begins after this zero byte. Find it once, because a search at every row takes quadratic time.
   const lastNul = body.lastIndexOf(0, body.length - WORD_BYTES - 1);
   const isFailureAt = (at: number): boolean =>
     at + WORD_BYTES > lastNul && at + 2 * WORD_BYTES <= body.length;

@@ -44,7 +44,7 @@ function columnKind(declaredType: string): ColumnKind {
   return BOOLEAN.test(declaredType) ? 'boolean' : 'plain';
 }
 
-/** Writes row sets as C does, with types by declared type, as complete messages. A batch has many of them. */
+/** Writes row sets as C dqlite does, encoding values by declared type. A batch holds many complete messages. */
 export class RowSetWriter extends RowsWriter {
   /** Where the last message begins. */
   #messageAt = 0;
@@ -62,7 +62,7 @@ export class RowSetWriter extends RowsWriter {
     this.columns = columns;
     this.#kinds = columns.map((_, i) => columnKind(declaredTypes[i] ?? ''));
     this.column = columns.length;
-    // Most results are small; a second batch means a large one.
+    // Start in pooled memory, because most results are small. Later batches get large buffers.
     this.writer = ByteWriter.pooled();
     this.#beginMessage();
   }
@@ -86,7 +86,7 @@ export class RowSetWriter extends RowsWriter {
     this.writer.patchU32(this.#messageAt, bodyBytes / 8);
   }
 
-  /** C ends a full message before it asks for the next row, even if there is none. */
+  /** Like C dqlite, ends a full message before fetching the next row, even if there is no next row. */
   #nextMessageIfFull(): void {
     if (!this.#isMessageFull()) return;
     this.#endMessage(true);

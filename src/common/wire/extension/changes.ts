@@ -1,11 +1,11 @@
 import { DecodeError, type Value } from '../../base/index.ts';
 import type { StatementText } from './value.ts';
 
-/** The changes of a transaction that ran with a lent turn to write, outside of the leader's SQL thread. */
+/** The changes of a transaction that borrowed the right to write (the turn) and ran outside the leader's SQL thread. */
 export interface TransactionChanges {
   readonly turn: number;
   readonly epoch: number;
-  /** Sequence number of the seal that the changes become if they commit as one entry. */
+  /** Sequence number of the seal (the log entry's page changes) if the transaction commits as one entry. */
   readonly sequence: number;
   /** The changed pages as a FRAMES command; undefined = none. */
   readonly command: Uint8Array | undefined;
@@ -18,8 +18,8 @@ export interface TransactionChanges {
 }
 
 /**
- * How the leader handles changes: it commits them, commits them and lends the turn again, or continues their
- * transaction. 'ask' only asks whether it still leads in their epoch, and reports that the transaction is alive.
+ * What the leader does with the changes: commit, commit and lend the right to write again, or continue the transaction.
+ * 'ask' only checks that the leader's epoch is unchanged, and reports that the transaction is alive.
  */
 const ENDS = ['commit', 'commit and keep', 'go on', 'ask'] as const;
 export type ChangesEnd = (typeof ENDS)[number];
@@ -32,7 +32,7 @@ export function changesStatement(changes: TransactionChanges, end: ChangesEnd): 
   return { sql: end, parameters: { kind: 'positional', values } };
 }
 
-/** Decodes such a statement. Throws DecodeError. */
+/** Decodes a statement made by `changesStatement`. Throws DecodeError. */
 export function readChanges({ sql, parameters }: StatementText): {
   readonly changes: TransactionChanges;
   readonly end: ChangesEnd;

@@ -6,20 +6,20 @@ import type { StatementText } from './value.ts';
 /** Encoding of row batches: that of dqlite's Rows, or of the extension's (docs/spec/protocol-extension.md). */
 export type RowFormat = 'dqlite' | 'extension';
 
-/** What happens to the rows of a statement: they are sent, fail it (dqlite's Exec), or are skipped. */
+/** What happens to a statement's rows: they are sent, make the statement fail (dqlite's Exec), or are discarded. */
 export type RowMode = 'send' | 'refuse' | 'drop';
 
 /**
- * A text and its parameters. A 'statement' is the only one of its text. A 'script' has any number, which share the
- * parameters (client-protocol.md §6.2); each is a transaction, unless the text has BEGIN.
+ * SQL text and its parameters. A 'statement' is a single statement. A 'script' has any number of statements, which
+ * share the parameters (client-protocol.md §6.2). Each is its own transaction, unless the text has BEGIN.
  */
 export interface TextWork extends StatementText {
   readonly action: 'statement' | 'script';
   /** With 'send', more parameters than placeholders are refused. */
   readonly rows: RowMode;
   /**
-   * If the turn to write can be lent, the statement is not run. The answer then has `lent`, and the transaction runs
-   * elsewhere (`fork/`).
+   * Asks to borrow the right to write. If the node can lend it, the statement is not run: the answer has `lent`, and
+   * the transaction runs elsewhere (`fork/`).
    */
   readonly borrows?: boolean | undefined;
 }
@@ -36,12 +36,12 @@ export type Work =
       readonly mode: 'write' | 'read' | 'deferred';
     }
   /**
-   * A request about schema migrations (`migration-rules`), as JSON. The answer is one row with one JSON text.
-   * 'dry-run' tries migrations on a copy of the published version, on a reader (`DryRunRequest`).
+   * A request about schema migrations (`migration-rules`), as JSON. The answer is one row with one JSON text. 'dry-run'
+   * tries migrations on a reader, against a copy of the committed database (`DryRunRequest`).
    */
   | { readonly action: 'schema' | 'dry-run'; readonly json: string };
 
-/** A transaction that ran with a lent turn to write, outside of this node's SQL thread. */
+/** A transaction that borrowed the right to write and ran outside this node's SQL thread. */
 export interface ChangesWork {
   readonly action: 'changes';
   readonly changes: TransactionChanges;
@@ -56,15 +56,15 @@ export interface NodeRequest {
   readonly work: Work | ChangesWork;
   readonly format: RowFormat;
   readonly consistency: Consistency;
-  /** Index that the replica must have applied; 0 = none. With 'session' it exists, with 'local' it may never. */
+  /** Index the replica must have applied; 0 = none. It exists for 'session'; for 'local' it may never be reached. */
   readonly minimumIndex: LogIndex;
   /** For 'local': the read is refused if the replica is older; undefined = any age. */
   readonly maxStalenessMs: number | undefined;
   readonly maxStalenessEntries: number | undefined;
   /** 0 = the caller sets no limit. */
   readonly timeoutMs: number;
-  /** The migrations that the calling code knows (room `migration-rules`, `Declaration.id`); '' = unknown. */
+  /** Id of the migrations that the calling code knows (`Declaration.id` in `migration-rules`); '' = unknown. */
   readonly declaration: string;
-  /** Whether it belongs to the open transaction of its session. Without one it is refused, and never runs by itself. */
+  /** Whether the request belongs to the session's open transaction. If none is open, it is refused, not run alone. */
   readonly inTransaction: boolean;
 }

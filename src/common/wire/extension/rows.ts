@@ -14,7 +14,7 @@ import { isInteger, readName, writeBytes, writeString } from './value.ts';
 
 const ROWS_END = 0xff;
 const ROWS_MORE = 0xee;
-/** A batch that has reached this size is handed on, which costs little for so many rows. */
+/** A batch is sent on once it reaches this size. With that many rows, the overhead per batch is small. */
 export const ROWS_BATCH_BYTES = 32 * 1024;
 
 /**
@@ -74,7 +74,7 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 
   beginFirst(columns: readonly string[]): void {
-    // Most results are small; a second batch means a large one.
+    // Start in pooled memory, because most results are small. Later batches get large buffers.
     this.writer = ByteWriter.pooled().safe(columns.length);
     this.columns = columns;
     for (const column of columns) writeString(this.writer, column);
@@ -92,7 +92,7 @@ export class ExtensionRowsWriter extends RowsWriter {
     this.begin(COLUMN_TYPE.null);
   }
 
-  /** Adds a value that is no longer in the engine's memory. Safe numbers become integers. */
+  /** Adds a JavaScript value, as opposed to one in SQLite's memory. Safe integers are written as integers. */
   value(value: Value): void {
     if (value === null) this.null();
     else if (typeof value === 'bigint') this.integer(value);
@@ -109,7 +109,7 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 }
 
-/** Converts integers to values: to numbers if they are safe and else bigints ('auto'), or always to one type. */
+/** Converts a 64-bit integer to a value: a number if safe and else a bigint ('auto'), or always to one type. */
 export type IntegerReader = (high: number, low: number) => Value;
 
 /** `high` is the signed upper half, `low` the unsigned lower half of a 64-bit integer. */
@@ -148,7 +148,7 @@ export class ExtensionRowsReader {
     const integer = this.#integer;
     const end = bytes.length;
     const view = new DataView(bytes.buffer, bytes.byteOffset, end);
-    // Without a call for each field, since there are thousands.
+    // Read fields inline rather than through `reader`, because a batch has thousands of them.
     let at = reader.offset;
     for (;;) {
       if (at + 8 > end) throw new DecodeError(TOO_SHORT);
@@ -173,7 +173,7 @@ export class ExtensionRowsReader {
         const low = view.getUint32(at, true);
         const high = view.getInt32(at + 4, true);
         at += 8;
-        // Without creating a bigint for each.
+        // Pass the integer as two halves, to avoid creating a bigint for each value.
         if (type === COLUMN_TYPE.integer) values.push(integer(high, low));
         else if (type === COLUMN_TYPE.float) values.push(view.getFloat64(at - 8, true));
         else {

@@ -15,17 +15,17 @@ export interface TextRun {
   readonly count: number;
 }
 
-/** The statements of a batch. Programs repeat their texts, and most threads on the way need no parameters. */
+/** A batch's statements. Repeated texts are stored once. Parameters stay encoded, as most threads only pass them on. */
 export interface StatementBatch {
   readonly runs: readonly TextRun[];
-  /** *parameters* of each statement, one after another, well-formed. */
+  /** The encoded *parameters* of each statement, one after another, already checked to be well-formed. */
   readonly parameters: Uint8Array;
 }
 
 /** Most memory that is reserved in advance for the parameters of a batch. */
 const EXPECTED_BYTES_MAX = 1024 * 1024;
 
-/** Appends *statements*: the runs, then the parameters. */
+/** Appends the protocol's *statements* field: the runs of equal texts, then the parameters. */
 export function writeStatements(writer: ByteWriter, statements: readonly StatementText[]): void {
   const at = writer.length;
   writer.safe(0);
@@ -41,14 +41,14 @@ export function writeStatements(writer: ByteWriter, statements: readonly Stateme
   const start = writer.length;
   for (let i = 0; i < statements.length; i++) {
     writeParameters(writer, statements[i].parameters);
-    // Most batches have rows of one kind.
+    // Estimate the total size from the first statement, because the rows of a batch are usually alike.
     if (i === 0) {
       writer.expect(Math.min((writer.length - start) * statements.length, EXPECTED_BYTES_MAX));
     }
   }
 }
 
-/** Reads *statements* to the end of the message, with parameters in memory of their own. */
+/** Reads the protocol's *statements* field up to the end of the message. Copies the parameters to a new buffer. */
 export function readStatements(reader: ByteReader): StatementBatch {
   const runs: TextRun[] = [];
   let statements = 0;

@@ -25,7 +25,7 @@ export interface StatementText {
   readonly parameters: ExtensionParameters;
 }
 
-/** Flag of *parameters*: a name precedes each value. */
+/** Flag in the protocol's *parameters* field: a name precedes each value. */
 const NAMED = 1;
 
 /** Appends *bytes*: length, content, padding. */
@@ -34,7 +34,7 @@ export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
   writer.safe(bytes.length).raw(bytes).zeros(padding);
 }
 
-/** Appends *string*. */
+/** Appends the protocol's *string* field. */
 export function writeString(writer: ByteWriter, text: string): void {
   const at = writer.length;
   writer.safe(0);
@@ -50,7 +50,7 @@ export function readBytes(reader: ByteReader): Uint8Array {
   return reader.bytes.subarray(at, at + length);
 }
 
-/** Reads *string*. */
+/** Reads the protocol's *string* field. */
 export function readString(reader: ByteReader): string {
   return fromUtf8(readBytes(reader));
 }
@@ -83,21 +83,21 @@ export function readIdentifier(reader: ByteReader): string {
 export const IDENTIFIER: Field<string> = { write: writeIdentifier, read: readIdentifier };
 
 const PLACES = 256;
-/** Longer texts are decoded each time. */
+/** Longest text that `readName` caches. Longer texts are decoded each time. */
 const KNOWN_BYTES = 512;
 const knownBytes = new Array<Uint8Array | undefined>(PLACES).fill(undefined);
 const knownTexts = new Array<string>(PLACES).fill('');
 
 /**
- * Reads a *string* of which a program has few, such as SQL and names. A recently seen one is found by comparing bytes,
- * and the same string is returned, whose hash is known already. Bounded: 256 texts of 512 bytes.
+ * Reads a *string* that programs repeat often, such as SQL or a name. A cache of recent strings is searched by bytes,
+ * and returns the same string object, whose hash is already computed. Cache size: 256 texts of 512 bytes.
  */
 export function readName(reader: ByteReader): string {
   const bytes = readBytes(reader);
   const { length } = bytes;
   if (length === 0) return '';
   if (length > KNOWN_BYTES) return fromUtf8(bytes);
-  // Combines the length with every few bytes, since similar statements differ somewhere in the middle.
+  // Hash the length and bytes sampled from the whole text, because similar statements differ in the middle.
   let hash = length;
   const step = (length >> 4) + 1;
   for (let i = length - 1; i >= 0; i -= step) hash = (hash * 31 + bytes[i]) | 0;
@@ -119,7 +119,7 @@ export function isInteger(value: number): boolean {
   return Number.isSafeInteger(value) && !Object.is(value, -0);
 }
 
-/** Appends *value*. Safe numbers become integers unless values are exact, others floats, NaN NULL as in SQLite. */
+/** Appends *value*. Safe integers are sent as integers unless `exact`, other numbers as floats, and NaN as NULL. */
 function writeValue(writer: ByteWriter, value: Value, exact = false): void {
   if (value === null || Number.isNaN(value)) writer.safe(COLUMN_TYPE.null);
   else if (typeof value === 'number') {
@@ -155,7 +155,7 @@ function readValue(reader: ByteReader): Value {
   }
 }
 
-/** Appends *parameters*. */
+/** Appends the protocol's *parameters* field. */
 export function writeParameters(writer: ByteWriter, parameters: ExtensionParameters): void {
   writer.u32(parameters.values.length);
   if (parameters.kind === 'positional') {
@@ -170,7 +170,7 @@ export function writeParameters(writer: ByteWriter, parameters: ExtensionParamet
   }
 }
 
-/** Reads *parameters*. */
+/** Reads the protocol's *parameters* field. */
 export function readParameters(reader: ByteReader): ExtensionParameters {
   const count = readCount(reader, reader.u32());
   const flags = reader.u32();
@@ -191,13 +191,13 @@ export function skipParameters(reader: ByteReader, statements: number): void {
   const view = new DataView(buffer, byteOffset, byteLength);
   for (let i = 0; i < statements; i++) {
     const end = endOfParameters(view, reader.offset);
-    // This throws the reason.
+    // If the parameters are malformed, `readParameters` throws the precise error.
     if (end === 0) readParameters(reader);
     else reader.offset = end;
   }
 }
 
-/** Returns the end of the *parameters* at `at`; 0 = malformed. A batch has thousands: no call for each field. */
+/** Returns the end of the *parameters* at `at`; 0 = malformed. Reads inline, as a batch has thousands of fields. */
 function endOfParameters(view: DataView, at: number): number {
   const { byteLength } = view;
   if (at + 8 > byteLength) return 0;

@@ -7,16 +7,16 @@ import {
 import { type Field, INDEX, TERM, U64, type Values } from '../message-table.ts';
 import { IDENTIFIER, readBytes, STRING, writeBytes } from './value.ts';
 
-/** Reads transactions that take several entries of the log (fsm.md §2.3). */
+/** The node can read transactions that take several log entries (fsm.md §2.3). */
 export const LARGE_TRANSACTIONS = 1n;
 
-/** Identifies clusters by a name, and remembers it. */
+/** The node identifies its cluster by a name, and stores that name. */
 export const CLUSTER_NAMES = 2n;
 
-/** Supports databases of more than `smallDatabasePages`. */
+/** The node supports databases of more than `smallDatabasePages`. */
 export const LARGE_DATABASES = 4n;
 
-/** Has the vector functions, which a write may need for an index or trigger, and triggers that log changed rows. */
+/** The node has the vector functions, which an index or trigger may need, and allows triggers that log changed rows. */
 export const NEW_TRIGGERS = 8n;
 
 /**
@@ -25,7 +25,7 @@ export const NEW_TRIGGERS = 8n;
  */
 export const ABILITIES = LARGE_TRANSACTIONS | CLUSTER_NAMES | LARGE_DATABASES | NEW_TRIGGERS;
 
-/** One start of a node on a data directory. Two records of one member reveal an old copy of a directory. */
+/** One start of a node on a data directory. Comparing a member's records reveals an outdated copy of its directory. */
 export interface StartRecord {
   /** Random, not 0, chosen once for each directory. */
   readonly birth: bigint;
@@ -35,10 +35,10 @@ export interface StartRecord {
   readonly mark: bigint;
 }
 
-/** What the asked node remembers of the asking one. */
+/** What the answering node remembers about the node that asks. */
 export interface Remembered {
   readonly start: StartRecord;
-  /** Highest committed index that the asking node acknowledged to the other one as leader; 0 = none. */
+  /** Highest committed index that the asking node acknowledged while the answering node was leader; 0 = none. */
   readonly acknowledged: LogIndex;
 }
 
@@ -71,7 +71,7 @@ const REMEMBERED: Field<Remembered | undefined> = {
 export const WHO_QUESTION = {
   id: U64,
   address: STRING,
-  /** undefined = the node has none, or could not write it. */
+  /** undefined = the node has no start record, or could not write it. */
   start: START,
 };
 export type WhoQuestion = Values<typeof WHO_QUESTION>;
@@ -87,7 +87,7 @@ export const WHO_ANSWER = {
   lastIndex: INDEX,
   lastTerm: TERM,
   configurationIndex: INDEX,
-  /** The newest configuration in its log, committed or not. */
+  /** The newest configuration in the node's log, committed or not. */
   configuration: CONFIGURATION,
   remembered: REMEMBERED,
 };

@@ -54,7 +54,7 @@ const newProgram = wasmProgram({
 
 /** Decompresses single blocks, in WebAssembly. */
 export class Lz4BlockDecoder {
-  /** Where blocks are decoded to. Matches reach back to its beginning. */
+  /** Output buffer for decoded blocks. Matches may refer back as far as its beginning. */
   readonly target: Uint8Array;
   readonly #source: Uint8Array;
   readonly #run: WasmProgram['run'];

@@ -3,9 +3,9 @@ import { copyBytes, SPARE_BYTES } from './copy.ts';
 
 /** Matches reach back at most this far. */
 export const LZ4_WINDOW_BYTES = 65_536;
-/** The table stays in the processor's cache: 16 bits save a hundredth of the bytes and take a tenth more time. */
+/** Keeps the hash table in the processor's cache. 16 bits would save 1 % of the bytes but take 10 % more time. */
 const HASH_BITS = 14;
-/** The memory begins with a table of the last position of each hash. 0 = none, since it is too far from the source. */
+/** Memory begins with a table of each hash's last position. 0 acts as none, because it is outside the match window. */
 const TABLE_BYTES = 4 << HASH_BITS;
 const MATCH_BYTES_MIN = 4;
 /** The format requires that the last 5 bytes are literals, and that no match starts in the last 12. */

@@ -1,4 +1,4 @@
-/** Eight bytes are copied at a time, so up to seven too many are read and written. */
+/** Padding after each buffer: copies move eight bytes at a time, so they touch up to seven bytes past the end. */
 export const SPARE_BYTES = 8;
 /** Above this length, one instruction copies faster than a loop. */
 const LOOP_BYTES_MAX = 64;
@@ -8,7 +8,7 @@ export function copyWords(from: string): string {
   return `(do-while (< out stop) (store64 out (load64 ${from})) (+= out 8) (+= ${from} 8))`;
 }
 
-/** Does the same for ranges of any length that do not overlap. */
+/** Like `copyWords`, but faster for long ranges. The ranges must not overlap. */
 export function copyBytes(from: string): string {
   return `(if-else (> (- stop out) ${LOOP_BYTES_MAX}) (copy out ${from} (- stop out)) ${copyWords(from)})`;
 }

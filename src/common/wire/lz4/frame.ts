@@ -16,7 +16,7 @@ const DICTIONARY = 0x01;
 const STORED = 0x8000_0000;
 /** Descriptor code of 256 KiB blocks; codes 4 to 7 are 64 KiB, 256 KiB, 1 MiB, 4 MiB. */
 const BLOCK_CODE = 5;
-/** A block is compressed in one call, which takes about a millisecond: consensus runs on the same thread. */
+/** Small enough to compress a block in about a millisecond, because consensus runs on the same thread. */
 const BLOCK_BYTES = 256 * 1024;
 
 /** Whether a file starts with the magic number of an LZ4 frame. */
@@ -113,7 +113,7 @@ export class Lz4FrameDecoder {
   /** Length of the content if the frame says so and its header was read. */
   contentBytes: number | undefined;
   #emit: (content: Uint8Array) => void = () => undefined;
-  /** Its target holds up to a window of earlier content, then the current block. */
+  /** The block decoder. Its `target` holds up to a window of earlier content, followed by the current block. */
   #blocks: Lz4BlockDecoder | undefined;
   #windowBytes = 0;
 

@@ -24,7 +24,7 @@ export interface RaftDecoderEvents {
   payload(bytes: Uint8Array, last: boolean): void;
 }
 
-/** Entries are passed on as soon as this many bytes of them have arrived. Quorate nodes send less, unless one is larger. */
+/** Entries are passed on in parts of up to this size. Quorate sends smaller messages, unless one entry is larger. */
 const PART_BYTES = 32 * 1024 * 1024;
 /** Content of a snapshot is passed on in pieces of this length. */
 const PIECE_BYTES = 64 * 1024;
@@ -51,7 +51,7 @@ export class RaftDecoder {
     for (;;) {
       const preamble = new ByteReader(yield RAFT_PREAMBLE_BYTES);
       const type = preamble.u16();
-      // C ignores the rest of the word.
+      // Skip the rest of the type word, which C dqlite ignores too.
       preamble.skip(6);
       const headerBytes = preamble.safe();
       if (headerBytes === 0 || headerBytes > LIMITS.raftHeaderBytes) {
@@ -68,8 +68,8 @@ export class RaftDecoder {
   }
 
   /**
-   * Passes entries on in parts, each an AppendEntries of its own. A C leader sends everything that a member lacks in one
-   * message, however long, and repeats it until the first answer.
+   * Passes entries on in parts, each as its own AppendEntries. A C leader sends everything that a member lacks in one
+   * message, however long, and repeats that message until it gets the first answer.
    */
   *#entries(message: AppendEntries, headers: readonly EntryHeader[]): FieldParser {
     const tooLong = headers.find(({ dataBytes }) => dataBytes > LIMITS.raftPayloadBytes);
@@ -80,7 +80,7 @@ export class RaftDecoder {
       let bytes = 0;
       do bytes += headers[end++].dataBytes;
       while (end < headers.length && bytes + headers[end].dataBytes <= this.#partBytes);
-      // The log keeps the data.
+      // The entries need a buffer of their own, because the log keeps their data.
       const payload = this.#stream.own(yield bytes);
       if (end === headers.length) this.arriving = undefined;
       this.#events.message({

@@ -58,14 +58,14 @@ const CONFIGURATION: Field<Configuration> = {
   write: (writer, configuration) => SIZED_BYTES.write(writer, encodeConfiguration(configuration)),
   read: (reader) => decodeConfiguration(SIZED_BYTES.read(reader)),
 };
-/** A word without meaning, which C writes. A header without it is legal, too. */
+/** An unused last word that C dqlite writes. A header without this word is also valid. */
 const LAST_WORD: Field<undefined> = {
   write: (writer) => writer.zeros(8),
   read: (reader) => void (reader.remaining > 0 && reader.skip(8)),
 };
 
 const APPEND_ENTRIES = 1;
-/** The other messages (raft-rpc.md §2). A word with flags follows the fields of RequestVote. */
+/** All messages except AppendEntries (raft-rpc.md §2). A word with flags follows the fields of RequestVote. */
 const MESSAGES = new MessageTable({
   'append-entries-result': [
     2,
