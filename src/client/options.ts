@@ -33,7 +33,7 @@ const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions>
   mode: MODE,
   idleMs: MILLISECONDS,
   progress: A_FUNCTION,
-  // These are checked where they are used.
+  // The following options are validated by the code that uses them.
   readFrom: ANYTHING,
   key: ANYTHING,
   retries: ANYTHING,

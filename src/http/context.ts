@@ -13,7 +13,7 @@ export interface NodeAccess {
   /** Throws QuorateError while the node starts. */
   readonly client: () => Client;
   readonly readiness: () => Promise<Readiness>;
-  /** Answers soon, even if the node is busy. */
+  /** Returns the node's measurements promptly, even if the node is busy. */
   readonly measurements: () => Promise<NodeMeasurements>;
 }
 

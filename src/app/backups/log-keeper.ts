@@ -48,7 +48,10 @@ export class LogKeeper {
   #watched: { readonly name: string; readonly applied: number; readonly at: number } | undefined;
   /** The newest backup, and the last known file of its log. */
   #seen: SeenLog | undefined;
-  /** Why the watched log has stopped, and the time after which no other member is expected to go on with it. */
+  /**
+   * Set while the newest backup's log has stopped. `why` is the reason. After the time `until`, no other member is
+   * expected to continue that log.
+   */
   #standstill: { readonly why: string; readonly until: number } | undefined;
 
   constructor(options: LogKeeperOptions) {

@@ -27,14 +27,14 @@ export interface ConsensusCalls
   confirm(question: ReadQuestion): Promise<LogIndex | undefined>;
 }
 
-/** host → consensus thread. */
+/** A call that the host sends to the consensus thread. */
 export interface ToNodeServer {
   readonly request: number;
   readonly call: keyof ConsensusCalls;
   readonly argument: unknown;
 }
 
-/** consensus thread → host. */
+/** A message that the consensus thread sends to the host. */
 export type FromNodeServer =
   | { readonly kind: 'event'; readonly event: NodeEvent }
   | { readonly kind: 'log'; readonly record: LogRecord }

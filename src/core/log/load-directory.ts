@@ -368,7 +368,10 @@ class LogLoader {
     return entries.every(({ type, data }) => type !== 'command' || isKnownCommand(data));
   }
 
-  /** Loads the data left on disk, for when the log lacks the commit file's entry and so may be uncommitted. */
+  /**
+   * Loads the entry data that was left on disk because it seemed committed. Needed when the log lacks the entry that
+   * the commit file names, since those earlier entries may then be uncommitted.
+   */
   async #readLeft(): Promise<void> {
     for (const segment of this.#left.splice(0)) {
       const found = this.#scanClosed(segment, await readWhole(this.#source.disk, segment));

@@ -21,7 +21,7 @@ export interface ForeignMigration {
   readonly version?: string | undefined;
   /** Time at which Drizzle created the migration, in ms. Drizzle identifies migrations by this time. */
   readonly when?: number | undefined;
-  /** SHA-256 of its file. */
+  /** SHA-256 of the migration's file. */
   readonly digest?: string | undefined;
   /** Flyway's checksum. */
   readonly crc32?: number | undefined;

@@ -7,7 +7,7 @@ export type JobEvent = Extract<SchemaEvent, { readonly kind: 'hook' | 'task' }>;
 
 /** Background functions of the program. Each is repeated until it has succeeded once. */
 export class BackgroundJobs {
-  /** The state of each function, or its last failure. */
+  /** State of each background function, by key: running, done, or the error of its last attempt. */
   readonly #states = new Map<string, 'running' | 'done' | QuorateError>();
   readonly #abort = new AbortController();
   readonly #program: Program;

@@ -185,7 +185,7 @@ export function readParameters(reader: ByteReader): ExtensionParameters {
   return { kind: 'positional', values };
 }
 
-/** Skips the *parameters* of `count` statements. Refuses whatever `readParameters` would refuse. */
+/** Skips the *parameters* of the given number of statements. Refuses whatever `readParameters` would refuse. */
 export function skipParameters(reader: ByteReader, statements: number): void {
   const { buffer, byteOffset, byteLength } = reader.bytes;
   const view = new DataView(buffer, byteOffset, byteLength);

@@ -81,7 +81,7 @@ const DML = new Set(['insert', 'update', 'delete', 'replace', 'with']);
 
 const MAINTENANCE = new Set(['vacuum', 'reindex', 'analyze', 'alter', 'drop']);
 
-/** Cache of guesses by SQL text, since programs repeat a few texts. Cleared when it is full. */
+/** Caches the results of `guess` by SQL text, since programs repeat a few texts. The cache is cleared when full. */
 const guesses = new Map<string, Guess>();
 const GUESSES_MAX = 1024;
 /** Guesses for SQL longer than this are not cached. */

@@ -85,7 +85,10 @@ export class OwnStarts {
     await this.#store(this.#history);
   }
 
-  /** Records a start numbered above all that peers remember, which supersedes their records. False = disk full. */
+  /**
+   * Records a start of this node, with a higher number than any start that its peers remember. The new start
+   * supersedes the peers' records. Returns false if the disk is full.
+   */
   async settle(told: readonly Remembered[], debt: Debt): Promise<boolean> {
     const { birth, starts, forgiven } = this.#history;
     const own = told.filter(({ start }) => start.birth === birth);
