@@ -23,6 +23,7 @@ const { values } = parseArgs({
 /** Each row takes a page. */
 const ROWS_PER_STATEMENT = 2_500;
 const ROWS = Math.ceil((Number(values.mb) * 1e6) / 4096 / ROWS_PER_STATEMENT) * ROWS_PER_STATEMENT;
+const HOUR = { timeoutMs: 3_600_000 };
 const REPORTS = [
   'SELECT grp, count(*), sum(length(body)) FROM big GROUP BY grp',
   'SELECT count(DISTINCT substr(body, 1, 2000)) FROM big',
@@ -32,7 +33,7 @@ const REPORTS = [
 const dir = mkdtempSync(join(values.dir, 'quorate-bench-memory-'));
 const servers = await Promise.all(Array.from({ length: Number(values.nodes) }, freeAddress));
 const nodes = [];
-const db = connect({ servers, database: 'app', timeoutMs: 3_600_000 });
+const db = connect({ servers, database: 'app', ...HOUR });
 const start = (i, ...more) => {
   const place = ['--dir', join(dir, String(i)), '--address', servers[i]];
   return startNode(...place, '--join', servers.join(), '--memory', values.memory, ...more);
@@ -44,7 +45,7 @@ const repeat = async (count, run) => {
 const DRILLS = {
   'three reports at once': () => Promise.all(REPORTS.map((sql) => db.query(sql))),
   'all rows to a client': async () => {
-    for await (const _ of db.stream('SELECT * FROM big ORDER BY grp'));
+    for await (const _ of db.stream('SELECT * FROM big ORDER BY grp', [], HOUR));
   },
   '16 clients update and read': () => {
     const id = () => 1 + Math.floor(Math.random() * ROWS);

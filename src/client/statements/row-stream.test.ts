@@ -191,3 +191,13 @@ test('a reader that leaves ends the wait of the others', async () => {
   await stream.return?.();
   expect(await cluster.clock.until(waiting)).toEqual({ done: true, value: undefined });
 });
+
+test('a stream with a time limit waits that long for the first rows of a large sort', async () => {
+  const cluster = new FakeCluster();
+  cluster.a.onRequest = (request, peer) => {
+    if (request.type !== 'run') return;
+    cluster.clock.after(45_000, () => peer.rows(request.request, ['n'], [[1]]));
+  };
+  const stream = cluster.client.database('d').stream('select n', [], { timeoutMs: 60_000 });
+  expect((await cluster.clock.until(stream.next())).value).toEqual({ n: 1 });
+});

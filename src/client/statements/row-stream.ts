@@ -8,7 +8,7 @@ import type { CallOptions, RowForm } from '../types.ts';
 
 /** If the caller sets no limit, a stream may last this long while rows are being read. */
 const STREAM_MS = 24 * 60 * 60 * 1000;
-/** Time limit for the next batch of rows of any stream, while a reader waits. */
+/** If the caller sets no limit, a reader waits this long for the next batch of rows. */
 const STREAM_NEXT_MS = 30_000;
 
 interface Arrived {
@@ -149,8 +149,9 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     const ready = this.#arrivals.ready();
     // Ignore the end of the call here: the running request fails with the same reason, which readers then get.
     await call.sleep(STREAM_NEXT_MS, ready).catch(() => undefined);
-    if (this.#arrivals.isEmpty && !this.#arrivals.isOver) {
-      const text = `no rows within ${STREAM_NEXT_MS} ms`;
+    const hasOwnLimit = this.#options.timeoutMs !== undefined;
+    if (this.#arrivals.isEmpty && !this.#arrivals.isOver && !hasOwnLimit) {
+      const text = `no rows within ${STREAM_NEXT_MS} ms: give a slow stream the option timeoutMs`;
       call.end(new QuorateError('TIMEOUT', text, { retryable: true }));
     }
     await ready;
