@@ -36,7 +36,7 @@ describe('refused, with the reason:', () => {
     [
       'another computer has more',
       [survivor(1, '3:900'), survivor(2, '3:901', { dir: undefined })],
-      /n2 has the newest log: run this on that machine/,
+      /n2 has the newest log: run this on that computer/,
     ],
     [
       'a majority is left',

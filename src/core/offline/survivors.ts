@@ -32,7 +32,7 @@ export function newestSurvivor(
     throw refused(`${name} has no log, so there is nothing to go on with${advice}`);
   }
   if (dir === undefined) {
-    throw refused(`${name} has the newest log: run this on that machine, with its directory`);
+    throw refused(`${name} has the newest log: run this on that computer, with its directory`);
   }
   const able = survivors.filter(({ id, ok }) => ok && id !== undefined && voters.includes(id));
   // Remote survivors of which only the last term and index are known. They are assumed to be voters.
