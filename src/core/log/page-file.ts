@@ -163,13 +163,15 @@ export class PageFile {
     const from = this.#places.movedFrom;
     if (from === undefined) return;
     this.#places.rewind();
-    const written = new Set(this.#written);
+    // A set would take 40 times as much memory.
+    const isWritten = new Uint8Array(this.#places.end);
+    for (const place of this.#written) isWritten[place] = 1;
     let left = MOVED_PAGES_MAX;
     for (const name of names) {
       const { places = new Int32Array() } = this.#latest(name) ?? {};
       const numbers: number[] = [];
       for (const [i, place] of places.entries()) {
-        if (place >= from && !written.has(place)) numbers.push(i + 1);
+        if (place >= from && isWritten[place] !== 1) numbers.push(i + 1);
       }
       for (let at = 0; at < numbers.length && left > 0; at += MOVED_PAGES) {
         left -= MOVED_PAGES;

@@ -110,7 +110,9 @@ export class SlotMemory {
     if (part.kind === 'checksums') this.#checksums.push(new Uint32Array(buffer));
     else {
       this.#slabs.push({ buffer, words: new Int32Array(buffer), file: part.file });
-      for (let slot = 0; slot < SLOTS_PER_SLAB; slot++) this.#pages.push(undefined);
+      // Slots in a file have no views.
+      const slots = part.file === undefined ? this.#slabs.length * SLOTS_PER_SLAB : 0;
+      while (this.#pages.length < slots) this.#pages.push(undefined);
     }
     this.#isOnDisk ||= part.kind === 'checksums' || part.file !== undefined;
   }
