@@ -36,11 +36,17 @@ const OTHER = keyFile('other', 'cd'.repeat(32));
 /** Files in which a text of the application can be read. */
 function readable(directory: string): string[] {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true });
-  return files
-    .filter(
-      (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes(SECRET),
-    )
-    .map(({ name }) => name);
+  try {
+    return files
+      .filter(
+        (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes(SECRET),
+      )
+      .map(({ name }) => name);
+  } catch (error) {
+    // A running node renames and removes files. The search begins again, so that it misses none.
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return readable(directory);
+    throw error;
+  }
 }
 
 /** Rows whose text stands uncompressed in a log, more of them than a sort keeps in memory. */
