@@ -1,10 +1,10 @@
 import type { Cluster, NodeStatusReport } from '../client/index.ts';
-import { type NodeId, printable, sameAddress } from '../common/base/index.ts';
+import { messageOf, type NodeId, printable, sameAddress } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
 import { answerOf, askAll } from '../health/index.ts';
 import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
-import { printResult, reasonOf } from './output.ts';
+import { printResult } from './output.ts';
 import { waitingFor } from './patience.ts';
 
 /** Timeout for read-only requests. Membership changes may take longer: a new voter must first get all data. */
@@ -144,7 +144,7 @@ async function describeOne(
   try {
     return { address, state: await cluster.status(address, LOOK) };
   } catch (error) {
-    return { address, error: reasonOf(error) };
+    return { address, error: messageOf(error) };
   }
 }
 

@@ -1,10 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 import process from 'node:process';
 import { type ConnectOptions, connect } from '../app/index.ts';
-import { printable } from '../common/base/index.ts';
+import { messageOf, printable } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import { addressList, type CommandInput, UsageError } from './command.ts';
-import { reasonOf } from './output.ts';
 
 /** Certificates: options of every command that listens or connects. */
 export const TLS_OPTIONS = {
@@ -109,6 +108,6 @@ export function contentOf(file: string, option: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    throw new UsageError(`${option}: cannot read ${file}: ${reasonOf(error)}`);
+    throw new UsageError(`${option}: cannot read ${file}: ${messageOf(error)}`);
   }
 }

@@ -1,6 +1,6 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { printableLines, QuorateError } from '../common/base/index.ts';
+import { messageOf, printableLines, QuorateError } from '../common/base/index.ts';
 import type { CommandInput } from './command.ts';
 
 const STANDARD_OUTPUT = 1;
@@ -38,9 +38,5 @@ export function writeAll(file: number, name: string, text: string): void {
 }
 
 export function fileFailure(what: string, cause: unknown): QuorateError {
-  return new QuorateError('FILE_FAILED', `${what}: ${reasonOf(cause)}`, { cause });
-}
-
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return new QuorateError('FILE_FAILED', `${what}: ${messageOf(cause)}`, { cause });
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../common/base/index.ts';
 import type { DatabaseEvents, SchemaEvent } from './types.ts';
 
 type Listeners = { [E in keyof DatabaseEvents]: Set<(event: DatabaseEvents[E]) => void> };
@@ -29,7 +30,7 @@ export class DatabaseEmitter {
     const results = await Promise.allSettled(calls.map(async (call) => call()));
     const errors = results.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
     if (errors.length === 1) throw errors[0];
-    const texts = errors.map((error) => (error instanceof Error ? error.message : String(error)));
+    const texts = errors.map((error) => messageOf(error));
     if (errors.length > 1) throw new AggregateError(errors, texts.join('; '));
   }
 }

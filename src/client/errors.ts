@@ -1,4 +1,9 @@
-import { type Outcome, QuorateError, type QuorateErrorOptions } from '../common/base/index.ts';
+import {
+  messageOf,
+  type Outcome,
+  QuorateError,
+  type QuorateErrorOptions,
+} from '../common/base/index.ts';
 import type { ExtensionFailure } from '../common/wire/index.ts';
 
 /** Additional details of a failure, for transactions and scripts. */
@@ -162,6 +167,5 @@ export function invalidArgument(message: string): QuorateError {
 export function asQuorateError(error: unknown): QuorateError {
   if (error instanceof NotAnswered && error.ended !== undefined) return error.ended;
   if (error instanceof QuorateError) return error;
-  const message = error instanceof Error ? error.message : String(error);
-  return new QuorateError('INTERNAL', message, { cause: error });
+  return new QuorateError('INTERNAL', messageOf(error), { cause: error });
 }

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { type Database, findToken, TOKENS_DATABASE } from '../client/index.ts';
-import { formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
+import { codeOf, formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
 import { Access, tokenOf } from './access.ts';
 import { changesService } from './changes.ts';
 import type { HttpContext, NodeAccess } from './context.ts';
@@ -118,8 +118,7 @@ export class HttpServer {
     this.#server.on('request', (request, response) => void this.#answer(request, response));
     this.#server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
     this.#server.on('clientError', (error, socket) => {
-      const code = 'code' in error ? String(error.code) : '';
-      refuseBytes(socket, STATUS_OF[code] ?? '400 Bad Request');
+      refuseBytes(socket, STATUS_OF[codeOf(error)] ?? '400 Bad Request');
     });
   }
 
@@ -137,7 +136,7 @@ export class HttpServer {
     const { host, port } = parseAddress(address);
     return new Promise((resolve, reject) => {
       this.#server.once('error', (cause) => {
-        const isUsed = 'code' in cause && cause.code === 'EADDRINUSE';
+        const isUsed = codeOf(cause) === 'EADDRINUSE';
         const code = isUsed ? 'ADDRESS_IN_USE' : 'CANNOT_LISTEN';
         const message = `cannot serve HTTP on ${address}: ${cause.message}`;
         reject(new QuorateError(code, message, { cause }));

@@ -4,12 +4,12 @@ import type { NodeStatusReport } from '../../client/index.ts';
 import {
   type BackupReport,
   type Logger,
+  messageOf,
   namesText,
   QuorateError,
 } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import { messageOf } from '../error-code.ts';
 import type { BackupSchedule } from '../options.ts';
 import { missingFile } from './catalogue.ts';
 import {

@@ -3,11 +3,10 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import process from 'node:process';
 import { parentPort, workerData } from 'node:worker_threads';
-import { must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
+import { messageOf, must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { StoredFile, SystemRandom, systemClock } from '../../common/platform/index.ts';
 import { Engine } from '../../core/engine/index.ts';
 import type { PageSource } from '../../core/pages/index.ts';
-import { messageOf } from '../error-code.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
 import type { CheckedFile, CheckThreadData } from './check-files.ts';
 

@@ -1,4 +1,4 @@
-import { ignore } from '../error-code.ts';
+import { ignore } from '../../common/base/index.ts';
 import { isLogFile } from './log-files.ts';
 import { type BackupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
 import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';

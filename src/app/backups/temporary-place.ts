@@ -1,8 +1,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
-import { QuorateError } from '../../common/base/index.ts';
-import { isDiskFull, messageOf } from '../error-code.ts';
+import { isDiskFull, messageOf, QuorateError } from '../../common/base/index.ts';
 
 /**
  * Returns the directory for large temporary files: TMPDIR if set, else the data directory. The system's default is

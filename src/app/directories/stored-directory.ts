@@ -1,9 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { DiskError, QuorateError } from '../../common/base/index.ts';
+import { codeOf, DiskError, QuorateError } from '../../common/base/index.ts';
 import { type DirectoryOptions, directoryUser, openDisk } from '../../common/platform/index.ts';
 import { type DirectoryOwner, DirectoryPicture } from '../../core/offline/index.ts';
-import { codeOf } from '../error-code.ts';
 import { readFlags } from '../start/flags.ts';
 import { readIdentity } from '../start/identity.ts';
 import { wasSpareOfC } from '../start/membership-file.ts';

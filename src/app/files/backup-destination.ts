@@ -1,9 +1,8 @@
 import { link, lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { FilePlace } from '../../client/index.ts';
-import { DiskError, QuorateError } from '../../common/base/index.ts';
+import { codeOf, DiskError, ignore, messageOf, QuorateError } from '../../common/base/index.ts';
 import { openDisk } from '../../common/platform/index.ts';
-import { codeOf, ignore, messageOf } from '../error-code.ts';
 
 /** Error codes of file systems without hard links. */
 const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);

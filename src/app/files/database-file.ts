@@ -1,5 +1,5 @@
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
-import { LIMITS, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
+import { LIMITS, messageOf, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { keyIdIn } from '../../common/platform/index.ts';
 import type { InitialDatabase } from '../../core/node/index.ts';
 import {
@@ -8,7 +8,6 @@ import {
   LOCK_BYTE_PAGE,
   pageOneProblem,
 } from '../../core/pages/index.ts';
-import { messageOf } from '../error-code.ts';
 import { fileKind, isPacked, shellQuoted, UNPACKING } from './file-kind.ts';
 
 const CHUNK_BYTES = 64 * PAGE_SIZE_BYTES;

@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { QuorateError } from '../../common/base/index.ts';
-import { codeOf, messageOf } from '../error-code.ts';
+import { codeOf, messageOf, type QuorateError } from '../../common/base/index.ts';
 
 /**
  * Loads a module and returns its exports. `refused` turns the reason of a failure into the error to throw. `built`

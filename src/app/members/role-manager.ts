@@ -1,5 +1,11 @@
 import { type Client, createClient } from '../../client/index.ts';
-import { type Member, Notice, sameAddress, withResolvers } from '../../common/base/index.ts';
+import {
+  type Member,
+  messageOf,
+  Notice,
+  sameAddress,
+  withResolvers,
+} from '../../common/base/index.ts';
 import {
   adjustRoles,
   type MemberState,
@@ -7,7 +13,6 @@ import {
   type RoleTargets,
 } from '../../core/node/index.ts';
 import { type Asked, askAll, askMembers } from '../../health/index.ts';
-import { messageOf } from '../error-code.ts';
 import type { NodeOptions } from '../options.ts';
 import { clearFlag } from '../start/flags.ts';
 import type { TaskContext } from '../start/join.ts';

@@ -1,5 +1,10 @@
-import { type Listener, type Network, QuorateError } from '../../common/base/index.ts';
-import { codeOf, messageOf } from '../error-code.ts';
+import {
+  codeOf,
+  type Listener,
+  messageOf,
+  type Network,
+  QuorateError,
+} from '../../common/base/index.ts';
 
 /** Does the same as `Network.listen`. Throws QuorateError: ADDRESS_IN_USE, CANNOT_LISTEN, BAD_ADDRESS. */
 export async function listen(

@@ -3,13 +3,14 @@ import {
   DiskError,
   DiskLayer,
   type DiskLock,
+  isDiskFull,
   type Logger,
+  messageOf,
   QuorateError,
   silent,
   withResolvers,
 } from '../../common/base/index.ts';
 import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
-import { isDiskFull, messageOf } from '../error-code.ts';
 
 const ADVICE: Readonly<Record<string, string>> = {
   EROFS: '. A node writes to its directory: mount the volume writable, or give another directory',

@@ -1,5 +1,4 @@
-import { hangUp, type Network } from '../../common/base/index.ts';
-import { codeOf, messageOf } from '../error-code.ts';
+import { codeOf, hangUp, messageOf, type Network } from '../../common/base/index.ts';
 
 const DIAL_MS = 1_000;
 

@@ -1,7 +1,7 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { migrationFiles } from '../../app/index.ts';
-import { printable, QuorateError } from '../../common/base/index.ts';
+import { codeOf, printable, QuorateError } from '../../common/base/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
 import {
   changeColumns,
@@ -96,7 +96,7 @@ async function namesIn(directory: string): Promise<string[]> {
   try {
     return await readdir(directory);
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return [];
+    if (codeOf(cause) === 'ENOENT') return [];
     throw unusable(directory, 'cannot be read as a directory', cause);
   }
 }
@@ -116,7 +116,7 @@ export async function writeNewFile(directory: string, { path, text }: NewFile): 
     await writeFile(file, text, { flag: 'wx' });
     return file;
   } catch (cause) {
-    const exists = cause instanceof Error && 'code' in cause && cause.code === 'EEXIST';
+    const exists = codeOf(cause) === 'EEXIST';
     const what = exists ? 'is there already; it is left as it is' : 'cannot be written';
     throw unusable(file, what, cause);
   }

@@ -1,5 +1,5 @@
-import { printable, QuorateError } from '../../common/base/index.ts';
-import { fileFailure, reasonOf } from '../output.ts';
+import { messageOf, printable, QuorateError } from '../../common/base/index.ts';
+import { fileFailure } from '../output.ts';
 
 /** After these errors the connection has ended, or its node no longer leads. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);
@@ -9,7 +9,7 @@ export class PlacedError extends Error {
   readonly place: string;
 
   constructor(cause: unknown, place: string) {
-    super(reasonOf(cause), { cause });
+    super(messageOf(cause), { cause });
     this.place = place;
   }
 }
@@ -33,7 +33,7 @@ export function isConnectionGone(error: unknown): boolean {
 export function describeError(error: unknown): string {
   const { cause, place } = error instanceof PlacedError ? error : { cause: error, place: '' };
   const suffix = place === '' ? '' : ` [${place}]`;
-  if (!(cause instanceof QuorateError)) return printable(`${reasonOf(cause)}${suffix}`);
+  if (!(cause instanceof QuorateError)) return printable(`${messageOf(cause)}${suffix}`);
   const outcome = cause.outcome === undefined ? '' : ` [outcome: ${cause.outcome}]`;
   return printable(`${cause.code}: ${cause.message}${outcome}${suffix}`);
 }

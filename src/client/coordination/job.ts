@@ -1,4 +1,4 @@
-import { onAbort, QuorateError } from '../../common/base/index.ts';
+import { messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../errors.ts';
@@ -161,8 +161,7 @@ export class ScheduledJob implements Job {
   }
 
   #warn(what: string, cause: unknown): void {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    const text = `the job ${this.#name} ${what}: ${why}`;
+    const text = `the job ${this.#name} ${what}: ${messageOf(cause)}`;
     this.#site.context.warn?.(new QuorateError('JOB_FAILED', text, { cause }));
   }
 

@@ -2,6 +2,7 @@ import {
   type Connection,
   type Deadlines,
   LIMITS,
+  messageOf,
   type Network,
   sameAddress,
 } from '../../common/base/index.ts';
@@ -65,7 +66,7 @@ export class LinkPool {
 
   async #connect(address: string): Promise<Link> {
     const link = await this.#negotiate(address).catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       throw new NotAnswered(`cannot reach ${address}: ${reason}`, false, undefined, error);
     });
     if (this.#closed) {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { codeOf, QuorateError } from '../../common/base/index.ts';
 import { NotAnswered, tlsRefusal } from '../errors.ts';
 import type { LeaderClaim } from './link.ts';
 
@@ -56,6 +56,6 @@ function describeFailure(error: unknown): string {
     return 'answers, but not as a node does; does another program use this port?';
   }
   if (!(cause instanceof Error)) return String(cause);
-  const code = 'code' in cause ? String(cause.code) : '';
+  const code = codeOf(cause);
   return code in SYSTEM ? `${SYSTEM[code]} (${code})` : cause.message;
 }

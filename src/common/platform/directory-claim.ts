@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { open, readdir, readFile, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DiskError, type Logger } from '../base/index.ts';
+import { codeOf, DiskError, type Logger } from '../base/index.ts';
 import { diskError, urgentCall } from './file-call.ts';
 import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
@@ -256,7 +256,7 @@ async function withSocket<T>(
 
 /** A network file system reports ESTALE for a file that another computer has removed. */
 function isGone(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = codeOf(error);
   return code === 'ENOENT' || code === 'ESTALE';
 }
 

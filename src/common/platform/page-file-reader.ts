@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import {
   CHECKPOINT_NAME,
   DamagedPage,
+  messageOf,
   PAGE_SIZE_BYTES,
   PAGES_NAME,
   QuorateError,
@@ -48,7 +49,7 @@ export class PageFileReader {
       this.close();
       if (this.#holds(place, checksum, image)) return;
     } catch (error) {
-      reason = error instanceof Error ? error.message : String(error);
+      reason = messageOf(error);
       // Running out of file descriptors does not mean that the page is damaged.
       if (/^E[MN]FILE/.test(reason))
         throw new QuorateError('DISK_FAILED', reason, { cause: error });

@@ -2,6 +2,7 @@ import { createServer, isIP, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import {
   type Connection,
+  codeOf,
   LIMITS,
   type Limits,
   type Listener,
@@ -115,7 +116,7 @@ class TlsNetwork implements Network {
     // The error code of a rejected certificate. Only `authorized`, which is derived from this field, is documented.
     const code: unknown = socket.authorizationError;
     const below = socketBelow(socket);
-    const hasHungUp = !code && 'code' in error && error.code === 'ECONNRESET';
+    const hasHungUp = !code && codeOf(error) === 'ECONNRESET';
     // The other side only checked whether the port is open.
     if (hasHungUp && (below.bytesRead === 0 || !handshakes.hungUp(below))) return;
     const reason = speaksNoTls(error) ? 'it does not speak TLS' : tlsReason(error);
@@ -145,7 +146,7 @@ const HUNG_UP =
   'or is too slow';
 
 function speaksNoTls(error: Error): boolean {
-  return 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
+  return codeOf(error) === 'ERR_SSL_WRONG_VERSION_NUMBER';
 }
 
 /** Returns the TCP socket under a TLS socket, by an undocumented field. It knows its address even when closed. */

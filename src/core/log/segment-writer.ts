@@ -1,4 +1,4 @@
-import { assert, type Disk, DiskError, type Entry } from '../../common/base/index.ts';
+import { assert, type Disk, DiskError, type Entry, messageOf } from '../../common/base/index.ts';
 import { type AppendBatch, batchBytes, encodeBatch, groupMark, split } from './batch.ts';
 import { ignoreFull, isFull, neverFull } from './errors.ts';
 import { type ClosedSegment, closedSegmentName } from './file-names.ts';
@@ -338,7 +338,7 @@ export class SegmentWriter {
       this.#lastIndex = group.startIndex;
     } catch (error) {
       // Report a disk failure instead of a full disk, because the failed entries may still be in the log.
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       throw new DiskError('EIO', `a failed write could not be taken back: ${reason}`, error);
     }
   }

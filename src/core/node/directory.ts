@@ -3,6 +3,7 @@ import {
   type Disk,
   decodeConfiguration,
   type Member,
+  messageOf,
   must,
   type Port,
   QuorateError,
@@ -86,7 +87,7 @@ function requireReadable({ path }: Disk, { entries, firstIndex, state }: Recover
       if (type === 'command' && data.length > 0) requireKnownCommand(data);
     }
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new QuorateError(
       'FORMAT_UNSUPPORTED',
       `the log in ${path} cannot be read: ${reason}. Nothing was changed. Start that release on this directory, or rename it and start this one with --join`,

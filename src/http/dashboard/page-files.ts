@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { messageOf } from '../../common/base/index.ts';
 import { HttpError } from '../http-error.ts';
 import type { Endpoint } from '../service.ts';
 
@@ -61,7 +62,7 @@ export class PageFiles {
     try {
       return await readFile(this.#find(`${name}.gz`));
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       throw new HttpError(404, 'NOT_FOUND', `the dashboard was not installed: ${reason}`);
     }
   }

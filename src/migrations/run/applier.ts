@@ -1,5 +1,6 @@
 import {
   ignoreFailure,
+  messageOf,
   QuorateError,
   type Random,
   withResolvers,
@@ -155,8 +156,7 @@ function isElsewhere({ code, retryable, outcome }: QuorateError): boolean {
 /** Turns what the code of a migration threw into an error with the migration's name. */
 function codeFailure(name: string, error: unknown): QuorateError {
   if (!(error instanceof QuorateError)) {
-    const message = error instanceof Error ? error.message : String(error);
-    return new QuorateError('MIGRATION_FAILED', `${name}: ${message}`, { cause: error });
+    return new QuorateError('MIGRATION_FAILED', `${name}: ${messageOf(error)}`, { cause: error });
   }
   if (isElsewhere(error) || error.message.startsWith(name)) return error;
   // The server ends the transaction if the code sends nothing for too long, or takes too long altogether.

@@ -1,5 +1,5 @@
 import type { SchemaEvent, SchemaHook } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { messageOf, QuorateError } from '../../common/base/index.ts';
 import type { Program } from './reconciliation.ts';
 
 /** The event that reports the end of a hook or task. If that failed, the error is added to the event. */
@@ -53,6 +53,6 @@ export class BackgroundJobs {
 
 function asFailure(key: string, error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return new QuorateError('HOOK_FAILED', `${key}: ${message}; it is run again`, { cause: error });
 }

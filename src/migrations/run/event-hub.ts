@@ -1,5 +1,5 @@
 import type { SchemaEvent } from '../../client/index.ts';
-import { onAbort, QuorateError } from '../../common/base/index.ts';
+import { messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
 
 /** Maximum number of events buffered for a slow reader of `watch`. */
 const KEPT = 1000;
@@ -50,8 +50,7 @@ export class EventHub {
   #failed(event: SchemaEvent, error: unknown): void {
     // Avoid a loop: a listener's failure while it handles another listener failure is not reported.
     if (event.kind === 'hook' && event.hook === 'listener') return;
-    const cause = error instanceof Error ? error.message : String(error);
-    const text = `listener of ${event.kind}: ${cause}`;
+    const text = `listener of ${event.kind}: ${messageOf(error)}`;
     const failure = new QuorateError('HOOK_FAILED', text, { cause: error });
     if (!this.#warned.has(text) && this.#warned.size < WARNINGS_MAX) {
       this.#warned.add(text);

@@ -1,7 +1,6 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
-import { isInt64, QuorateError, type Value } from '../../../common/base/index.ts';
+import { isInt64, messageOf, QuorateError, type Value } from '../../../common/base/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
-import { reasonOf } from '../../output.ts';
 import { isMissingReference } from '../load/missing-references.ts';
 import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
@@ -206,7 +205,7 @@ export class RowWriter {
       // Insert the rows one by one to find the line that failed. The whole import will be rolled back anyway.
       for (const { line, values } of waiting) {
         await insert(values).catch((cause: unknown) => {
-          throw new QuorateError(error.code, `line ${line}: ${reasonOf(cause)}`, { cause });
+          throw new QuorateError(error.code, `line ${line}: ${messageOf(cause)}`, { cause });
         });
       }
       throw error;

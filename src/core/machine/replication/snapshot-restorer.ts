@@ -2,6 +2,7 @@ import {
   assert,
   type ChangedPages,
   type LogIndex,
+  messageOf,
   must,
   type PlacedDatabase,
   QuorateError,
@@ -100,7 +101,7 @@ export class SnapshotRestorer {
     } catch (error) {
       // Any error in the page file is recoverable, because the snapshot can be used instead.
       if (!(error instanceof QuorateError || this.#placed !== undefined)) throw error;
-      this.#error = error instanceof Error ? error.message : String(error);
+      this.#error = messageOf(error);
     }
   }
 

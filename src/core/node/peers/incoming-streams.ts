@@ -4,6 +4,7 @@ import {
   type Connection,
   type ConnectionEvents,
   type DecodeError,
+  messageOf,
   type NodeId,
   type RaftMessage,
   REPLACEMENT_ADVICE,
@@ -202,7 +203,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       const { arriving } = this.#decoder;
       if (arriving !== undefined) this.#arriving(arriving);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#node.options.logger('warn', 'a raft stream is malformed', {
         peer: this.from.id,
         reason,

@@ -1,5 +1,6 @@
 import {
   type Connection,
+  codeOf,
   hangUp,
   type LogIndex,
   logIndex,
@@ -164,7 +165,7 @@ async function isLeaderGone(node: SendingNode, peer: NodeId): Promise<boolean> {
     try {
       hangUp(await network.dial(node.leader.address, node.timers.electionTimeoutMs));
     } catch (error) {
-      if (error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED') return true;
+      if (codeOf(error) === 'ECONNREFUSED') return true;
     }
   }
   return false;

@@ -1,4 +1,4 @@
-import type { NodeId, Term } from '../../../common/base/index.ts';
+import { messageOf, type NodeId, type Term } from '../../../common/base/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from './other-members.ts';
 
@@ -44,8 +44,7 @@ export class Utf16Handover {
     const { logger } = options;
     logger('info', 'leadership moves to a C node, which can read a UTF-16 database', { to });
     this.#node.changes.transfer(to).catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error);
-      logger('warn', 'the C node did not take over leadership', { to, reason });
+      logger('warn', 'the C node did not take over leadership', { to, reason: messageOf(error) });
     });
   }
 }

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { messageOf, QuorateError } from '../../../common/base/index.ts';
 import type { ClientResponse } from '../../../common/wire/index.ts';
 import type { RequestFailure } from '../../node/index.ts';
 
@@ -94,5 +94,5 @@ const ADMIN: Readonly<Record<string, number>> = {
  */
 export function adminFailure(error: unknown): Failure {
   const code = error instanceof QuorateError ? ADMIN[error.code] : undefined;
-  return failure(code ?? FAILURE.error, error instanceof Error ? error.message : String(error));
+  return failure(code ?? FAILURE.error, messageOf(error));
 }
