@@ -48,22 +48,22 @@ const INSTRUCTIONS: Readonly<Record<string, Code>> = {
   copy: [0xfc, 0x0a, 0, 0],
   /** `(select value otherwise condition)` computes both values, whatever the condition is. */
   select: [0x1b],
-  /** Calls the function itself. */
+  /** A recursive call of the function that is being assembled. */
   recurse: [0x10, 0],
   return: [0x0f],
 };
 
-/** Assignments and control flow, which arrange the code of their operands themselves. */
+/** Assignments and control flow. Each form decides where the code of its operands goes. */
 const FORMS: Readonly<Record<string, (...operands: Code[]) => Code>> = {
   set: ([, variable], value) => join(value, SET, variable),
   '+=': (variable, value) => FORMS.set(variable, join(variable, value, INSTRUCTIONS['+'])),
   if: (condition, ...body) => join(condition, IF, NO_RESULT, ...body, END),
   'if-else': (condition, then, other) => join(condition, IF, NO_RESULT, then, ELSE, other, END),
   'if-value': (condition, then, other) => join(condition, IF, I32, then, ELSE, other, END),
-  /** Runs its body once before it checks the condition. */
+  /** `(do-while condition body…)` runs the body once before it checks the condition. */
   'do-while': (condition, ...body) => join(LOOP, NO_RESULT, ...body, condition, BRANCH_IF, 0, END),
   while: (condition, ...body) => FORMS.if(condition, FORMS['do-while'](condition, ...body)),
-  /** Groups statements. */
+  /** `(do a b …)` groups several statements into one operand. */
   do: join,
 };
 
@@ -127,7 +127,7 @@ function assemble({ parameters, locals, source }: WasmFunction): Uint8Array<Arra
   return Uint8Array.from(join(header, types, imports, functions, exports, code));
 }
 
-/** An instance of a function, with a memory of its own. */
+/** An instance of a `WasmFunction`, with its own memory. */
 export interface WasmProgram {
   readonly memory: ArrayBuffer;
   readonly run: (...parameters: number[]) => number;

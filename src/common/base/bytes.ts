@@ -134,7 +134,7 @@ let poolTaken = 0;
 /** Appends little-endian fields to a buffer that grows by doubling. */
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
-  /** Offset of this writer's part in the buffer. */
+  /** Offset in the buffer at which this writer's bytes begin; above 0 only in the shared pool. */
   #start = 0;
   #end = 0;
   #limit: number;
@@ -174,7 +174,7 @@ export class ByteWriter {
     return at;
   }
 
-  /** Makes room for `count` bytes at once, if the length is known beforehand. */
+  /** Grows the buffer once for `count` more bytes, to avoid growing it in several steps. */
   expect(count: number): this {
     if (this.#end + count > this.#limit) this.#grow(count);
     return this;
@@ -256,7 +256,7 @@ export class ByteWriter {
     }
     const { read, written } = encoder.encodeInto(text, bytes.subarray(at, at + length));
     if (read === length) return written;
-    // Texts that are not ASCII need more room than they have characters.
+    // The text is not ASCII, so its UTF-8 is longer than the space reserved. Append the rest.
     this.#end = at + written;
     const rest = encoder.encode(text.slice(read));
     this.raw(rest);
@@ -298,8 +298,8 @@ export class ByteWriter {
 const SHARED_BYTES = 64 * 1024;
 
 /**
- * Returns a copy to send to other threads. A long copy is put in shared memory, so that sending does not copy it again.
- * Not for large data such as a batch's parameters: V8 does not count shared memory and so collects it too late.
+ * Returns a copy of bytes for other threads. Long copies use shared memory, which `postMessage` does not copy again.
+ * Avoid this for bulk data such as batch parameters: V8 does not count shared memory, so it frees it too late.
  */
 export function copyToShare(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHARED_BYTES) return bytes.slice();

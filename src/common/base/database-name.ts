@@ -5,8 +5,8 @@ const NEW_NAME = /^[A-Za-z0-9_-][A-Za-z0-9._-]*$/;
 const FILE_OF_ANOTHER = /.-(?:wal|journal)$/;
 
 /**
- * Whether a client may create a database of this name. Existing databases (applied, restored) keep every name that the
- * format allows, 1 to 504 bytes. New names must also be fit for a file name or URL.
+ * Whether a client may create a database with this name, which must be safe in a file name or URL. Databases that come
+ * from the log or a backup may have any name that the format allows (1 to 504 bytes).
  */
 export function isNewNameAllowed(
   name: string,

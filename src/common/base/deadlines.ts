@@ -1,6 +1,6 @@
 import type { Clock, Timer } from './clock.ts';
 
-/** Something that ends at a deadline. */
+/** An operation with a deadline. `Deadlines` calls `expire` when the deadline has passed. */
 export interface Limited {
   /** Expiry time, in ms as returned by `Clock.now()`. */
   readonly deadline: number;
@@ -15,7 +15,7 @@ const GRAIN_MS = 10;
 /** Tracks the deadlines of all pending operations with a single timer. */
 export class Deadlines {
   readonly clock: Clock;
-  /** Unordered, because removing an element moves the last element into its place. */
+  /** The pending operations, in no order: removing one moves the last one into its place. */
   readonly #limited: Limited[] = [];
   #timer: Timer | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
@@ -44,7 +44,7 @@ export class Deadlines {
     if (this.#slow) this.rest();
   }
 
-  /** From now on, keeps the timer only while a deadline is pending, because a timer keeps the process alive. */
+  /** From now on, cancels the timer whenever no deadline is pending, so that the process can exit. */
   rest(): void {
     this.#slow = true;
     if (this.#limited.length > 0) return;

@@ -43,7 +43,7 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** Lets other threads of the process read a temporary file. */
+/** What another thread of this process needs to read an open temporary file. */
 export interface SharedFile {
   readonly descriptor: number;
   /** Key of the file if it is encrypted. The key is not stored anywhere else. */
@@ -87,7 +87,7 @@ export interface Disk {
   lock(lost?: (error: DiskError) => void): Promise<DiskLock>;
 }
 
-/** Passes all calls to another disk. Subclasses override some of them. */
+/** Base class for disks that wrap another disk. Forwards every call unless a subclass overrides it. */
 export class DiskLayer implements Disk {
   readonly path: string;
   protected readonly disk: Disk;

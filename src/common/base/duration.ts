@@ -17,7 +17,7 @@ const UNITS = [
   ['min', 60_000],
 ] as const;
 
-/** Formats a duration in the largest unit that fits twice. Omits seconds, so that a repeated message stays equal. */
+/** Formats a duration coarsely, as "3 hours". Omits seconds, so that a repeated log message keeps its text. */
 export function roughDuration(ms: number): string {
   if (ms < 60_000) return 'some seconds';
   const [unit, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? UNITS[2];

@@ -5,5 +5,5 @@ export interface Hash {
   digest(): Uint8Array;
 }
 
-/** Starts a hash. Other modules receive this function as a parameter, because the fast hashes are in `platform`. */
+/** Creates a `Hash`. Passed as a parameter, because pure modules may not import the fast hashes of `platform`. */
 export type HashFactory = () => Hash;

@@ -1,9 +1,9 @@
-/** Size of the ring of recent entries. Ids that are closer together than this never collide. */
+/** Size of the ring buffer of recent entries. Ids that differ by less than this never share a slot. */
 const RECENT = 256;
 
 /**
- * A table of pending operations by id, for ids that rise by one and mostly finish in order. A `Map` would allocate a
- * new hash table every few dozen entries, and each old hash table keeps its former contents alive.
+ * A table of pending operations, for consecutive ids that mostly finish in order. Used instead of a `Map`, which
+ * reallocates its hash table every few dozen entries and keeps removed values alive through the old tables.
  */
 export class IdTable<T> {
   /** Allocated on first use, because many tables are never used. */
@@ -20,13 +20,13 @@ export class IdTable<T> {
     return this.#numbers[at] === number ? this.#recent[at] : this.#older.get(number);
   }
 
-  /** Adds a value under the next number and returns the number. Must not be mixed with `set`. */
+  /** Adds a value under the next id and returns that id. Do not use both `add` and `set` on one table. */
   add(value: T): number {
     this.set(++this.#last, value);
     return this.#last;
   }
 
-  /** Adds or replaces a value. Numbers are integers above 0. */
+  /** Adds or replaces the value of an id. Ids are integers above 0. */
   set(number: number, value: T): void {
     if (this.#recent.length === 0) {
       this.#numbers = new Array<number>(RECENT).fill(0);
@@ -63,7 +63,7 @@ export class IdTable<T> {
     return value;
   }
 
-  /** Returns the values in the order of their numbers. */
+  /** Returns the values, sorted by id. */
   values(): T[] {
     const all: [number, T][] = [...this.#older];
     for (let at = 0; at < this.#recent.length && all.length < this.size; at++) {

@@ -49,7 +49,7 @@ export const decimal: Shape<number> = (value, name) => {
   throw wrong(name, 'a number');
 };
 
-/** A whole number from 0. */
+/** Accepts a non-negative safe integer. */
 export const count: Shape<number> = (value, name) => {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw wrong(name, 'a whole number from 0');

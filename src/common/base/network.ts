@@ -13,9 +13,9 @@ export interface Connection {
   readonly remoteAddress: string;
   /** Bytes that were written and not yet accepted by the operating system. */
   readonly bufferedBytes: number;
-  /** Like `bufferedBytes`, but decreases as each piece of a large write is sent. Missing if the two are equal. */
+  /** Unsent bytes. Unlike `bufferedBytes`, decreases during a large write. If missing, use `bufferedBytes`. */
   readonly leftToSend?: number;
-  /** Must be called right after dial or accept. A new owner calls it again to receive all further events. */
+  /** Sets the event handlers. Call it right after dial or accept, and again when the connection changes owner. */
   start(events: ConnectionEvents): void;
   /** Queues bytes, which must not change afterwards. Ignored once the connection has ended. */
   write(bytes: Uint8Array): void;
@@ -30,7 +30,7 @@ export interface Connection {
   destroy(reason?: Error): void;
 }
 
-/** Ends a connection that will not be used. */
+/** Closes a newly dialled or accepted connection that is not needed. */
 export function hangUp(connection: Connection): void {
   connection.start({ data: () => undefined, close: () => undefined });
   connection.destroy();

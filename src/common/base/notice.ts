@@ -3,7 +3,7 @@ import type { Logger, LogLevel } from './log.ts';
 
 const MINUTE_MS = 60_000;
 
-/** Logs a lasting condition. Repeats the same sentence at most once per `repeatMs`, by default a minute. */
+/** Logs an ongoing problem without flooding the log: each message at most once per `repeatMs` (a minute). */
 export class Notice {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #logger: Logger;
@@ -16,7 +16,7 @@ export class Notice {
     this.#repeatMs = repeatMs;
   }
 
-  /** Returns whether the sentence was logged now. */
+  /** Logs the message unless it was logged recently. Returns whether it was logged. */
   say(sentence: string, fields?: Parameters<Logger>[2], level: LogLevel = 'warn'): boolean {
     const now = this.#clock.now();
     for (const [said, at] of this.#saidAt) {

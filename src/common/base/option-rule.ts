@@ -1,13 +1,13 @@
 import { QuorateError } from './error.ts';
 
-/** A description of an option's valid values, and the check. Bounds that depend on other values are checked later. */
+/** An option's valid values in words, and a test for them. Bounds that depend on other options are not covered. */
 export type OptionRule = readonly [form: string, holds: (value: unknown) => boolean];
 export type OptionRules<T> = { readonly [K in keyof Required<T>]: OptionRule };
 
 export const A_FUNCTION: OptionRule = ['a function', (value) => typeof value === 'function'];
 export const ANYTHING: OptionRule = ['anything', () => true];
 
-/** One of several words. */
+/** Returns a rule that accepts only the given strings. */
 export function oneWord(...words: readonly string[]): OptionRule {
   const form = words.map((word) => `'${word}'`).join(' or ');
   return [form, (value) => words.some((word) => word === value)];

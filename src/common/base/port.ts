@@ -1,6 +1,6 @@
 /**
- * One end of a pair of first-in first-out queues between two threads; in the simulator and with `threads: false`
- * between two objects. Messages are plain data that structured clone can carry.
+ * One end of an ordered, two-way message channel between threads. In the simulator and with `threads: false`, both ends
+ * are in one thread. Messages must be plain data that structured clone can copy.
  */
 export interface Port<Out, In> {
   /** Sends a message. The receiver gets the buffers in `transfer`, which must not be used here afterwards. */

@@ -19,7 +19,7 @@ export interface RequestVoteResult {
   readonly preVote?: boolean | undefined;
 }
 
-/** AppendEntries (§3.3). A `previousIndex` above 2^48 is the nonce of a leadership check for reads (M6). */
+/** AppendEntries (§3.3). In a heartbeat that confirms leadership, `previousIndex` is a nonce above 2^48 (M6). */
 export interface AppendEntries {
   readonly type: 'append-entries';
   readonly term: Term;

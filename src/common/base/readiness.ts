@@ -1,7 +1,8 @@
 /** Whether an instance of an application is ready to replace an older instance. */
 export interface Readiness {
   /**
-   * 'serving': answers requests. 'waiting': needs only older instances to stop. 'not-ready': they must keep running.
+   * 'serving': this instance answers requests. 'waiting': it can serve once the older instances have stopped.
+   * 'not-ready': the older instances must keep running.
    */
   readonly state: 'serving' | 'waiting' | 'not-ready';
   /** Why the instance is not serving, and what to do; '' while it is serving. */
@@ -14,7 +15,7 @@ export function notReady(reason: string): Readiness {
   return { state: 'not-ready', reason };
 }
 
-/** Returns the readiness of an application instance that needs all of these parts. */
+/** Combines the readiness of an instance's parts: the least ready part decides. */
 export function overallReadiness(parts: readonly Readiness[]): Readiness {
   const first = (state: Readiness['state']) => parts.find((part) => part.state === state);
   return first('not-ready') ?? first('waiting') ?? SERVING;

@@ -8,7 +8,7 @@ export const REPLACEMENT_ADVICE =
   'Delete the old directory only when that is done. ' +
   'While they have no leader, or if there are no others, keep it as it is: it may hold the only copy';
 
-/** `REPLACEMENT_ADVICE` plus a way to recover, for when the rest of the log is intact. */
+/** `REPLACEMENT_ADVICE` plus the advice to run `quorate recover`. Used if only a part of the log is damaged. */
 export const REST_ADVICE: string =
   `${REPLACEMENT_ADVICE}. If they never get one again, or this is a single node, ` +
   'continue with the remaining data: quorate recover DIRECTORY';

@@ -4,7 +4,7 @@ import { QuorateError, type QuorateErrorOptions } from './error.ts';
 export interface RequestFailure extends Omit<QuorateErrorOptions, 'cause'> {
   readonly code: string;
   readonly message: string;
-  /** 0 = not from SQLite. */
+  /** SQLite's extended result code; 0 = the error is not from SQLite. */
   readonly rawCode: number;
   readonly retryable: boolean;
 }

@@ -1,9 +1,9 @@
-/** Most texts that are remembered. */
+/** Maximum number of SQL texts that are remembered. */
 const TEXTS = 256;
 /** How many times a statement takes the slow path before the fast path is tried again. */
 const RESTS = 64;
 
-/** Remembers SQL texts that failed on the fast path, so that they go straight to the slow path for a while. */
+/** Remembers statements for which a fast path did not work, so that their next executions skip that attempt. */
 export class SlowStatements {
   /** By SQL text: how many more times the statement takes the slow path. */
   readonly #rests = new Map<string, number>();

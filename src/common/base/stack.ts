@@ -1,12 +1,12 @@
 import { wasmProgram } from './assembler.ts';
 
-/** Size of the stack probe: 16 frames of 512 8-byte values, 64 KB. SQLite and a client request need up to half. */
+/** The stack probe takes 64 KB: 16 frames of 512 8-byte values. SQLite and a request need at most half of that. */
 const FRAME_VALUES = 512;
 const FRAMES = 16;
 
 /**
- * A function that recurses `frames` times to probe the stack. The first branch never runs, but makes each frame reserve
- * space for its values. JavaScript frames would have to fill that space, which takes 60 times as long.
+ * The stack probe: a function that recurses `frames` times. Its first branch never runs, and only makes each frame
+ * large. A probe in JavaScript would have to write to its frames, which takes 60 times as long.
  */
 const newProgram = wasmProgram({
   parameters: ['frames'],

@@ -4,10 +4,10 @@ import type { SharedFile } from './disk.ts';
 export interface ChangedPages {
   readonly database: string;
   readonly pages: number;
-  /** True if the page file has no pages of this database yet. It may have those of an earlier one of that name. */
+  /** True if no pages of this database are stored yet. Stored pages under its name belong to an earlier database. */
   readonly isNew: boolean;
   readonly numbers: readonly number[];
-  /** The images one after another, in the order of `numbers`. */
+  /** The page images, concatenated in the order of `numbers`. */
   readonly images: Uint8Array;
 }
 
@@ -15,7 +15,7 @@ export interface ChangedPages {
 export interface StoredPages {
   readonly database: string;
   readonly numbers: readonly number[];
-  /** In the order of `numbers`; 0 = the page is empty. */
+  /** Position of each page in the page file, in the order of `numbers`; 0 = the page is empty. */
   readonly places: Int32Array;
   readonly checksums: Uint32Array;
 }
@@ -23,7 +23,7 @@ export interface StoredPages {
 /** Positions of all pages of one database in a page file, page 1 first. */
 export interface PlacedDatabase {
   readonly name: string;
-  /** Positions start at 1; 0 = the page is empty. */
+  /** Position of each page in the page file, from 1; 0 = the page is empty. */
   readonly places: Int32Array<ArrayBuffer>;
   readonly checksums: Uint32Array<ArrayBuffer>;
 }

@@ -1,7 +1,7 @@
 import type { MetricFamily, Sample } from './exposition.ts';
 import type { LatencyHistogram, NodeMeasurements } from './public.ts';
 
-/** Only the largest databases, up to this number, have series of their own. */
+/** Number of databases that get their own time series. The largest databases are chosen. */
 export const DATABASES_SHOWN = 100;
 /** Error codes that have alerts. They start at 0, because Prometheus sees no increase in a series that starts at 1. */
 const ALERTED = {

@@ -12,7 +12,7 @@ export class NodeRecorder {
 
   readonly work: WorkTracker;
 
-  /** `tell` receives the progress of long work; see `WorkTracker`. */
+  /** `tell` is called with the progress of long tasks, such as loading a snapshot. */
   constructor(
     clock: Clock,
     log: Logger = silent,

@@ -1,6 +1,6 @@
 import type { MemoryMeasurements, NodeMeasurements } from './public.ts';
 
-/** The measurements that a node's consensus thread provides. The thread that started the node adds the rest. */
+/** The part of `NodeMeasurements` from the consensus thread. The thread that started the node adds the rest. */
 export interface NodeReport
   extends Pick<
     NodeMeasurements,

@@ -12,11 +12,11 @@ export interface NodeMeasurements {
   readonly state: 'starting' | 'running' | 'busy' | 'stopped';
   /** Expiry time of the node's certificate, if it has one. */
   readonly certificateEndsAt?: number | undefined;
-  /** Long work that is under way. */
+  /** Progress of running long tasks, such as loading the databases. */
   readonly work: readonly WorkProgress[];
-  /** Missing while the node starts. */
+  /** State of the consensus protocol; missing while the node starts. */
   readonly raft?: RaftMeasurements | undefined;
-  /** Missing while the node starts. */
+  /** Measurements of the replicated log on the disk; missing while the node starts. */
   readonly log?: LogMeasurements | undefined;
   /** As in `NodeStatus`; missing if the node makes no scheduled backups. */
   readonly backup?: BackupReport | undefined;
@@ -53,7 +53,7 @@ export interface NodeProfile {
   readonly dataBytesInMemory?: number | undefined;
 }
 
-/** A node's profile, plus measurements taken by that node. */
+/** A `NodeProfile` plus the node's clock time and commit latencies. */
 export interface ProfileReport extends NodeProfile {
   /** Time of the report by the node's own clock, in ms since 1970. */
   readonly at: number;
@@ -87,7 +87,7 @@ export interface RaftMeasurements {
   readonly commit: number;
   readonly applied: number;
   readonly snapshotIndex: number;
-  /** Entry from which the log is applied after a restart; 0 = a restart begins with the snapshot. */
+  /** Log index of the last checkpoint, from which a restart replays the log; 0 = a restart loads the snapshot. */
   readonly checkpointIndex: number;
   /** Number of times that this node became leader. */
   readonly elections: number;
@@ -146,7 +146,7 @@ export interface MemoryMeasurements {
   readonly residentBytes: number;
   /** JavaScript memory of the thread that started the node. */
   readonly heapBytes: number;
-  /** Memory for pages of databases, and how much of that is free. */
+  /** Bytes allocated for database pages; `pageBytesFree` is the unused part. */
   readonly pageBytes: number;
   readonly pageBytesFree: number;
   /** Pages that were read from the disk since the start. */

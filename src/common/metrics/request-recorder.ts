@@ -6,7 +6,7 @@ import type { RequestMeasurements, SlowStatement } from './public.ts';
 const CODES = 100;
 /** Statements that take this long are remembered, in ms. */
 export const SLOW_MS = 100;
-/** Most texts that are remembered, and most characters of each. */
+/** Maximum number of slow statements that are remembered, and maximum length of each text. */
 const TEXTS = 50;
 const TEXT_LENGTH = 1_000;
 

@@ -1,6 +1,6 @@
 import { type Clock, withResolvers } from '../base/index.ts';
 
-/** An answer, or the previous one if the thread is too busy to answer. */
+/** The latest response of another thread. `isCurrent` is false if the thread was too busy to give a new one. */
 export interface LatestAnswer<T> {
   readonly value: T | undefined;
   readonly isCurrent: boolean;

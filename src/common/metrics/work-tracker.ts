@@ -5,7 +5,7 @@ import type { WorkProgress } from './public.ts';
 const SAY_MS = 5_000;
 const TELL_MS = 1_000;
 
-/** Long work that is under way. */
+/** Handle with which a long task reports its progress. */
 export interface Work {
   /** Records that `amount` more units are done. Returns whether the total has been reached. */
   advance(amount: number): boolean;
@@ -20,10 +20,10 @@ export class WorkTracker {
   readonly #running = new Set<Running>();
   #saidAt: number;
   #toldAt: number;
-  /** Whether the last report had any work. */
+  /** Whether the last call of `#tell` listed any running task. */
   #hasTold = false;
 
-  /** `tell` receives all running work from time to time, starting after a second, and once more at the end. */
+  /** `tell` is called with all running tasks at most once a second, and again when a task ends after such a call. */
   constructor(clock: Clock, log: Logger, tell: (work: readonly WorkProgress[]) => void) {
     this.#clock = clock;
     this.#log = log;
@@ -32,7 +32,7 @@ export class WorkTracker {
     this.#toldAt = clock.now();
   }
 
-  /** `total`: 0 = unknown. */
+  /** Starts tracking a task. `total` is its size in `unit`; 0 = unknown. */
   begin(task: string, unit: WorkProgress['unit'], total: number): Work {
     const beganAt = this.#clock.now();
     const startedAt = this.#clock.wallMs();
@@ -77,7 +77,6 @@ export class WorkTracker {
   }
 }
 
-/** Work that has not ended. */
 interface Running extends Pick<WorkProgress, 'task' | 'unit' | 'total' | 'startedAt'> {
   done: number;
   wasSaid: boolean;

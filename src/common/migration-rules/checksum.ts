@@ -4,7 +4,7 @@ import { digestOf } from './manifest.ts';
 export interface BackfillText {
   readonly table: string;
   readonly key: string;
-  /** The statement that is run for each range of keys. */
+  /** SQL statement that the backfill runs for each range of keys. */
   readonly step: string;
   readonly verify?: string | undefined;
 }
@@ -16,7 +16,7 @@ export function sqlChecksum(sql: string): string {
   return digestOf(sql.replaceAll('\r\n', '\n'));
 }
 
-/** Returns the checksum of a backfill: 64 hexadecimal digits. The number of rows in a batch does not count. */
+/** Returns the checksum of a backfill: 64 hexadecimal digits. The batch size is not part of the checksum. */
 export function backfillChecksum({ table, key, step, verify = '' }: BackfillText): string {
   return digestOf(JSON.stringify([table, key, step, verify]));
 }
@@ -31,10 +31,10 @@ export function bareBackfillChecksum({ table, key, step, verify = '' }: Backfill
   return digestOf(JSON.stringify([table, key, bareText(step), bareText(verify)]));
 }
 
-/** White space that editors add or remove at the end of a text. */
+/** Trailing white space that editors commonly add to or remove from a file. */
 const ENDS = ['', '\n', '\n\n', '\n\n\n', ' ', '  ', ' \n', '  \n', '\n ', '\n  ', '\n    '];
 
-/** Whether a text fits after a change of the white space at its end. */
+/** Whether `fits` accepts the text with some other trailing white space. */
 export function fitsWithOtherEnd(text: string, fits: (text: string) => boolean): boolean {
   const trimmed = text.trimEnd();
   return ENDS.some((end) => fits(trimmed + end));

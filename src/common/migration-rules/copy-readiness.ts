@@ -6,9 +6,9 @@ import type { Situation, Trial } from './situation.ts';
 import { blockers, failedTrial, type Presence, type Wait, waitsOf, waitText } from './waits.ts';
 
 /**
- * Decides from the migration tables whether this copy of the program may replace an older copy. The result is 'waiting'
- * (for older copies to stop) only if nothing else delays the next migration, and if that migration and all later ones
- * succeeded on a copy of the data (`trial`). Otherwise the older copies are still needed.
+ * Decides whether this instance of the application may replace older instances. Returns 'waiting' only if those
+ * instances are all that delays the next migration, and all pending migrations passed a trial on a copy of the data. In
+ * every other case in which this instance cannot serve, the older instances must keep running.
  */
 export function schemaReadiness(
   program: Program,
@@ -33,7 +33,7 @@ export function schemaReadiness(
   return { state: 'waiting', reason: waitText(end) };
 }
 
-/** Returns the migration that waits only for older copies of the program to stop; undefined if there is none. */
+/** Returns the next migration if only older instances of the application delay it; otherwise undefined. */
 export function keptByOlderCode(
   program: Program,
   situation: Situation,
@@ -44,8 +44,8 @@ export function keptByOlderCode(
 }
 
 /**
- * Returns the reasons why a program's next migration waits. `older` has the waits that end when the older copies of the
- * program stop. C nodes count as older copies.
+ * Returns the reasons why the next migration waits. `older` has those that end when the older instances of the
+ * application stop, including C nodes. `others` has the rest.
  */
 function nextWaits(program: Program, situation: Situation, presence: Presence) {
   const next = nextInLine(program, situation.state);

@@ -1,8 +1,8 @@
 import { digestOf } from './manifest.ts';
 
 /**
- * What a session declares about its code: the digest of its manifest for each namespace. It travels as 32 hexadecimal
- * digits, the first half of a SHA-256; the database knows the rest from the registration.
+ * Tells the database which migrations a session's code knows: one manifest digest for each namespace. Requests carry
+ * only `id`, the first 32 hexadecimal digits of a SHA-256. The database stores the digests at registration.
  */
 export interface Declaration {
   readonly id: string;
@@ -21,12 +21,12 @@ export function declarationOf(manifests: Readonly<Record<string, string>>): Decl
 }
 
 /**
- * Declaration of an operator's tool, which works with any schema and belongs to no release. Such a session may read
- * under every policy, so operators can inspect a database that refuses everybody else. It is never registered.
+ * Declaration that admin tools send, because they work with any schema. It is never registered. Every policy lets such
+ * a session read, so operators can inspect a database that refuses all other sessions.
  */
 export const OPERATOR = declarationOf({}).id;
 
-/** Whether a session declares nothing about any code. */
+/** Whether a declaration names no migrations: it is empty, or that of an admin tool. */
 export function saysNothing(declaration: string): boolean {
   return declaration === UNDECLARED || declaration === OPERATOR;
 }

@@ -1,14 +1,14 @@
 import type { BrokenStatement } from './sent-statement.ts';
 
 export interface DryRunReport {
-  /** Log index of the copied version. */
+  /** Log index at which the database was copied for the dry run. */
   readonly index: number;
   readonly namespace: string;
   /** Version of the database before the dry run. */
   readonly version: number;
   /** All pending migrations, in the order in which they were tried. */
   readonly migrations: readonly MigrationDryRun[];
-  /** How the result differs if the contracts that may be delayed run last; undefined if there are no such contracts. */
+  /** Differences in the result if all contract migrations that may be delayed run last; undefined if none may be. */
   readonly late: readonly string[] | undefined;
   /** Throughput, in bytes per ms, that the estimated delays assume. */
   readonly bytesPerMs: number;
@@ -25,7 +25,7 @@ export interface MigrationDryRun {
   /** Duration of the migration on the node that did the dry run. */
   readonly ms: number;
   readonly statements: number;
-  /** Number of pages that the migration history would record for the real run. */
+  /** Number of pages that the migration changes, counted as in the migration history. */
   readonly pages: number;
   /** Number of pages in all log entries of the migration, and the size of these pages in bytes. */
   readonly entryPages: number;
@@ -45,8 +45,8 @@ export interface MigrationDryRun {
   readonly batches: number;
   readonly changedRows: number;
   /**
-   * Statements of releases without this migration that fail or behave differently after it. Nodes of older releases do
-   * not report them.
+   * Statements that older releases send and that this migration would break or change. Missing if the node that did the
+   * dry run is too old to check them.
    */
   readonly broken?: readonly BrokenStatement[];
 }

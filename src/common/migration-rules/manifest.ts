@@ -13,7 +13,7 @@ export type MigrationKind = 'expand' | 'data' | 'contract' | 'breaking';
 
 export const MIGRATION_KINDS: readonly MigrationKind[] = ['expand', 'data', 'contract', 'breaking'];
 
-/** A migration as a program knows it. */
+/** One migration in a program's list: name, kind and checksum, without the SQL. */
 export interface ManifestEntry {
   /** Unique name within the namespace. */
   readonly name: string;
@@ -26,10 +26,10 @@ export interface ManifestEntry {
   readonly tasks?: readonly TaskName[] | undefined;
 }
 
-/** A task of programs outside of the database, which is recorded in the database. */
+/** A task that the application does outside of the database. The database records when the task is done. */
 export interface TaskName {
   readonly name: string;
-  /** Whether the task is done on every node that takes part, or once for all. */
+  /** 'node': every participating node must do the task. 'cluster': one node does it for all. */
   readonly once: TaskScope;
 }
 
@@ -44,7 +44,7 @@ export const WHOLE_CLUSTER = '*';
 export interface Manifest {
   readonly namespace: string;
   readonly entries: readonly ManifestEntry[];
-  /** Older history that was squashed. */
+  /** Summary of the oldest migrations, if they were squashed and removed from `entries`. */
   readonly base?: Base | undefined;
   /** Oldest migration that must be applied before the program can serve. Default: all except contracts. */
   readonly servesFrom?: string | undefined;
@@ -178,7 +178,7 @@ export class Program {
     return this.line[ordinal - this.base - 1];
   }
 
-  /** The chain at an ordinal from `base` to `max`; undefined outside. */
+  /** Returns the hash chain up to this ordinal; undefined unless the ordinal is between `base` and `max`. */
   chain(ordinal: number): string | undefined {
     return this.#chains[ordinal - this.base];
   }

@@ -18,7 +18,7 @@ import {
 import type { Value } from '../base/public.ts';
 import { MIGRATION_KINDS, Program, TASK_SCOPES } from './manifest.ts';
 
-/** Maximum length, in characters, of a statement that a program reports. */
+/** Longest SQL text, in characters, that a program reports so that migrations can be checked against it. */
 export const STATEMENT_MAX = 8192;
 
 const WORD = text(1, 1024);
@@ -124,7 +124,7 @@ const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
 
 const TOLD = { sql: text(1, STATEMENT_MAX), ageMs: count };
 const SENT = objectOf({ ...TOLD, release: REMARK, declaration: WORD, by: WORD });
-/** If `all` is set, `texts` has all statements of the program. Otherwise it has only those not yet reported. */
+/** SQL texts that a program uses: all of them if `all` is set, otherwise only those not reported before. */
 const STATEMENTS = objectOf({ all: FLAG, texts: listOf(objectOf(TOLD)) });
 
 /** Statements that a program reports when it registers. */
@@ -152,8 +152,8 @@ const DECIDED = { by: WORD, reason: REMARK };
 
 const REQUESTS = {
   /**
-   * With `pretend` nothing is written; the answer says what would happen. Programs of older releases do not report
-   * their statements.
+   * Registers a program and its migrations. With `pretend`, nothing is written and the response says what would happen.
+   * Older releases do not send `statements`.
    */
   register: {
     participant: PARTICIPANT,
@@ -162,8 +162,8 @@ const REQUESTS = {
     statements: optional(STATEMENTS),
   },
   /**
-   * Like `register`, for a client that names only the newest migration that it was written for. The client is assumed
-   * to know the same migrations as the other participants, up to that one.
+   * Like `register`, for a client without a list of migrations, which names only the newest one that it needs. The
+   * migrations before that one are taken from the lists of the other participants.
    */
   knows: { id: ID, release: REMARK, name: WORD },
   leave: { id: WORD, boot: WORD },
@@ -184,7 +184,7 @@ const REQUESTS = {
    * `isLate`: the migration exceeded its time limit.
    */
   failed: { ...CLAIM, reason: WORD, isLate: FLAG },
-  /** Reports the result of a migration on a copy of the data, while older code delays it. */
+  /** Reports the result of trying a migration on a copy of the data. Sent while older code delays the migration. */
   tried: {
     ...CLAIM,
     outcome: oneOf('passed', 'failed', 'unknown'),
@@ -193,8 +193,8 @@ const REQUESTS = {
     outageMs: optional(count),
   },
   /**
-   * Runs repeatable SQL, which runs again whenever its text or the schema has changed. `again`: the caller has run this
-   * SQL before, so a different text that another release has run since then is not replaced.
+   * Runs SQL that must be rerun whenever its text or the schema changes. `again` means that the caller has run this SQL
+   * before. Nothing is then run if another release has run a different text in the meantime.
    */
   repeat: { namespace: WORD, sql: SQL, by: WORD, again: FLAG },
   /**
@@ -222,15 +222,15 @@ export function parseSchemaRequest(json: string): SchemaRequest {
 const DRY_RUN_STEP = objectOf({
   name: WORD,
   ...OPTIONS,
-  /** The SQL text, or the backfill. */
+  /** A step has either `sql` or, for a backfill, `batch`. */
   sql: optional(SQL, ''),
   batch: optional(BATCH),
 });
 
-/** What a migration does. Migrations without such a description are left out of a dry run. */
+/** The SQL or backfill of one migration in a dry run. Migrations without a step are skipped. */
 export type DryRunStep = Shaped<typeof DRY_RUN_STEP>;
 
-/** `statements` are the SQL statements of releases that may not know the migrations. */
+/** `statements` is SQL that running releases send. The dry run checks whether the migrations break it. */
 const DRY_RUN = objectOf({
   manifest: PROGRAM,
   steps: listOf(DRY_RUN_STEP),

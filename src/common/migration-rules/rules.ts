@@ -14,9 +14,9 @@ export interface Unfit {
 
 /** The lookups in the history of applied migrations that these rules need. */
 export interface History {
-  /** Returns the numbered migration that is in force with this ordinal. */
+  /** Returns the applied migration with this ordinal, unless it was undone. */
   at(version: number): AppliedMigration | undefined;
-  /** Returns the contract migration with this name if it is in force. */
+  /** Returns the applied contract migration with this name, unless it was undone. */
   contract(name: string): AppliedMigration | undefined;
   named(name: string): AppliedMigration | undefined;
 }
@@ -31,8 +31,8 @@ export function unfit(program: Program, state: SchemaState, history: History): U
 }
 
 /**
- * Like `unfit`, for a program that registers. Migrations that the program needs may still be missing, because it will
- * apply them or wait for them.
+ * Like `unfit`, but accepts a database that lacks migrations which the program needs. Used at registration, after which
+ * the program applies those migrations or waits for them.
  */
 export function mayNotRegister(
   program: Program,
@@ -67,7 +67,7 @@ function epochGap(program: Program, state: SchemaState, history: History): Unfit
   return { code, message };
 }
 
-/** Names the release to deploy first, which migrates an older database to where this program's list begins. */
+/** Names the release that must be deployed first, because it still contains the squashed migrations. */
 function inBetween({ manifest: { base } }: Program): string {
   return base?.release === undefined ? 'an intermediate release' : `release ${base.release}`;
 }
@@ -76,8 +76,8 @@ function diverged(program: Program, state: SchemaState, history: History): Unfit
   const common = Math.min(state.version, program.max);
   if (common < program.base) return undefined;
   const chain = common === state.version ? state.chain : history.at(common)?.chain;
-  // If the history begins with a snapshot, the migrations before the snapshot are unknown, so `chain` may be undefined.
-  // The snapshot's number is then the floor: it counts as the newest breaking migration.
+  // `chain` is undefined if the database began with a snapshot that replaced this migration. `tooNew` refuses the
+  // program then, because a snapshot counts as a breaking migration.
   if (common > 0 && chain !== undefined && program.chain(common) !== chain)
     return firstDifference(program, common, history);
   for (const [name, checksum] of Object.entries(state.contracts)) {
@@ -134,8 +134,8 @@ function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
 }
 
 /**
- * Returns an error if the next numbered migration was already applied as a contract, without an ordinal. Quorate's own
- * programs adopt the recorded kind (`Migrations.asRecorded`). Others must neither rerun nor wait for the migration.
+ * Returns an error if the program's next migration was applied as a contract but now has another kind. Such a program
+ * must not rerun or wait for it. Quorate's own client avoids this error with `Migrations.asRecorded`.
  */
 function relabelled(program: Program, state: SchemaState, history: History): Unfit | undefined {
   const next = nextInLine(program, state);
@@ -181,8 +181,8 @@ function origin({ by, release, finishedMs }: AppliedMigration): string {
 }
 
 /**
- * Returns a program's migrations that could come next, in order, even if something delays them. This includes a
- * migration that is a contract now but was already applied as another kind; use `History.named` to detect that.
+ * Returns the migrations that are due next, in order, including delayed ones. The list may contain a contract that was
+ * already applied under another kind; callers detect that with `History.named`.
  */
 export function pending(program: Program, state: SchemaState): readonly ManifestEntry[] {
   const next = nextInLine(program, state);
@@ -196,7 +196,7 @@ export function pending(program: Program, state: SchemaState): readonly Manifest
 /** Whether everything that must come before a contract is applied. */
 export function isDue(program: Program, state: SchemaState, contract: ManifestEntry): boolean {
   const { after } = contract;
-  // A snapshot comes before everything else.
+  // No contract is due until the snapshot of the squashed migrations is applied.
   if (state.version < program.base) return false;
   if (after === undefined) return program.lineBefore(contract) <= state.version;
   return after.every((name) => isApplied(program, state, name));
@@ -221,7 +221,7 @@ export function hasBarrier(entry: ManifestEntry): boolean {
   return entry.kind === 'contract' || entry.kind === 'breaking';
 }
 
-/** Whether code with another manifest knows the migration, and so keeps working after it. */
+/** Whether a program has this migration with the same checksum, and so keeps working after it is applied. */
 export function survives(program: Program, entry: ManifestEntry): boolean {
   return program.entry(entry.name)?.checksum === entry.checksum;
 }

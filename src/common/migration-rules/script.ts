@@ -17,7 +17,7 @@ export interface SchemaScript {
   readonly legacyAlterTable: boolean;
   /** All names in the script, in lower case. */
   readonly names: ReadonlySet<string>;
-  /** All names in the statements that may change rows themselves. */
+  /** All names in statements that can change rows, such as UPDATE or DROP, in lower case. */
   readonly writes: ReadonlySet<string>;
   /** Renamed tables: old → new, in lower case. */
   readonly renames: ReadonlyMap<string, string>;
@@ -62,7 +62,7 @@ export function schemaScript(sql: string): SchemaScript {
     const words = withoutSchema(namesOf(statement));
     for (const word of words) names.add(word);
     if (WRITING.has(keyword)) for (const word of words) writes.add(word);
-    // SQLite creates its own tables. Dumps, such as Rails' structure.sql, contain them nevertheless.
+    // Skip transaction control, and CREATE TABLE for SQLite's own tables, which dumps such as structure.sql contain.
     if (TRANSACTION.has(keyword) || OF_SQLITE.test(statement)) continue;
     // Parameters are refused, because SQLite would silently bind NULL to them.
     const placeholder = firstPlaceholder(statement);

@@ -1,10 +1,10 @@
-/** A statement that a release has sent lately, without its data (`statementShape` of the room `sql`). */
+/** An SQL statement that a release of the application sent recently, with its values blanked (`statementShape`). */
 export interface SentStatement {
   readonly sql: string;
   readonly release: string;
-  /** Declaration of that release (`declarationOf`). */
+  /** Identifies the migrations that the sending release knows (`declarationOf`). */
   readonly declaration: string;
-  /** The participant that has sent it last: its address, or its id if the address is unknown. */
+  /** Address of the participant that sent the statement last, or its id if the address is unknown. */
   readonly by: string;
   /** Time since the statement was last sent. */
   readonly ageMs: number;

@@ -35,50 +35,50 @@ export type TableRows = Readonly<Record<keyof typeof TABLE_QUERIES, readonly Row
 /** Key of the whole schema's fingerprint in the control table. Its row has the namespace ''. */
 export const FINGERPRINT = 'fingerprint';
 
-/** Failed attempts at one text of a migration. */
+/** Failed attempts to apply a migration. Counted per checksum, so an edited migration starts again at 0. */
 export interface Attempts {
   readonly attempts: number;
   readonly error: string;
-  /** Whether another text of the migration has replaced this one. A replaced text is not tried again. */
+  /** Whether an edited version of the migration has replaced this version, which is then not tried again. */
   readonly replaced: boolean;
   /** The migration took too long `times` times in a row, and is tried again at `again`, in ms since 1970. */
   readonly late?: { readonly times: number; readonly again: number } | undefined;
-  /** Set if older code runs statements that would no longer work. */
+  /** Set if the migration would break statements that older releases still send. */
   readonly breaks?: BrokenCode | undefined;
 }
 
 export interface BrokenCode {
   /** Digests of the older code's manifests. */
   readonly manifests: readonly string[];
-  /** The statements, and why they would not work. */
+  /** Message that lists the broken statements and the reason for each. */
   readonly why: string;
 }
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };
 
-/** Result of trying a migration and all later ones on a private copy of the data, while older code delays it. */
+/** Result of a trial: running all pending migrations on a private copy of the data while older code delays them. */
 export interface Trial {
   /** 'unknown': the trial could not be run. */
   readonly outcome: 'passed' | 'failed' | 'unknown';
-  /** The reason; '' if it passed. */
+  /** Why the trial failed or could not be run; '' if it passed. */
   readonly text: string;
   /** End of the trial, in ms since 1970, and its duration. */
   readonly at: number;
   readonly ms: number;
-  /** Expected outage once older copies have ended, in ms; missing if the trial failed or an older node ran it. */
+  /** Expected downtime after the older instances stop, in ms; missing if the trial failed or an old node ran it. */
   readonly outageMs?: number | undefined;
 }
 
-/** What is stored about a migration that has begun, or was tried. */
+/** Stored progress and failures of a migration that was started or tried but is not applied yet. */
 export interface Job {
-  /** Attempts at the text that was tried last. */
+  /** Number of failed attempts at the version of the migration that was tried last. */
   readonly attempts: number;
   readonly error: string;
-  /** For a backfill: number of rows done in this pass. */
+  /** For a backfill: number of rows processed in the current pass over the table. */
   readonly done: number;
   /** Attempts by checksum; undefined if only older releases have tried the migration. */
   readonly texts: Readonly<Record<string, Attempts>> | undefined;
-  /** Trials, by digest of the program whose migrations were tried. */
+  /** Results of trial runs on a copy of the data, by the digest of the manifest that was tried. */
   readonly trials: Readonly<Record<string, Trial>>;
   /** Whether all programs have the same text for the migration with this name. */
   readonly isOnlyText: boolean;
@@ -88,7 +88,7 @@ export interface Job {
 export interface Situation {
   readonly state: SchemaState;
   readonly participants: readonly Participant[];
-  /** Programs of the participants, by digest of the manifest. */
+  /** The migration lists of the participants, by manifest digest. */
   readonly programs: ReadonlyMap<string, Program>;
   readonly jobs: ReadonlyMap<string, Job>;
   /** By task: the nodes on which it is done. */

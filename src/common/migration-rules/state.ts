@@ -13,7 +13,7 @@ export interface SchemaState {
   readonly chain: string;
   /** SHA-256 of the schema after the last migration; '' = not recorded. */
   readonly fingerprint: string;
-  /** Grows with every change of this row. */
+  /** Counter that increases with every change of the namespace's state. */
   readonly generation: number;
   readonly phase: Phase;
   /** Applied contracts, with their checksums. */
@@ -31,7 +31,7 @@ export function emptyState(namespace: string): SchemaState {
 
 export interface AppliedMigration {
   readonly sequence: number;
-  /** Ordinal; 0 for a contract. */
+  /** Ordinal of the migration; 0 for a contract migration, which has none. */
   readonly version: number;
   readonly name: string;
   readonly kind: MigrationKind;
@@ -40,7 +40,7 @@ export interface AppliedMigration {
   readonly by: string;
   readonly release: string;
   readonly finishedMs: number;
-  /** Id of the attempt that applied it. */
+  /** Id of the attempt that applied the migration. */
   readonly run: string;
 }
 
@@ -60,7 +60,7 @@ export const MIGRATION_FAILURES: ReadonlySet<string> = new Set([
 /** Whether migrations wait for a participant. */
 export type MemberState = 'active' | 'draining' | 'excluded';
 
-/** A program that uses the database and has declared its code. */
+/** A node or client that uses the database and has registered the migrations that its code knows. */
 export interface Participant {
   readonly id: string;
   readonly kind: 'node' | 'client';
@@ -88,7 +88,7 @@ export interface NamespaceReport {
   /** Why the program cannot serve, and the error code; '' if it can. */
   readonly reason: string;
   readonly code: string;
-  /** Migrations that come next, even if something delays them. */
+  /** Names of the migrations that are due next, including delayed ones. */
   readonly pending: readonly string[];
   /** Why a pending migration is not tried again automatically. */
   readonly stuck?: string;

@@ -7,7 +7,7 @@ export function isInternalName(name: string): boolean {
   return lowered.startsWith('sqlite_') || lowered.startsWith(RESERVED_PREFIX);
 }
 
-/** Later versions may add data in `x`, a JSON object. `format` in the state says which keys are understood. */
+/** Format number of the migration tables. A later format may add keys to their JSON column `x`. */
 export const TABLES_FORMAT = 1;
 
 /**

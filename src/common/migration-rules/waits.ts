@@ -11,11 +11,11 @@ export const SILENT_MS = 15_000;
 /** Longest pause before a migration that took too long is tried again. */
 export const LATE_PAUSE_MS = 600_000;
 
-/** What is known about cluster members and the liveness of participants, beyond the migration tables. */
+/** What the leader knows about members and about its last contact with participants. Not stored in the tables. */
 export interface Presence {
-  /** Addresses of the cluster's members by id; undefined = unknown, so all nodes count. */
+  /** Addresses of the cluster's members by id; undefined = unknown, so every node is taken to be a member. */
   readonly members: ReadonlyMap<string, string> | undefined;
-  /** Members that are or may be C nodes, by id. C nodes do not stop older code after a migration that breaks it. */
+  /** Members that are or may be C nodes, by id. A C node keeps serving older code after a breaking migration. */
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
   /** Time of the leader's clock, in ms since 1970; undefined = unknown. */
   readonly nowMs: number | undefined;
@@ -53,7 +53,7 @@ export type Obstacle =
   | 'hold'
   /** An operator must confirm that the migration may break older code. */
   | 'finalize'
-  /** Somebody must find out why the migration fails. */
+  /** The migration keeps failing or was replaced, and an operator must repair it. */
   | 'repair'
   /** The migration took too long, and is tried again later. */
   | 'pause'
@@ -68,7 +68,7 @@ export type Obstacle =
   /** The schema was changed outside of migrations, and somebody must look at that. */
   | 'drift';
 
-/** A participant, according to the tables. */
+/** A registered node or client, as shown in status reports. */
 export interface ParticipantStatus {
   readonly id: string;
   readonly kind: string;
@@ -76,7 +76,7 @@ export interface ParticipantStatus {
   readonly state: string;
   /** Highest schema version that the participant's code knows. */
   readonly knows: number;
-  /** Time of its registration, in ms since 1970. */
+  /** Time at which the participant registered, in ms since 1970. */
   readonly sinceMs: number;
   /** HOST:PORT of a node, if the members of the cluster are known. */
   readonly address?: string | undefined;
@@ -211,7 +211,7 @@ function attemptsAt(job: Job | undefined, { checksum }: ManifestEntry): Attempts
   return job.isOnlyText ? { ...NO_ATTEMPTS, ...job } : NO_ATTEMPTS;
 }
 
-/** Returns the newest trial of a migration by a program that still takes part. */
+/** Returns the newest trial run of a migration, counting only trials by programs that are still active. */
 export function trialOf({ participants, jobs }: Situation, name: string): Trial | undefined {
   const current = new Set(
     participants.filter(({ state }) => state === 'active').map(({ manifest }) => manifest),
@@ -222,7 +222,7 @@ export function trialOf({ participants, jobs }: Situation, name: string): Trial 
     .sort((a, b) => b.at - a.at)[0];
 }
 
-/** Returns the message for a migration that would fail once older copies have ended. */
+/** Returns the message for a migration that failed in its trial run on a copy of the data. */
 export function failedTrial({ text }: Trial): string {
   return `it would fail: leave older copies running, and correct the data or the migration. The error on a copy of the data: ${text}`;
 }
@@ -257,7 +257,7 @@ export function waitsOf(
     mayGo = true,
   ): void => {
     const late = who.map((each) => participantStatus(situation, each, presence));
-    // Only participants that may be gone can be excluded. All others must be upgraded.
+    // Suggest `exclude` only for nodes that have stopped responding. Running participants must be upgraded.
     const gone = late.filter((each) => mayGo && each.kind === 'node' && isSilent(each));
     waits.push({
       namespace: state.namespace,
@@ -291,7 +291,7 @@ export function waitsOf(
   }
   if (hasBarrier(entry) && !isPermitted(situation, 'override-fence', entry)) {
     for (const [id, make] of presence.unfenced) {
-      // An exclusion says that a member is gone for good, so it is ignored if the member accepts connections.
+      // An excluded member is ignored only if it was never reached. One that accepts connections is still running.
       const isExcluded = participants.some((each) => each.id === id && each.state === 'excluded');
       if (make === 'unknown' && isExcluded) continue;
       const address = presence.members?.get(id) ?? id;
@@ -347,7 +347,7 @@ export function waitText({ migration, participants, why, commands }: Wait): stri
   return `${migration} waits${names}: ${why}${lines.length === 0 ? '' : `: ${lines.join(', ')}`}`;
 }
 
-/** Returns the silent nodes that migrations wait for. Silent clients stop counting by themselves. */
+/** Returns the unresponsive nodes that delay migrations. Clients are left out, because their leases expire. */
 export function silentNodes(
   participants: readonly Participant[],
   presence: Presence,

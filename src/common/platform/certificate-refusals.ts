@@ -1,11 +1,11 @@
 import { QuorateError } from '../base/index.ts';
 import { tlsReason } from './credentials.ts';
 
-/** A server checks a certificate at once, so a connection that it closes later than this was not refused. */
+/** A connection that stays open this long was not closed over the certificate, which servers check at once. */
 const LOOK_MS = 5_000;
-/** Number of ended connections that count as a refusal. A single one may come from a server that is stopping. */
+/** This many closed connections in a row count as a refusal. One alone may mean that the server is stopping. */
 const ENDS = 3;
-/** Matches the TLS alerts that reject the receiver's certificate. */
+/** Matches the error codes of TLS alerts with which a server rejects our certificate. */
 const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
 
 /**
@@ -16,7 +16,7 @@ const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
 export class CertificateRefusals {
   /** By server: number of consecutive connections that it ended without sending anything. */
   readonly #counts = new Map<string, number>();
-  /** Servers that once accepted the certificate. Only an alert counts for them, as proxies also close connections. */
+  /** Servers that accepted our certificate before. If they close a connection without an alert, a proxy may be why. */
   readonly #heard = new Set<string>();
 
   /** Records that the server has sent data, and so has accepted the certificate. */

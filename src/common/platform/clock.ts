@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../base/index.ts';
 /** Longest delay that `setTimeout` supports. Longer delays use several timers in a row. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** Re-checks the clock on firing, because `setTimeout` may fire a millisecond early and waits at most 2^31 ms. */
+/** Starts a timer that never fires early. `setTimeout` may fire 1 ms early, and waits at most 2^31 ms. */
 function later(delayMs: number, run: () => void): Timer {
   const dueMs = performance.now() + delayMs;
   let isKept = true;
@@ -26,7 +26,7 @@ function later(delayMs: number, run: () => void): Timer {
   };
 }
 
-/** Runs after the current events. `setTimeout` would wait for a millisecond. */
+/** Calls `run` right after the pending events. `setTimeout` would wait at least a millisecond. */
 function soon(run: () => void): Timer {
   const handle = setImmediate(run);
   return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };

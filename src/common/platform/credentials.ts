@@ -4,7 +4,7 @@ import { QuorateError } from '../base/index.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions } from './tls-options.ts';
 
-/** Many computers have certificates for this name, so it does not identify a server. */
+/** Many computers have a certificate for `localhost`, so sharing this name does not identify a server. */
 const LOCALHOST = 'localhost';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
@@ -19,7 +19,7 @@ const DNS_NAME = /(?:^|, )DNS:([^,"]+)/;
 /** `TlsOptions` that were parsed, and whose certificate, key and authorities were checked to match. */
 export class Credentials {
   readonly options: SecureContextOptions;
-  /** Context for outgoing connections with the same options. */
+  /** TLS context built from `options`, shared by all outgoing connections. */
   readonly context: SecureContext;
   /** Times, in ms since 1970, between which the certificate and its issuers are valid. */
   readonly validFrom: number;

@@ -8,8 +8,8 @@ import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
 
 /**
- * File name of a claim: the computer's boot id, whether the owner also has the system's lock, and a random number. The
- * name holds all data, so a claim is never half written, even on a full disk. The content is only for people.
+ * Name of a claim file: the computer's boot id, whether the owner also holds the flock, and a random number. All data
+ * is in the name, so a claim is never half written, even on a full disk. The file's content is only for humans.
  */
 const CLAIM = /^quorate-lock-([0-9a-f]{8})-(flock|alone)-[0-9a-f]{12}$/;
 /** Suffix of a socket beside a claim, which accepts connections as long as the claim's process is alive. */
@@ -20,9 +20,9 @@ const UNKNOWN_BOOT = '00000000';
 
 const FIRST_BYTE = 'p';
 
-/** The owner renews its claim this often. */
+/** Interval at which the owner renews its claim file. */
 const BEAT_MS = 1_000;
-/** After a renewal the owner writes for this long without checking that its claim still exists. */
+/** For this long after renewing its claim, the owner may write without checking that the claim still exists. */
 const TRUST_MS = 2_000;
 /** A claim that was not renewed for this long may be removed. Longer than `TRUST_MS`. */
 const SILENCE_MS = 5_000;
@@ -51,7 +51,7 @@ export class DirectoryClaim {
   readonly #directory: string;
   readonly #name: string;
   readonly #options: ClaimOptions;
-  /** Undefined if the file system has no sockets. */
+  /** Closes the socket that shows that this process is alive; undefined if the file system has no sockets. */
   #closeSocket: (() => Promise<void>) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #renewedAt = now();
@@ -84,7 +84,7 @@ export class DirectoryClaim {
     return claim;
   }
 
-  /** Call before each write. undefined = the claim is valid. Rejects with DiskError ELOCKED if it was lost (S9). */
+  /** Call before each write, and await the result, if any. Rejects with DiskError ELOCKED if the claim is lost (S9). */
   check(): Promise<void> | undefined {
     if (this.#loss !== undefined) return Promise.reject(this.#loss);
     const { running, wall } = this.#renewedAt;
@@ -142,7 +142,7 @@ export class DirectoryClaim {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
     const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
     if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
-      // The system's lock is reliable on one computer. This process holds it now, so the previous holder is gone.
+      // Both processes run on this computer and use flock. This one holds the lock now, so the other has ended.
       if (lock === 'flock' && this.#options.isLocked) return false;
       const answer = await withSocket(this.#directory, rival, isHeld);
       if (answer !== undefined) return answer;
@@ -162,7 +162,7 @@ export class DirectoryClaim {
       if (renewal !== before) return renewal !== undefined;
     }
     await removeClaim(this.#directory, rival);
-    // The owner may have renewed its claim at the last moment, and may write for this long after that.
+    // The owner may have renewed its claim just before the removal, and may then keep writing for `TRUST_MS`.
     await sleep(TRUST_MS);
     return false;
   }
@@ -232,7 +232,7 @@ async function removeClaim(directory: string, name: string): Promise<void> {
 
 async function create(path: string, text: string): Promise<void> {
   const file = await open(path, 'wx', 0o600);
-  // On a full disk the file stays empty.
+  // Ignore a failed write, as on a full disk: only the file's name matters.
   await file.write(text).catch(() => undefined);
   await file.close();
 }

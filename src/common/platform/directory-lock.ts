@@ -19,7 +19,7 @@ const UV_O_EXLOCK_WINDOWS = 0x10000000;
 const FLOCK_CONFLICT = 1;
 
 export interface DirectoryLock extends DiskLock {
-  /** To be checked before each write; undefined if the system's lock is enough. */
+  /** The claim file, which must be checked before each write; undefined if the system's lock is enough. */
   readonly claim: DirectoryClaim | undefined;
 }
 

@@ -71,7 +71,7 @@ function lookAt(path: string): Promise<fs.Stats> {
 class RealDisk implements Disk {
   readonly path: string;
   readonly #log: Logger;
-  /** Checked before each change while this process holds the directory. */
+  /** The claim file of this process, set while the directory is locked. Checked before each change. */
   claim: DirectoryClaim | undefined;
 
   constructor(path: string, log: Logger) {

@@ -104,8 +104,8 @@ export class EncryptedDisk extends DiskLayer {
 }
 
 /**
- * Adds encryption to the disk if `text`, the content of a key file, is given. With `keepsKey` the directory keeps its
- * key, even if that is not the first key. Throws DiskError ENOKEY if the directory needs other keys or is unencrypted.
+ * Wraps the disk in an EncryptedDisk if `text`, a key file's content, is given. `keepsKey` prevents rotation to the
+ * file's first key. Throws DiskError ENOKEY if the directory needs another key, or has unencrypted data.
  */
 export async function withKeys(
   disk: Disk,

@@ -23,7 +23,7 @@ function ceil(offset: number): number {
 /** Cached end of a file that this object created. Lets the log append without first reading the last block. */
 interface Known {
   sizeBytes: number;
-  /** Nothing was written from this offset on. */
+  /** Offset after the last byte that was written. */
   readonly end: number;
   /** Content of the block that contains `end`. */
   readonly tail: Uint8Array;

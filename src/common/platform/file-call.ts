@@ -25,11 +25,11 @@ function syncDirectory(path: string, done: Done<void>): void {
   });
 }
 
-/** After a call that took longer than this, the runtime's I/O threads are checked. */
+/** A file call slower than this triggers a check of whether Node's I/O thread pool is busy. */
 const SLOW_MS = 20;
 /** An idle I/O thread answers a trivial call within this time. */
 const IDLE_MS = 5;
-/** Interval for re-checking busy I/O threads. Calls return to them when possible, because they are cheaper. */
+/** Interval for re-checking a busy I/O thread pool. Once idle, it is used again, as it is cheaper than our thread. */
 const LOOK_AGAIN_MS = 1_000;
 
 /** Dedicated file thread, started only once the runtime's I/O threads were busy. It costs memory and time per call. */
@@ -73,7 +73,7 @@ export function closeFile(path: string, descriptor: number): Promise<void> {
   return call(`close ${path}`, (done) => close(descriptor, done));
 }
 
-/** Like `call`, for calls that hold up other work. Uses the file thread while the runtime's I/O threads are busy. */
+/** Like `call`, for latency-critical calls. Uses the dedicated file thread while Node's I/O thread pool is busy. */
 export async function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
   const begun = performance.now();
   if (isPoolBusy && begun - lookedAt > LOOK_AGAIN_MS) lookAtPool();

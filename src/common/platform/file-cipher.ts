@@ -53,7 +53,7 @@ export class FileCipher {
         const unwrap = createDecipheriv(WRAP, secret, WRAP_IV);
         return new FileCipher(unwrap.update(header.subarray(ID_END, SEALED_BYTES)));
       } catch {
-        // Another key may fit.
+        // Wrong key: try the next one.
       }
     }
     return undefined;
@@ -65,12 +65,12 @@ export class FileCipher {
     return Buffer.concat([MAGIC, utf8(id), wrapped]);
   }
 
-  /** Encrypts whole blocks for an offset of the content. */
+  /** Encrypts whole cipher blocks. `offset` is their position in the file's content. */
   encrypt(offset: number, bytes: Uint8Array): Uint8Array[] {
     return units(offset, bytes).map(([at, unit]) => this.#run(createCipheriv, at, unit));
   }
 
-  /** Decrypts whole blocks from an offset of the content in place. */
+  /** Decrypts whole cipher blocks in place. `offset` is their position in the file's content. */
   decrypt(offset: number, bytes: Uint8Array): void {
     for (const [at, unit] of units(offset, bytes)) {
       if (Buffer.compare(unit, ZEROS.subarray(0, unit.length)) === 0) continue;

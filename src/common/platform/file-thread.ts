@@ -28,7 +28,7 @@ function serve(port: MessagePort, fs: typeof FileSystem): void {
   const calls = { ...fs, syncDirectorySync };
   port.on('message', ([name, ...args]: FileTask) => {
     try {
-      // The arguments are those of the function with this name.
+      // The cast is safe because `FileTask` pairs each function name with that function's arguments.
       const run = calls[`${name}Sync`] as (...args: unknown[]) => unknown;
       port.postMessage([null, run(...args)] satisfies Answer);
     } catch (error) {
@@ -47,7 +47,7 @@ const SOURCE = `(${serve.toString()})(require('node:worker_threads').workerData,
 export class FileThread {
   /** Whether the thread accepts tasks. Only this class changes the field. */
   isReady = false;
-  /** The first task is running. The thread gets one at a time, so all writes can use the same memory. */
+  /** Queue of tasks; the first is running. Only one runs at a time, so all writes can share one buffer. */
   readonly #waiting: (readonly [task: FileTask, done: Done])[] = [];
   readonly #memory = new Uint8Array(new SharedArrayBuffer(COPY_BYTES));
   readonly #port: MessagePort;
@@ -99,7 +99,7 @@ export class FileThread {
   /** Ends the running task, and starts the next one. */
   #finish(error: Error | null, value?: unknown): void {
     const [, done] = this.#waiting.shift() ?? [];
-    // Without a task the process may end.
+    // An idle file thread must not keep the process alive.
     if (this.#waiting.length === 0) this.#port.unref();
     else this.#post(this.#waiting[0][0]);
     done?.(error, value);

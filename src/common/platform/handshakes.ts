@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { addressOf } from './tcp-connection.ts';
 
-/** This many hang-ups in a row indicate a problem. Fewer may be members that only check whether a node listens. */
+/** Number of aborted handshakes in a row that is reported. Fewer may just be members probing the port. */
 const HANG_UPS = 10;
 
 /** Connections that have not shown a certificate yet. Anybody can open these, so their number is bounded. */

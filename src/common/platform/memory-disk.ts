@@ -49,7 +49,7 @@ export class MemoryDisk implements Disk {
 }
 
 class MemoryFile implements DiskFile {
-  /** Longer than the file, so that a growing file is not copied with each write. */
+  /** The content plus spare capacity, so that a growing file is not copied with each write. */
   #memory: Uint8Array;
   sizeBytes: number;
 

@@ -37,7 +37,7 @@ interface SocketOptions extends SocketConstructorOpts {
 
 /** Passes what a socket reads directly to its receiver. */
 export class SocketReading {
-  /** The caller may use the socket for anything except reading. */
+  /** The socket. Callers may write to it and close it, but must not read from it. */
   readonly socket: Socket;
   #receive: ((bytes: Uint8Array) => void) | undefined;
   #paused = false;
@@ -63,7 +63,7 @@ export class SocketReading {
       const options: SocketOptions = { onread, handle, pauseOnCreate: true };
       this.socket = new Socket(options);
       Reflect.set(accepted, '_handle', null);
-      // Without its handle, this only removes the socket from the server's connections.
+      // The old socket has no handle now, so destroying it only removes it from the server's list of connections.
       accepted.destroy();
     } else {
       this.socket = accepted;
@@ -90,7 +90,7 @@ export class SocketReading {
   resume(): void {
     this.#paused = false;
     if (this.#receive === undefined) return;
-    // The receiver may pause again at any time.
+    // The receiver may call `pause` while the kept data is delivered.
     while (!this.#paused) {
       const bytes = this.#kept.shift();
       if (bytes === undefined) break;
@@ -99,13 +99,13 @@ export class SocketReading {
     if (!this.#paused) this.socket.resume();
   }
 
-  /** Reads to the end and drops everything. */
+  /** Keeps reading until the connection ends, and discards the data. */
   discard(): void {
     this.#receive = () => undefined;
     this.resume();
   }
 
-  /** Returns false to stop reading. */
+  /** Passes bytes to the receiver, or keeps them while paused. Returns false to make the socket stop reading. */
   #take(bytes: Uint8Array): boolean {
     if (this.#receive === undefined || this.#paused) {
       this.#kept.push(bytes.slice());
@@ -143,7 +143,7 @@ export class TcpConnection implements Connection {
   #closed = false;
   #reason: Error | undefined;
   #linger: ReturnType<typeof setTimeout> | undefined;
-  /** Check for the first bytes received; undefined once they have arrived. */
+  /** Function that checks the first bytes received; undefined once they have arrived. */
   #look: FirstLook | undefined;
 
   /** Takes over a connected socket. */

@@ -75,7 +75,7 @@ export class TcpNetwork implements Network {
   readonly #refused: Refused;
   readonly #keepsAlive: boolean;
 
-  /** `keepsAlive`: whether the process stays alive while it listens or has a connection. */
+  /** `keepsAlive`: whether listeners and connections of this network keep the process from exiting. */
   constructor(refused: Refused = () => undefined, keepsAlive = true) {
     this.#refused = refused;
     this.#keepsAlive = keepsAlive;

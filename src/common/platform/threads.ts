@@ -7,12 +7,12 @@ const RESOLVED = Promise.resolve();
 
 /** Compact encodings of frequent messages, as arrays of values. Other messages are cloned as they are. */
 export interface Packing<Out, In> {
-  /** Undefined = the message should be cloned as it is. */
+  /** Returns the compact form of a message; undefined = the message is cloned as it is. */
   pack?(message: Out): readonly unknown[] | undefined;
   unpack?(row: readonly unknown[]): In;
   /** Returns the message's buffers to transfer instead of copy. Copying long buffers would block both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
-  /** Called when messages come or go, and with each `drain`. */
+  /** Activity hook: called when messages are sent or received, and on each `drain`. */
   readonly used?: () => void;
 }
 
@@ -29,7 +29,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   #handler: ((message: In) => void) | undefined;
   #closed = false;
 
-  /** Takes the port over. Nobody else may listen on it. */
+  /** Takes ownership of `port`, which must have no other listeners. */
   constructor(port: MessagePort, packing: Packing<Out, In> = {}) {
     this.#port = port;
     this.#packing = packing;

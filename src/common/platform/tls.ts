@@ -85,7 +85,7 @@ class TlsNetwork implements Network {
       host,
       port,
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      // Set explicitly, because otherwise an environment variable could turn off the check of servers.
+      // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn off the check of the server's certificate.
       rejectUnauthorized: true,
       checkServerIdentity: (name, certificate) => this.#credentials.refuse(name, certificate),
     });

@@ -1,7 +1,7 @@
 import { type Piece, piecesOf } from './tokenizer.ts';
 
 const PLAIN = /^[a-z_\u0080-\uffff][a-z0-9_$\u0080-\uffff]*$/;
-/** Keywords that are never names. `except` and `intersect` are left out to match stored schema fingerprints. */
+/** Keywords that need quotes as names. Adding `except` and `intersect` would change stored schema fingerprints. */
 export const RESERVED_WORDS: ReadonlySet<string> = new Set(
   (
     'add all alter and as autoincrement between case check collate commit constraint create default deferrable ' +

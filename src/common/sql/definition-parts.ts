@@ -23,7 +23,7 @@ export function definitionParts(sql: string): string[] {
   }
 }
 
-/** Whether a definition fills the new table from a query. */
+/** Whether a statement is CREATE TABLE … AS SELECT. */
 export function createsFromQuery(sql: string): boolean {
   return /^\s*create\s+(?:temp(?:orary)?\s+)?table\b[^(]*\bas\b/i.test(sql);
 }

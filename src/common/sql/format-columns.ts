@@ -40,7 +40,7 @@ export function formatGrid(table: Table): string {
   return [line('┌┬┐'), head, line('├┼┤'), ...body, line('└┴┘')].join('\n');
 }
 
-/** Prints two blanks between the columns. */
+/** Prints a result as aligned columns, with two spaces between them. */
 export function formatSpaced(table: Table): string {
   const { names, cells, widths } = cellsOf(table);
   const print = (row: readonly string[]): string =>
@@ -62,7 +62,7 @@ function isNumber(value: Value | undefined): boolean {
   return typeof value === 'number' || typeof value === 'bigint';
 }
 
-/** Narrows the widest columns until all fit, but leaves each a minimum. */
+/** Narrows the widest columns until the total width fits, but none below `COLUMN_WIDTH_MIN`. */
 function shrink(widths: number[], available: number): void {
   let excess = widths.reduce((sum, width) => sum + width, 0) - available;
   while (excess > 0) {

@@ -17,7 +17,7 @@ export function plainText(value: Value, nullText: string): string {
   return printable(exactText(value, nullText));
 }
 
-/** A cell that needs quotes. In 'csv', an empty text needs them to tell it from NULL. */
+/** Matches cells that need quotes, by output mode. In 'csv', quotes distinguish an empty text from NULL. */
 const QUOTED_CELL = { csv: /[",\r\n]|^\s|\s$|^$/, tabs: /[\t\r\n]|^"/ } as const;
 
 /** Prints values with a separator between them. */

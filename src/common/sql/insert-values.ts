@@ -5,7 +5,7 @@ export interface InsertValues {
   readonly head: string;
   /** Name of the table as written, perhaps in quotes. */
   readonly table: string;
-  /** The columns as written, in parentheses; '' for all. */
+  /** The column list as written, with its parentheses; '' if the statement has none. */
   readonly columns: string;
   readonly rows: readonly string[];
 }

@@ -15,7 +15,7 @@ const MARK = /['"`[;]|--|\/\*/g;
  * sqlite3_complete says so: a trigger contains semicolons and ends with `; END ;`.
  */
 export class StatementReader {
-  /** Pieces of the current statement. A trigger contains semicolons; other statements end with their first one. */
+  /** Text of the current statement so far, split at line breaks and semicolons. */
   #pieces: string[] = [];
   /** The pieces of the current statement that came after its last semicolon. */
   #sinceSemicolon: string[] = [];

@@ -40,7 +40,7 @@ export function statementShape(sql: string): string | undefined {
 }
 
 export interface InsertTarget {
-  /** In lower case; undefined = all columns. */
+  /** Columns that the INSERT names, in lower case; undefined = it has no column list. */
   readonly columns: ReadonlySet<string> | undefined;
   /** Whether the statement removes rows that conflict with the new row. */
   readonly replaces: boolean;

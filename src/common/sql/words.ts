@@ -3,11 +3,10 @@ import { piecesOf, type Token } from './tokenizer.ts';
 
 /** A token other than a blank, in the normalized forms that checks of SQL text compare. */
 export interface Word extends Token {
-  /** Names and texts without quotes, everything else as written. */
+  /** The token in its original case. Quoted names and string literals have their quotes removed. */
   readonly written: string;
-  /** Keywords in lower case, names without quotes and in lower case, everything else unchanged. */
+  /** The token for comparisons: keywords and names are in lower case and unquoted. Other tokens are unchanged. */
   readonly text: string;
-  /** True if it was written in double quotes. */
   readonly doubleQuoted: boolean;
 }
 

@@ -1,7 +1,7 @@
 import { DecodeError } from '../base/index.ts';
 
 const MEMORY_BYTES_MIN = 64;
-/** Memory that a stream keeps between its fields. */
+/** Largest buffer that a stream keeps from one field to the next. */
 const MEMORY_BYTES_KEPT = 64 * 1024;
 /** Growth factor of the buffer. It is large because each growth copies the data so far and blocks the thread. */
 const GROWTH = 8;
@@ -20,7 +20,7 @@ export class FieldStream {
   readonly #firstBytes: number;
   #wantedBytes: number;
   #memory = NO_BYTES;
-  /** Length of the part of a field that has arrived. Only this class changes it. */
+  /** Number of bytes received of the current, incomplete field. Only this class changes the value. */
   partialBytes = 0;
 
   /** `firstBytes`: length of the first field. */
@@ -111,7 +111,7 @@ export class ParsedStream {
     return next.value ?? 1;
   };
 
-  /** See `FieldStream.own`. */
+  /** Returns the field that the parser just received, in a buffer that the caller may keep (`FieldStream.own`). */
   own(field: Uint8Array): Uint8Array {
     return this.#fields.own(field);
   }

@@ -20,7 +20,7 @@ type Optional<F extends Fields> = {
   [K in keyof F]: undefined extends ValueOf<F[K]> ? K : never;
 }[keyof F];
 
-/** The values of some fields. Those that can be undefined may also be missing. */
+/** The object type that holds the values of these fields. Fields that can be undefined are optional. */
 export type Values<F extends Fields> = {
   readonly [K in Exclude<keyof F, Optional<F>>]: ValueOf<F[K]>;
 } & { readonly [K in Optional<F>]?: ValueOf<F[K]> };
@@ -32,7 +32,7 @@ export type MessageIn<M extends Messages> = {
   [K in keyof M]: { readonly type: K } & Values<M[K][1]>;
 }[keyof M];
 
-/** A field with its name in a message. An object, because that is read faster than a pair from `Object.entries`. */
+/** A field and its name. Not a pair from `Object.entries`, because objects are faster to destructure. */
 interface NamedField {
   readonly name: string;
   readonly field: Field<unknown>;
@@ -107,7 +107,7 @@ export class MessageTable<const M extends Messages> {
   }
 }
 
-/** A count, and that many items. */
+/** Returns a field for a list, encoded as a count followed by the items. */
 export function listOf<T>(item: Field<T>): Field<readonly T[]> {
   return {
     write: (writer, items) => {

@@ -14,7 +14,7 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 export interface WireMessage {
   readonly type: number;
   readonly schema: number;
-  /** A whole number of words, at least one. Valid only as long as the chunk, and until the reader is used again. */
+  /** The body: one or more 8-byte words. Valid only until the pushed chunk changes or the reader is used again. */
   readonly body: Uint8Array;
 }
 

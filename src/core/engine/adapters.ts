@@ -10,7 +10,7 @@ const END = 0x0b;
 /** The instructions that convert a value to a type: f64.convert_i64_s and i64.trunc_f64_s. */
 const CONVERT_TO = { [F64]: 0xb9, [I64]: 0xb0 } as const;
 
-/** A function that WASM calls, or a function in WASM. It takes 32-bit integers, and 64-bit ones as doubles. */
+/** A function called across the border of JavaScript and WASM. Its 64-bit integers are passed as doubles. */
 export type NumberFunction = (...args: number[]) => number;
 
 /**
@@ -20,7 +20,7 @@ export type NumberFunction = (...args: number[]) => number;
 export type TypedFunction = readonly [signature: string, call: unknown];
 
 type Code = readonly number[];
-/** The type in which one side, WASM or JavaScript, passes 64-bit integers. */
+/** The WASM type that carries a 64-bit integer: i64 on SQLite's side, f64 on JavaScript's side. */
 type Long = typeof I64 | typeof F64;
 
 /** Returns an unsigned number in WebAssembly's format (LEB128). */
@@ -46,7 +46,7 @@ function typeOf([result, ...parameters]: string, long: Long): Code {
   return [FUNCTION_TYPE, ...types(parameters), ...types(result === 'v' ? [] : [result])];
 }
 
-/** Creates a module that imports functions by their numbers, and exports an adapter for each under the same number. */
+/** Builds a module that imports functions named 0, 1, … and exports an adapter for each under the same name. */
 function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebAssembly.Module {
   const bodies = signatures.map(([result, ...parameters], called) => {
     const code = [0];
@@ -76,7 +76,7 @@ function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebA
 const compiled = new Map<string, WebAssembly.Module>();
 
 /**
- * Returns adapters through which `caller` calls functions of the other side. JavaScript sees 64-bit integers as
+ * Wraps functions so that `caller`, WASM or JavaScript, can call them from its side. JavaScript sees 64-bit integers as
  * doubles, which avoids BigInts and is exact for safe integers. All adapters share one WASM instance, because creating
  * one per adapter would take longer than instantiating SQLite itself.
  */

@@ -40,7 +40,7 @@ export function connectionFunctions(
         library.text(exports.sqlite3_value_text(library.words[values + i]));
       const [after, tables] = [Number(argument(0)), argument(1)];
       const answer = pin && hooks?.changes?.(pin.version.change, after, tables);
-      // NULL means that the caller should ask again.
+      // Without an answer the function returns NULL, which tells the client to ask again.
       if (answer !== undefined) library.answer(context, 'text', utf8(answer));
     }),
   };

@@ -30,7 +30,7 @@ export function exactNames(sql: Uint8Array, start = statementStart(sql)): boolea
   let found = false;
   for (let i = start; i < sql.length; i++) {
     const byte = sql[i];
-    // Most bytes are lower-case letters.
+    // Fast path for lower-case letters, which are most of the text.
     if (byte > BACKQUOTE) continue;
     switch (byte) {
       case SEMICOLON:
@@ -111,7 +111,7 @@ function requote(sql: Uint8Array, start: number): number {
   return end;
 }
 
-/** Requotes a name that contains quotes: with brackets, or backquotes if it has `]`. Skipped if that is longer. */
+/** Puts a name with quotes inside into brackets, or backquotes if it has `]`. Does nothing if that needs more room. */
 function requoteOddName(sql: Uint8Array, start: number, end: number): void {
   const name = fromUtf8(sql.subarray(start + 1, end)).replaceAll('""', '"');
   const quoted = utf8(name.includes(']') ? `\`${name.replaceAll('`', '``')}\`` : `[${name}]`);

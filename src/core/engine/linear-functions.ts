@@ -14,7 +14,7 @@ const LETTER_A = 97;
 
 /** The bytes of an argument, as a view of the heap; undefined = NULL. */
 type Argument = Buffer | undefined;
-/** An integer, the bytes of a text outside of the heap, or undefined for NULL. */
+/** Result of an SQL function: an integer, UTF-8 text outside of the WASM heap, or undefined for NULL. */
 type Result = number | Buffer | 'too long' | undefined;
 
 /**
@@ -131,8 +131,8 @@ function charactersBefore(bytes: Uint8Array, end: number): number {
 }
 
 /**
- * Returns the characters before the first NUL, split as SQLite splits them. Each is a number made of its bytes, and
- * there is one set for each byte length.
+ * Returns the characters before the first NUL, as one set for each UTF-8 length. A character is stored as the number
+ * that its bytes form. Invalid UTF-8 is split as SQLite splits it.
  */
 function charactersOf(bytes: Uint8Array): readonly ReadonlySet<number>[] {
   const sets = Array.from({ length: CHARACTER_BYTES_MAX + 1 }, () => new Set<number>());

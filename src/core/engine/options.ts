@@ -64,9 +64,9 @@ export interface ConnectionHooks {
   /** Called for a pragma before all other rules; undefined = the usual rules apply. The name is in lower case. */
   pragma?(name: string, argument: string | undefined): PragmaAnswer | undefined;
   /**
-   * Answers the SQL function quorate_changes(after, tables), which exists only with this hook. Returns the tables that
-   * differ between the version at log index `after` and the version that the statement sees, whose change number is
-   * `version`. Undefined becomes NULL.
+   * Implements the SQL function quorate_changes(after, tables), which exists only with this hook. Returns the tables
+   * that changed between log index `after` and the version that the statement reads, or undefined for NULL. `version`
+   * is the change number of that version.
    */
   changes?(version: number, after: number, tables: string): string | undefined;
 }

@@ -36,7 +36,7 @@ export interface RowsRun {
   error: unknown;
 }
 
-/** The part of a statement that the loop needs. */
+/** The members of `Statement` that `PackedRowsLoop` uses. */
 interface Parameters {
   readonly parameterCount: number;
   bind(index: number, value: Value): void;
@@ -84,7 +84,7 @@ export class PackedRowsLoop {
     return all;
   }
 
-  /** Executes the complete rows in the heap from `window` on. */
+  /** Executes the statement for each complete parameter row in the `length` bytes at heap address `window`. */
   #runWindow(window: Pointer, length: number, rows: PackedRows, all: RowsRun): void {
     const library = this.#library;
     const { exports } = library;

@@ -22,7 +22,7 @@ const FCNTL_COMMIT_PHASETWO = 22;
 const OPEN_MAIN_DB = 0x100;
 /** TEMP_DB | TRANSIENT_DB | MAIN_JOURNAL | TEMP_JOURNAL | SUBJOURNAL. */
 const OPEN_TEMPORARY = 0x3e00;
-/** POWERSAFE_OVERWRITE | SUBPAGE_READ: no whole sectors in a transaction, parts of pages readable. */
+/** POWERSAFE_OVERWRITE | SUBPAGE_READ: SQLite need not journal whole sectors, and may read parts of pages. */
 const DEVICE_CHARACTERISTICS = 0x9000;
 const SECTOR_BYTES = 512;
 const FILE_BYTES = 8;
@@ -36,7 +36,7 @@ const DAY_MS = 86_400_000;
 
 /** Bytes of page 1 that mean "WAL" in stored pages. SQLite must see "rollback journal". */
 const FORMAT_BYTES = [18, 19] as const;
-/** The change counter and version-valid-for. The version number of SQLite after them is not needed. */
+/** Offsets of two fields in the database header: the change counter and the version-valid-for number. */
 const COUNTER_BYTES = [24, 25, 26, 27, 92, 93, 94, 95] as const;
 const VERSION_VALID_FOR = 92;
 /** Header bytes that SQLite sees differently from how they are stored. */
@@ -163,7 +163,7 @@ export class PageVfs {
     }
     if (file.hooks.pageRead?.() === true) return SQLITE.INTERRUPT;
     const { writes } = pin;
-    // The store was reverted, so this transaction has lost its right to write and its changes.
+    // The node lost leadership and reverted the store, which discarded this transaction's write lock and changes.
     if (!writes && file.lock >= LOCK.reserved) return SQLITE.IOERR_READ;
     const { bytes } = this.#library;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
@@ -233,7 +233,7 @@ export class PageVfs {
     return SQLITE.OK;
   }
 
-  /** Refuses a page, so that SQLite rolls back. Also ends a flush, which would keep the transaction open (E5). */
+  /** Fails a write, so that SQLite rolls back. Cancels a running flush, which would keep the transaction open (E5). */
   #refuse(file: FileHandle, code: number, refusal = file.refusal): number {
     file.refusal = refusal;
     file.flushing = false;
@@ -247,7 +247,7 @@ export class PageVfs {
     if (slot === 0) return false;
     const { bytes, buffer } = this.#library;
     const page = memory.page(slot);
-    // A call of `compare` takes longer than this loop.
+    // For these few bytes, a loop is faster than a call of `Buffer.compare`.
     for (let i = 0; i < VERSION_VALID_FOR; i++) {
       if (page[i] !== bytes[source + i] && !HIDDEN_BYTES.has(i)) return false;
     }

@@ -2,7 +2,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import type { EngineOptions } from './options.ts';
 
 const ENOSYS = 52;
-/** Value declared in the module; a larger memory is refused. */
+/** Maximum memory size that sqlite3.wasm declares, in WASM pages. The module refuses a larger memory. */
 const MEMORY_PAGES_MAX = 32768;
 const MEMORY_PAGES_INITIAL = 128;
 const WASM_PAGE_BYTES = 65536;

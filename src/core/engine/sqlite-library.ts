@@ -57,8 +57,8 @@ export class SqliteLibrary {
     // The exports of a WASM instance have no types; `sqlite-exports.ts` declares the ones used.
     this.exports = instance.exports as unknown as SqliteExports;
     this.exports.__wasm_call_ctors();
-    // Do not preallocate 20 cache pages, which would be most of a small database's connection. SQLite expects a third
-    // argument and reads 0, because its stack is still empty.
+    // Turn off SQLite's 20 preallocated cache pages per connection, which dominate the memory of a small database. This
+    // option takes a third argument that the wrapper cannot pass. SQLite reads 0 from its still unused stack.
     this.exports.sqlite3__wasm_config_ii(CONFIG_PAGECACHE, 0, 0);
     this.exports.sqlite3__wasm_config_ii(CONFIG_LOOKASIDE, LOOKASIDE_BYTES, LOOKASIDE_COUNT);
     const code = this.exports.sqlite3_initialize();

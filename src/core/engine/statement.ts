@@ -233,7 +233,7 @@ export class Statement {
     if (code === SQLITE.ROW) return true;
     this.#running = false;
     if (code === SQLITE.DONE) {
-      // Ends an implicit transaction and its pin. The step has already reported a failed commit.
+      // The reset ends an implicit transaction. Its result is ignored, since `sqlite3_step` reports a failed commit.
       this.#exports.sqlite3_reset(at);
       // SQLite ignores the result of some callbacks, such as unlocking, so check here whether one has thrown.
       if (this.#library.failure !== undefined) throw this.#library.takeFailure();
@@ -312,7 +312,7 @@ export class Statement {
     return this.#library.bytes.subarray(at, at + length);
   }
 
-  /** Returns a view like `textBytes`. */
+  /** Returns a blob as a view of the WASM heap, which is valid until the next call of the engine. */
   blobBytes(column: number): Uint8Array {
     const at = this.#exports.sqlite3_column_blob(this.#at, column);
     const length = this.#exports.sqlite3_column_bytes(this.#at, column);

@@ -17,9 +17,9 @@ class BufferedFile {
   /** The buffer of a closed or emptied file, kept for the next file. */
   static #spare = new Uint8Array(FIRST_BYTES);
   readonly #create: CreateFile;
-  /** Holds everything before `#start`. */
+  /** File on the disk with the content before offset `#start`; undefined until it is needed. */
   #file: TemporaryFile | undefined;
-  /** Holds everything from `#start` on. */
+  /** Buffer with the content from offset `#start` on. */
   #tail = new Uint8Array(0);
   #start = 0;
   size = 0;
@@ -42,7 +42,7 @@ class BufferedFile {
     return part.length;
   }
 
-  /** Writes `count` bytes at `from` of the heap. */
+  /** Writes `count` bytes from address `from` of the WASM heap to the file at `offset`. */
   write(offset: number, heap: Uint8Array, from: number, count: number): void {
     const end = offset + count;
     const at = offset - this.#start;

@@ -32,7 +32,7 @@ export class VectorSearch {
     this.#name = library.allocateText('vector_top_k');
     const { exports } = library;
     const columns = library.allocateText(COLUMNS);
-    /** `work` returns a result code, or undefined for success. */
+    /** Makes a C callback of `work`, which returns a result code or undefined for SQLITE_OK. */
     const call = (signature: string, work: (...args: number[]) => number | undefined): number =>
       library.guardedFunction(signature, (...args) => work(...args) ?? SQLITE.OK);
     const make = (out: Pointer, fields: readonly number[]): undefined => {
@@ -47,7 +47,7 @@ export class VectorSearch {
       call('iiiiiii', (db, _data, _count, _arguments, out) => {
         exports.sqlite3_declare_vtab(db, columns);
         exports.sqlite3__wasm_vtab_config(db, INNOCUOUS, 0);
-        // A sqlite3_vtab, followed by the connection.
+        // The table object: the three fields of sqlite3_vtab, then the connection's pointer.
         return make(out, [0, 0, 0, db]);
       }),
       call('iii', (table, plan) => this.#plan(table, plan >> 2)),

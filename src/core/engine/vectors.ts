@@ -64,7 +64,7 @@ export class Vectors {
       }),
       define('vector_distance_cos', 2, distance(cosineDistance)),
       define('vector_distance_l2', 2, distance(euclideanDistance)),
-      // Marks the column of a vector index, and refuses wrong dimensions. The index has only NULL, and is never read.
+      // Called for each indexed row. Checks the dimensions and returns NULL, as searches never read the index.
       define('libsql_vector_idx', -1, (context, [value]) => {
         if (exports.sqlite3_value_type(value) === COLUMN_TYPE.null) return;
         const { length } = this.#read(value);

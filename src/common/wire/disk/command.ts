@@ -5,7 +5,7 @@ const HEADER_BYTES = 8;
 const FORMAT = 1;
 const TYPE_OPEN = 1;
 const TYPE_FRAMES = 2;
-/** Type 3 is UNDO, which needs no constant. */
+/** The highest known command type. Type 3 (UNDO) has no constant, because no code refers to it. */
 const TYPE_CHECKPOINT = 4;
 const PAGE_NUMBER_MAX = 2 ** 31 - 1;
 /** Third byte of an entry that holds only part of a transaction. Other implementations always write zero there. */
@@ -26,9 +26,9 @@ const WHOLE: FramesPart = { before: 0, isLast: true };
 export interface FramesCommand extends FramesPart {
   readonly kind: 'frames';
   readonly database: string;
-  /** From 1. A number may occur several times: the last occurrence wins. */
+  /** Page numbers, from 1. If a number occurs several times, its last image wins. */
   readonly pageNumbers: Uint32Array;
-  /** The images in the order of `pageNumbers`, 4096 bytes each, sharing memory with the command. */
+  /** The page images in the order of `pageNumbers`, 4096 bytes each. A view of the entry's data, not a copy. */
   readonly images: Uint8Array;
 }
 

@@ -5,7 +5,7 @@ import { encodeField, format, INTEGER, struct, TERM, U64, type Values } from '..
 export const METADATA_BYTES = 32;
 
 export const METADATA_FIELDS = {
-  /** Counts the writes, from 1. Odd versions are in `metadata1`, even ones in `metadata2`. */
+  /** Number of times that metadata was written. Odd versions go to `metadata1`, even ones to `metadata2`. */
   version: INTEGER,
   term: TERM,
   /** Id of the node voted for in this term; 0n = nobody. */

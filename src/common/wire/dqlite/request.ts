@@ -12,7 +12,7 @@ const ASSIGNED_ROLE: Field<Role> = {
   read: (reader) => CLIENT_ROLES[reader.remaining > 0 ? Number(reader.u64()) : 0] ?? 'voter',
 };
 
-/** The requests (client-protocol.md §4). Those with parameters have a tuple after their fields. */
+/** The requests of dqlite's protocol (client-protocol.md §4). SQL parameters follow the fields listed here. */
 const REQUESTS = new MessageTable({
   leader: [0, { reserved: reserved(8) }],
   client: [1, { id: U64 }],
@@ -45,7 +45,7 @@ type Requests<P> =
   | Exclude<Message, { readonly type: 'prepare' | WithParameters }>
   | (Extract<Message, { readonly type: 'prepare' }> & { readonly schema: number })
   | (Extract<Message, { readonly type: WithParameters }> & {
-      /** 0: 8-bit parameter count, 1: 32-bit. */
+      /** Format of the parameter tuple: 0 = its count has 8 bits, 1 = 32 bits. */
       readonly schema: number;
       readonly parameters: P;
       /** Whether all numbers are floats, even whole ones. */

@@ -24,7 +24,7 @@ import { CLIENT_ROLES } from './request.ts';
 import { RowSetReader } from './row-set.ts';
 
 const WORD_BYTES = 8;
-/** Rows of at most this size are written into memory that responses share. */
+/** Rows responses of up to this size are written into the shared buffer pool (`ByteWriter.pooled`). */
 const SHORT_ROWS_BYTES = 256;
 const CODE_MAX = 0xffff_ffffn;
 
@@ -78,7 +78,7 @@ export type ClientResponse =
 
 export type FailureResponse = Extract<Message, { readonly type: 'failure' }>;
 
-/** Context of a response that the message itself does not contain. */
+/** Facts about the connection and the request that are needed to decode a response. */
 export interface ResponseContext {
   /** The legacy protocol version was chosen. */
   readonly legacy?: boolean | undefined;

@@ -138,7 +138,7 @@ export class RowSetReader {
   readonly #reader: ByteReader;
   readonly #view: DataView;
   readonly #integer: IntegerReader;
-  /** Known after the last row; 'more' = another Rows message follows. */
+  /** The end marker, set once all rows are read; 'more' = another Rows message follows. */
   end: 'done' | 'more' | undefined;
 
   /** Throws DecodeError when the columns do not fit into the body. */

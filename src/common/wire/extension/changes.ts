@@ -1,15 +1,15 @@
 import { DecodeError, type Value } from '../../base/index.ts';
 import type { StatementText } from './value.ts';
 
-/** The changes of a transaction that borrowed the right to write (the turn) and ran outside the leader's SQL thread. */
+/** Result of a transaction that borrowed the right to write from the leader's SQL thread and ran elsewhere. */
 export interface TransactionChanges {
   readonly turn: number;
   readonly epoch: number;
-  /** Sequence number of the seal (the log entry's page changes) if the transaction commits as one entry. */
+  /** Sequence number that the leader gives the transaction's changes if they commit as one log entry. */
   readonly sequence: number;
   /** The changed pages as a FRAMES command; undefined = none. */
   readonly command: Uint8Array | undefined;
-  /** Next results of last_insert_rowid(), changes() and total_changes(). */
+  /** Values of last_insert_rowid(), changes() and total_changes() after the transaction. */
   readonly counters: {
     readonly lastInsertRowid: bigint;
     readonly changes: bigint;
@@ -18,8 +18,8 @@ export interface TransactionChanges {
 }
 
 /**
- * What the leader does with the changes: commit, commit and lend the right to write again, or continue the transaction.
- * 'ask' only checks that the leader's epoch is unchanged, and reports that the transaction is alive.
+ * What the leader does with the changes: 'commit' them, 'commit and keep' lending the right to write, or 'go on' with
+ * the transaction itself. 'ask' is a keep-alive, which also checks that the leader's epoch is unchanged.
  */
 const ENDS = ['commit', 'commit and keep', 'go on', 'ask'] as const;
 export type ChangesEnd = (typeof ENDS)[number];

@@ -15,11 +15,11 @@ export type RowMode = 'send' | 'refuse' | 'drop';
  */
 export interface TextWork extends StatementText {
   readonly action: 'statement' | 'script';
-  /** With 'send', more parameters than placeholders are refused. */
+  /** What happens to result rows. With 'send', a statement with more parameters than placeholders also fails. */
   readonly rows: RowMode;
   /**
-   * Asks to borrow the right to write. If the node can lend it, the statement is not run: the answer has `lent`, and
-   * the transaction runs elsewhere (`fork/`).
+   * True if the client wants to borrow the right to write and run the transaction itself (`fork/`). If the node agrees,
+   * it does not run the statement, and its response has `lent`.
    */
   readonly borrows?: boolean | undefined;
 }
@@ -56,12 +56,12 @@ export interface NodeRequest {
   readonly work: Work | ChangesWork;
   readonly format: RowFormat;
   readonly consistency: Consistency;
-  /** Index the replica must have applied; 0 = none. It exists for 'session'; for 'local' it may never be reached. */
+  /** Log index that the replica must have applied; 0 = none. Only a 'session' read can rely on that index existing. */
   readonly minimumIndex: LogIndex;
-  /** For 'local': the read is refused if the replica is older; undefined = any age. */
+  /** For 'local' reads: the read is refused if the replica lags by more than this; undefined = no limit. */
   readonly maxStalenessMs: number | undefined;
   readonly maxStalenessEntries: number | undefined;
-  /** 0 = the caller sets no limit. */
+  /** Time limit of the request; 0 = the caller sets none. */
   readonly timeoutMs: number;
   /** Id of the migrations that the calling code knows (`Declaration.id` in `migration-rules`); '' = unknown. */
   readonly declaration: string;

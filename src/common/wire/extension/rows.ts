@@ -34,7 +34,7 @@ export abstract class RowsWriter {
   abstract beginFirst(columns: readonly string[], declaredTypes: readonly string[]): void;
   /** Begins a later batch of the same statement. */
   abstract beginNext(): void;
-  /** `bytes`: UTF-8, copied. */
+  /** Writes a text value, given as UTF-8. The bytes are copied. */
   abstract text(bytes: Uint8Array): void;
   abstract null(): void;
   /** Ends the batch and returns its bytes. `more`: another batch follows. */
@@ -61,7 +61,7 @@ export abstract class RowsWriter {
   float(value: number): void {
     this.begin(COLUMN_TYPE.float).f64(value);
   }
-  /** `bytes` are copied. */
+  /** Writes a blob value. The bytes are copied. */
   blob(bytes: Uint8Array): void {
     writeBytes(this.begin(COLUMN_TYPE.blob), bytes);
   }
@@ -123,7 +123,7 @@ export const readIntegerBigint = (high: number, low: number): bigint =>
 
 /** Reads the batches of one statement in order, and keeps the columns of the first. */
 export class ExtensionRowsReader {
-  /** Undefined before the first batch. */
+  /** Column names; undefined until the first batch is read. */
   columns: readonly string[] | undefined;
   /** Whether the batch with the end marker was read. */
   ended = false;
@@ -204,7 +204,7 @@ function textOf(bytes: Uint8Array, start: number, end: number): string {
   return fromUtf8(bytes.subarray(start, end));
 }
 
-/** Length of the types before the values of a row. */
+/** Returns the size of a row's header, which has four bits of type per column and is padded to whole words. */
 export function typesBytes(columns: number): number {
   return Math.ceil(columns / 16) * 8;
 }

@@ -11,7 +11,7 @@ import {
 /** Consecutive statements with the same text. */
 export interface TextRun {
   readonly sql: string;
-  /** At least 1. */
+  /** Number of statements with this text, at least 1. */
   readonly count: number;
 }
 

@@ -28,7 +28,7 @@ export interface StatementText {
 /** Flag in the protocol's *parameters* field: a name precedes each value. */
 const NAMED = 1;
 
-/** Appends *bytes*: length, content, padding. */
+/** Appends the protocol's *bytes* field: length, content, padding. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
   const padding = pad8(bytes.length) - bytes.length;
   writer.safe(bytes.length).raw(bytes).zeros(padding);
@@ -43,7 +43,7 @@ export function writeString(writer: ByteWriter, text: string): void {
   writer.patchU32(at, length).zeros(pad8(length) - length);
 }
 
-/** Reads *bytes*, sharing memory with the message. */
+/** Reads the protocol's *bytes* field. The result shares memory with the message. */
 export function readBytes(reader: ByteReader): Uint8Array {
   const length = reader.safe();
   const at = reader.skip(pad8(length));
@@ -57,10 +57,10 @@ export function readString(reader: ByteReader): string {
 
 export const STRING: Field<string> = { write: writeString, read: readString };
 
-/** Bytes of *identifier*; all zero = none. */
+/** Size of the protocol's *identifier* field. All zeroes mean that there is no identifier. */
 const IDENTIFIER_BYTES = 16;
 
-/** Appends *identifier*: 32 hexadecimal digits, or '' for none. */
+/** Appends the protocol's *identifier* field, given as 32 hexadecimal digits or '' for none. */
 export function writeIdentifier(writer: ByteWriter, identifier: string): void {
   if (identifier === '') {
     writer.zeros(IDENTIFIER_BYTES);
@@ -119,7 +119,7 @@ export function isInteger(value: number): boolean {
   return Number.isSafeInteger(value) && !Object.is(value, -0);
 }
 
-/** Appends *value*. Safe integers are sent as integers unless `exact`, other numbers as floats, and NaN as NULL. */
+/** Appends an SQL value. Safe integers are sent as integers unless `exact`, other numbers as floats, NaN as NULL. */
 function writeValue(writer: ByteWriter, value: Value, exact = false): void {
   if (value === null || Number.isNaN(value)) writer.safe(COLUMN_TYPE.null);
   else if (typeof value === 'number') {
@@ -136,7 +136,7 @@ function writeValue(writer: ByteWriter, value: Value, exact = false): void {
   }
 }
 
-/** Reads *value*. Integers become bigint and floats number, so that 1 and 1.0 stay different. Blobs are copies. */
+/** Reads an SQL value. Integers become bigint and floats number, so that 1 and 1.0 differ. Blobs are copied. */
 function readValue(reader: ByteReader): Value {
   const type = reader.safe();
   switch (type) {
@@ -221,7 +221,7 @@ function endOfParameters(view: DataView, at: number): number {
   return end <= byteLength ? end : 0;
 }
 
-/** Does the same as `endOfParameters` for *bytes*. */
+/** Returns the end of the *bytes* field at `at`; 0 = malformed. */
 function endOfBytes(view: DataView, at: number): number {
   if (at + 8 > view.byteLength || view.getUint32(at + 4, true) !== 0) return 0;
   const end = at + 8 + pad8(view.getUint32(at, true));

@@ -27,11 +27,11 @@ export const ABILITIES = LARGE_TRANSACTIONS | CLUSTER_NAMES | LARGE_DATABASES | 
 
 /** One start of a node on a data directory. Comparing a member's records reveals an outdated copy of its directory. */
 export interface StartRecord {
-  /** Random, not 0, chosen once for each directory. */
+  /** Random id of the data directory, chosen once; never 0. */
   readonly birth: bigint;
   /** Number of starts on the directory, including this one. */
   readonly starts: number;
-  /** Random, chosen at each start. */
+  /** Random id of this start of the node. */
   readonly mark: bigint;
 }
 

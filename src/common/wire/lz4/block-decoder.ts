@@ -37,7 +37,7 @@ const MATCH = `
     ${copyWords('origin')})
   (set out stop)`;
 
-/** The result is the end of the content, or -1 for anything that the format does not allow. */
+/** Decodes one block. Returns the address after the decoded bytes, or -1 if the block is malformed. */
 const newProgram = wasmProgram({
   parameters: ['source', 'sourceEnd', 'out', 'base', 'limit'],
   locals: ['token', 'length', 'byte', 'distance', 'origin', 'stop'],
@@ -59,7 +59,7 @@ export class Lz4BlockDecoder {
   readonly #source: Uint8Array;
   readonly #run: WasmProgram['run'];
 
-  /** For blocks of up to `sourceBytes` that decode into `targetBytes`. */
+  /** `sourceBytes`: size of the largest compressed block. `targetBytes`: size of the output buffer. */
   constructor(sourceBytes: number, targetBytes: number) {
     const sourceAt = targetBytes + SPARE_BYTES;
     const { memory, run } = newProgram(sourceAt + sourceBytes + SPARE_BYTES);
@@ -68,7 +68,7 @@ export class Lz4BlockDecoder {
     this.#run = run;
   }
 
-  /** Decodes a block into `target` from `at`. Returns the end of its content, `limit` at most. Throws DecodeError. */
+  /** Decodes a block into `target`, from `at` up to at most `limit`. Returns the end offset. Throws DecodeError. */
   decode(block: Uint8Array, at: number, limit: number): number {
     assert(limit <= this.target.length, 'a limit outside of the memory');
     this.#source.set(block);

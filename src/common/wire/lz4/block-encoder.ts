@@ -5,7 +5,7 @@ import { copyBytes, SPARE_BYTES } from './copy.ts';
 export const LZ4_WINDOW_BYTES = 65_536;
 /** Keeps the hash table in the processor's cache. 16 bits would save 1 % of the bytes but take 10 % more time. */
 const HASH_BITS = 14;
-/** Memory begins with a table of each hash's last position. 0 acts as none, because it is outside the match window. */
+/** Size of the hash table of recent positions. An unused slot holds 0, which is too far back to ever match. */
 const TABLE_BYTES = 4 << HASH_BITS;
 const MATCH_BYTES_MIN = 4;
 /** The format requires that the last 5 bytes are literals, and that no match starts in the last 12. */
@@ -27,7 +27,7 @@ const PUT_REST = `
     (while (>= rest 255) ${putByte('255')} (+= rest -255))
     ${putByte('rest')})`;
 
-/** Writes a token and the literals from `anchor` on. Of the following match, only the length in the token is written. */
+/** Returns code that writes a sequence's token and its literals, from `anchor` to `end`, but not its match. */
 const putLiterals = (end: string, matchLength: string): string => `
   (set rest (- ${end} anchor))
   ${putByte(`(+ (<< ${half('rest')} 4) ${half(matchLength)})`)}
@@ -59,7 +59,7 @@ const PUT_MATCH = `
 
 const HASH = `(>> (* (load32 position) 0x9e3779b1) ${32 - HASH_BITS})`;
 
-/** Greedy, like the fast mode of LZ4. `anchor` is the end of the last match. The result is the end of the block. */
+/** Compresses one block greedily, and returns the end of the output. `anchor` is the end of the last match. */
 const newProgram = wasmProgram({
   parameters: ['source', 'sourceEnd', 'out'],
   locals: ['anchor', 'position', 'searches', 'slot', 'distance', 'end', 'rest', 'stop'],

@@ -3,7 +3,7 @@ export const SPARE_BYTES = 8;
 /** Above this length, one instruction copies faster than a loop. */
 const LOOP_BYTES_MAX = 64;
 
-/** Returns code that copies to `out`, up to `stop`. It advances `out` and the variable `from`. */
+/** Returns assembler source that copies from the variable `from` to `out` until `stop`, advancing both. */
 export function copyWords(from: string): string {
   return `(do-while (< out stop) (store64 out (load64 ${from})) (+= out 8) (+= ${from} 8))`;
 }

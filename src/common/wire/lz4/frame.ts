@@ -16,7 +16,7 @@ const DICTIONARY = 0x01;
 const STORED = 0x8000_0000;
 /** Descriptor code of 256 KiB blocks; codes 4 to 7 are 64 KiB, 256 KiB, 1 MiB, 4 MiB. */
 const BLOCK_CODE = 5;
-/** Small enough to compress a block in about a millisecond, because consensus runs on the same thread. */
+/** Block size. Compressing a block takes about a millisecond, so it does not stall consensus on the same thread. */
 const BLOCK_BYTES = 256 * 1024;
 
 /** Whether a file starts with the magic number of an LZ4 frame. */

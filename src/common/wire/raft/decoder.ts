@@ -16,7 +16,7 @@ import {
 
 /** Events of a RaftDecoder, in the order of the stream (W5). */
 export interface RaftDecoderEvents {
-  /** A complete message; for InstallSnapshot its header, with `payload` calls to follow if `dataLength` > 0. */
+  /** Called for each message. The snapshot content of an InstallSnapshot follows in calls of `payload`. */
   message(message: RaftMessage): void;
   /**
    * Content of the InstallSnapshot reported last, valid during the call only. `last`: whether it is the final piece.

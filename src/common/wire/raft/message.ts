@@ -49,7 +49,7 @@ const GRANTED: Field<boolean> = {
   write: (writer, granted) => writer.safe(granted ? 1 : 0),
   read: (reader) => reader.u64() === 1n,
 };
-/** Old senders leave this word out. */
+/** Whether a vote result answers a pre-vote. Old versions of dqlite do not send this word. */
 const ANSWERS_PRE_VOTE: Field<boolean | undefined> = {
   write: (writer, preVote) => writer.safe(preVote === true ? 1 : 0),
   read: (reader) => (reader.remaining > 0 ? (reader.u64() & 1n) !== 0n : undefined),
@@ -134,7 +134,7 @@ function encodeAppendEntries(message: AppendEntries): Uint8Array[] {
 /** A message without its payload, which follows: the data of entries, or the content of a snapshot. */
 export interface RaftHeader {
   readonly message: RaftMessage;
-  /** One for each entry of an AppendEntries, whose `entries` are still empty. */
+  /** Headers of the entries of an AppendEntries. `message.entries` is empty until their data has arrived. */
   readonly entries: readonly EntryHeader[];
 }
 
@@ -153,7 +153,7 @@ function decodeMessage(code: number, reader: ByteReader): RaftMessage {
   const message = MESSAGES.read(code, reader);
   if (message === undefined) throw new DecodeError(`raft message type ${code} is not known`);
   if (message.type !== 'request-vote') return message;
-  // Old senders leave this word out.
+  // Old versions of dqlite do not send the flags word.
   const flags = reader.remaining > 0 ? reader.u64() : 0n;
   const disrupt = (flags & FLAG_DISRUPT) !== 0n;
   return { ...message, disrupt, preVote: (flags & FLAG_PRE_VOTE) !== 0n };
