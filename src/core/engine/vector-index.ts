@@ -1,4 +1,4 @@
-import { quoteIdentifier, tokens, unquoted } from '../../common/sql/index.ts';
+import { nameIn, quoteIdentifier, tokens, unquoted } from '../../common/sql/index.ts';
 import type { Execution, RunningStatement } from './execution.ts';
 import { NestedQuery, SqlError } from './nested-query.ts';
 
@@ -41,9 +41,7 @@ export function vectorIndex(
     const rule = 'must contain exactly one column wrapped into the libsql_vector_idx function';
     throw new SqlError(`vector index: ${rule}, and settings as texts`);
   }
-  const [table, column] = [found[1], found[2]].map((name) =>
-    /^\W/.test(name) ? unquoted(name) : name,
-  );
+  const [table, column] = [nameIn(found[1]), nameIn(found[2])];
   const settings = (found[3].match(/'[^']*'/g) ?? []).map((setting) => setting.slice(1, -1));
   const wrong = settings.find((setting) => !SETTING.test(setting));
   if (wrong !== undefined) {

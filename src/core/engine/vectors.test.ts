@@ -125,6 +125,14 @@ describe('a vector index', () => {
     expect(nearest(pair, 'words')).toEqual(['near', 'far']);
   });
 
+  test('accepts unquoted table and column names that begin with a non-ASCII letter', () => {
+    const pair = new EnginePair();
+    pair.write(`create table übung(id integer primary key, état F32_BLOB(2));
+      create index near on übung(libsql_vector_idx(état));
+      insert into übung values (1, '[0,1]'), (2, '[1,0]')`);
+    expect(nearest(pair)).toEqual([2, 1]);
+  });
+
   test('refuses vectors of other lengths and what is no vector', () => {
     const pair = items();
     const write = (sql: string) => () => pair.writer.execute(sql);
