@@ -1,8 +1,8 @@
 import { assert, QuorateError, SQLITE } from '../../common/base/index.ts';
-import { adapters, type NumberFunction, type TypedFunction } from './adapters.ts';
 import type { EngineOptions } from './options.ts';
 import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
 import { sqliteImports } from './sqlite-imports.ts';
+import { type NumberFunction, type TypedFunction, trampolines } from './trampolines.ts';
 
 const SQLITE_NOMEM = 7;
 const CONFIG_PAGECACHE = 7;
@@ -63,7 +63,7 @@ export class SqliteLibrary {
     this.exports.sqlite3__wasm_config_ii(CONFIG_LOOKASIDE, LOOKASIDE_BYTES, LOOKASIDE_COUNT);
     const code = this.exports.sqlite3_initialize();
     if (code !== 0) throw new QuorateError('SQLITE_ERROR', `SQLite does not start: ${code}`);
-    [this.bindSafeInteger, this.columnDoubleOfInteger, this.lastInsertRowid] = adapters(
+    [this.bindSafeInteger, this.columnDoubleOfInteger, this.lastInsertRowid] = trampolines(
       'javascript',
       [
         ['iiik', instance.exports.sqlite3_bind_int64],
@@ -168,7 +168,7 @@ export class SqliteLibrary {
   /** Makes the C function pointers returned so far callable. */
   link(): void {
     const table = this.exports.__indirect_function_table;
-    const linked = adapters('wasm', this.#unlinked.splice(0));
+    const linked = trampolines('wasm', this.#unlinked.splice(0));
     for (const [i, call] of linked.entries()) table.set(table.length - linked.length + i, call);
   }
 

@@ -46,7 +46,7 @@ function typeOf([result, ...parameters]: string, long: Long): Code {
   return [FUNCTION_TYPE, ...types(parameters), ...types(result === 'v' ? [] : [result])];
 }
 
-/** Builds a module that imports functions named 0, 1, … and exports an adapter for each under the same name. */
+/** Builds a module that imports functions named 0, 1, … and exports a trampoline for each under the same name. */
 function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebAssembly.Module {
   const bodies = signatures.map(([result, ...parameters], called) => {
     const code = [0];
@@ -76,11 +76,11 @@ function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebA
 const compiled = new Map<string, WebAssembly.Module>();
 
 /**
- * Wraps functions so that `caller`, WASM or JavaScript, can call them from its side. JavaScript sees 64-bit integers as
- * doubles, which avoids BigInts and is exact for safe integers. All adapters share one WASM instance, because creating
- * one per adapter would take longer than instantiating SQLite itself.
+ * Returns small WASM functions through which `caller`, WASM or JavaScript, calls functions of the other side.
+ * JavaScript sees 64-bit integers as doubles, which avoids BigInts and is exact for safe integers. All trampolines
+ * share one WASM instance, because creating one for each would take longer than instantiating SQLite itself.
  */
-export function adapters(
+export function trampolines(
   caller: 'wasm' | 'javascript',
   functions: readonly TypedFunction[],
 ): NumberFunction[] {
