@@ -1,14 +1,14 @@
 import { assert, must } from './assert.ts';
+import * as wasm from './wasm-module.ts';
 
 /*
- * An assembler for one small WebAssembly function (https://webassembly.github.io/spec/core/binary/). Source code is
- * written like the folded text format: `(set length (+ length 4))`. A name is a variable, a number is a constant, and
- * `;` begins a comment. Values have 32 bits and no sign, unless the name of an instruction says otherwise.
+ * An assembler for one small WebAssembly function. Source code is written like the folded text format:
+ * `(set length (+ length 4))`. A name is a variable, a number is a constant, and `;` begins a comment. Values have
+ * 32 bits and no sign, unless the name of an instruction says otherwise.
  */
 
-type Code = readonly number[];
+type Code = wasm.Code;
 
-const I32 = 0x7f;
 const NO_RESULT = 0x40;
 const LOOP = 0x03;
 const IF = 0x04;
@@ -59,7 +59,7 @@ const FORMS: Readonly<Record<string, (...operands: Code[]) => Code>> = {
   '+=': (variable, value) => FORMS.set(variable, join(variable, value, INSTRUCTIONS['+'])),
   if: (condition, ...body) => join(condition, IF, NO_RESULT, ...body, END),
   'if-else': (condition, then, other) => join(condition, IF, NO_RESULT, then, ELSE, other, END),
-  'if-value': (condition, then, other) => join(condition, IF, I32, then, ELSE, other, END),
+  'if-value': (condition, then, other) => join(condition, IF, wasm.I32, then, ELSE, other, END),
   /** `(do-while condition body…)` runs the body once before it checks the condition. */
   'do-while': (condition, ...body) => join(LOOP, NO_RESULT, ...body, condition, BRANCH_IF, 0, END),
   while: (condition, ...body) => FORMS.if(condition, FORMS['do-while'](condition, ...body)),
@@ -70,10 +70,6 @@ const FORMS: Readonly<Record<string, (...operands: Code[]) => Code>> = {
 function join(...parts: readonly (Code | number)[]): Code {
   const empty: Code = [];
   return empty.concat(...parts);
-}
-
-function unsigned(value: number): Code {
-  return value < 128 ? [value] : [(value & 127) | 128, ...unsigned(value >>> 7)];
 }
 
 function signed(value: number): Code {
@@ -110,21 +106,17 @@ export interface WasmFunction {
 }
 
 /** Returns a module with the function `run` over the imported memory `env.memory`. */
-function assemble({ parameters, locals, source }: WasmFunction): Uint8Array<ArrayBuffer> {
+function assemble({ parameters, locals, source }: WasmFunction): WebAssembly.Module {
   const tokens = `(do ${source.replace(/;.*/g, '')})`.match(/[()]|[^\s()]+/g) ?? [];
   const body = translate(tokens.reverse(), [...parameters, ...locals]);
-  const sized = (...parts: (Code | number)[]): Code => {
-    const content = join(...parts);
-    return join(unsigned(content.length), content);
-  };
-  const name = (text: string): Code => sized(...new TextEncoder().encode(text));
-  const header = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
-  const types = join(1, sized(1, 0x60, sized(parameters.map(() => I32)), 1, I32));
-  const imports = join(2, sized(1, name('env'), name('memory'), 2, 0, 0));
-  const functions = join(3, sized(1, 0));
-  const exports = join(7, sized(1, name('run'), 0, 0));
-  const code = join(10, sized(1, sized(1, locals.length, I32, body, END)));
-  return Uint8Array.from(join(header, types, imports, functions, exports, code));
+  const parameterTypes = parameters.map(() => wasm.I32);
+  return wasm.compile({
+    types: [wasm.functionType(parameterTypes, [wasm.I32])],
+    imports: [join(wasm.name('env'), wasm.name('memory'), 2, 0, 0)],
+    functions: [[0]],
+    exports: [join(wasm.name('run'), 0, 0)],
+    code: [wasm.vector(join(1, locals.length, wasm.I32, body, END))],
+  });
 }
 
 /** An instance of a `WasmFunction`, with its own memory. */
@@ -133,15 +125,13 @@ export interface WasmProgram {
   readonly run: (...parameters: number[]) => number;
 }
 
-const WASM_PAGE_BYTES = 65_536;
-
 /** Returns a factory of programs with `bytes` of memory. The function is compiled once, for the first program. */
 export function wasmProgram(definition: WasmFunction): (bytes: number) => WasmProgram {
   let compiled: WebAssembly.Module | undefined;
   return (bytes) => {
-    const pages = Math.ceil(bytes / WASM_PAGE_BYTES);
+    const pages = Math.ceil(bytes / wasm.PAGE_BYTES);
     const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
-    compiled ??= new WebAssembly.Module(assemble(definition));
+    compiled ??= assemble(definition);
     const { exports } = new WebAssembly.Instance(compiled, { env: { memory } });
     return { memory: memory.buffer, run: exports.run as WasmProgram['run'] };
   };

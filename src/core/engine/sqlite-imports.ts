@@ -1,11 +1,10 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, wasm } from '../../common/base/index.ts';
 import type { EngineOptions } from './options.ts';
 
 const ENOSYS = 52;
 /** Maximum memory size that sqlite3.wasm declares, in WASM pages. The module refuses a larger memory. */
 const MEMORY_PAGES_MAX = 32768;
 const MEMORY_PAGES_INITIAL = 128;
-const WASM_PAGE_BYTES = 65536;
 const GROWTH_BYTES_MAX = 96 * 1024 * 1024;
 
 type Imports = Record<string, Record<string, unknown>>;
@@ -42,7 +41,7 @@ export function sqliteImports(
   const wallMs = (): number => Math.floor(options.clock.wallMs());
   env.emscripten_date_now = wallMs;
   env.emscripten_get_now = wallMs;
-  env.emscripten_get_heap_max = () => MEMORY_PAGES_MAX * WASM_PAGE_BYTES;
+  env.emscripten_get_heap_max = () => MEMORY_PAGES_MAX * wasm.PAGE_BYTES;
   env.emscripten_resize_heap = (bytes: number) => {
     if (!grow(memory, bytes >>> 0)) return 0;
     onGrowth();
@@ -80,12 +79,12 @@ function reserveMemory(): WebAssembly.Memory {
 }
 
 function grow(memory: WebAssembly.Memory, wanted: number): boolean {
-  const limit = MEMORY_PAGES_MAX * WASM_PAGE_BYTES;
+  const limit = MEMORY_PAGES_MAX * wasm.PAGE_BYTES;
   const before = memory.buffer.byteLength;
   if (wanted > limit) return false;
   const target = Math.min(limit, Math.max(wanted, before + Math.min(before / 5, GROWTH_BYTES_MAX)));
   try {
-    memory.grow(Math.ceil((target - before) / WASM_PAGE_BYTES));
+    memory.grow(Math.ceil((target - before) / wasm.PAGE_BYTES));
     return true;
   } catch {
     return false;

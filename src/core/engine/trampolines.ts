@@ -1,9 +1,7 @@
-const I32 = 0x7f;
+import { wasm } from '../../common/base/index.ts';
+
 const I64 = 0x7e;
 const F64 = 0x7c;
-const SECTION = { types: 1, imports: 2, functions: 3, exports: 7, code: 10 } as const;
-const HEADER = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
-const FUNCTION_TYPE = 0x60;
 const GET = 0x20;
 const CALL = 0x10;
 const END = 0x0b;
@@ -19,35 +17,17 @@ export type NumberFunction = (...args: number[]) => number;
  */
 export type TypedFunction = readonly [signature: string, call: unknown];
 
-type Code = readonly number[];
 /** The WASM type that carries a 64-bit integer: i64 on SQLite's side, f64 on JavaScript's side. */
 type Long = typeof I64 | typeof F64;
 
-/** Returns an unsigned number in WebAssembly's format (LEB128). */
-function unsigned(value: number): Code {
-  return value < 128 ? [value] : [(value & 127) | 128, ...unsigned(value >>> 7)];
-}
-
-function vector(items: readonly (Code | number)[]): Code {
-  return [...unsigned(items.length), ...items.flat()];
-}
-
-function section(id: number, items: readonly Code[]): Code {
-  return [id, ...vector(vector(items))];
-}
-
-function name(text: string): Code {
-  return vector([...Buffer.from(text)]);
-}
-
-function typeOf([result, ...parameters]: string, long: Long): Code {
-  const types = (letters: string[]): Code =>
-    vector(letters.map((letter) => (letter === 'k' ? long : I32)));
-  return [FUNCTION_TYPE, ...types(parameters), ...types(result === 'v' ? [] : [result])];
+function typeOf([result, ...parameters]: string, long: Long): wasm.Code {
+  const type = (letter: string): number => (letter === 'k' ? long : wasm.I32);
+  return wasm.functionType(parameters.map(type), result === 'v' ? [] : [type(result)]);
 }
 
 /** Builds a module that imports functions named 0, 1, … and exports a trampoline for each under the same name. */
 function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebAssembly.Module {
+  const { name, unsigned, vector } = wasm;
   const bodies = signatures.map(([result, ...parameters], called) => {
     const code = [0];
     for (const [i, letter] of parameters.entries()) {
@@ -58,18 +38,13 @@ function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebA
     if (result === 'k') code.push(CONVERT_TO[outer]);
     return vector([...code, END]);
   });
-  const types = signatures.flatMap((each) => [typeOf(each, inner), typeOf(each, outer)]);
-  const imports = signatures.map((_, i) => [...name('e'), ...name(`${i}`), 0, ...unsigned(2 * i)]);
-  const functions = signatures.map((_, i) => unsigned(2 * i + 1));
-  const exports = signatures.map((_, i) => [...name(`${i}`), 0, ...unsigned(bodies.length + i)]);
-  const sections = [
-    section(SECTION.types, types),
-    section(SECTION.imports, imports),
-    section(SECTION.functions, functions),
-    section(SECTION.exports, exports),
-    section(SECTION.code, bodies),
-  ];
-  return new WebAssembly.Module(Uint8Array.from(HEADER.concat(...sections)));
+  return wasm.compile({
+    types: signatures.flatMap((each) => [typeOf(each, inner), typeOf(each, outer)]),
+    imports: signatures.map((_, i) => [...name('e'), ...name(`${i}`), 0, ...unsigned(2 * i)]),
+    functions: signatures.map((_, i) => unsigned(2 * i + 1)),
+    exports: signatures.map((_, i) => [...name(`${i}`), 0, ...unsigned(bodies.length + i)]),
+    code: bodies,
+  });
 }
 
 /** Compiled modules by their signatures, since the next engine needs the same ones. */
