@@ -11,7 +11,6 @@ export const ACTION = {
   CREATE_VIEW: 8,
   DELETE: 9,
   DROP_INDEX: 10,
-  DROP_TEMP_TABLE: 13,
   DROP_VIEW: 17,
   INSERT: 18,
   PRAGMA: 19,

@@ -1,6 +1,6 @@
-import { QuorateError, SQLITE } from '../../common/base/index.ts';
+import { SQLITE } from '../../common/base/index.ts';
 import type { Pointer } from './sqlite-exports.ts';
-import { SCRATCH_BYTES, type SqliteLibrary } from './sqlite-library.ts';
+import { SCRATCH_BYTES, type SqliteLibrary, sqliteError } from './sqlite-library.ts';
 
 /** Copies SQL texts into the WASM heap for SQLite. */
 export class HeapTexts {
@@ -21,13 +21,7 @@ export class HeapTexts {
     const isLong = text.length - offset >= SCRATCH_BYTES;
     const start = isLong ? 0 : offset;
     const nul = text.indexOf(0, start);
-    if (nul >= 0) {
-      throw new QuorateError('SQLITE_ERROR', 'an SQL text contains a NUL character', {
-        rawCode: SQLITE.ERROR,
-        extendedCode: 'SQLITE_ERROR',
-        offset: nul,
-      });
-    }
+    if (nul >= 0) throw sqliteError(SQLITE.ERROR, 'an SQL text contains a NUL character', nul);
     const library = this.#library;
     const at = isLong ? library.allocate(text.length + 1) : library.scratch;
     library.bytes.set(start === 0 ? text : text.subarray(start), at);

@@ -8,8 +8,6 @@ export interface EngineOptions {
   readonly clock: Pick<Clock, 'wallMs'>;
   /** For random(), randomblob() and row ids. */
   readonly random: Random;
-  /** Maximum size of a transaction, in bytes of page images (M13); default LIMITS.transactionBytes. */
-  readonly transactionBytes?: number;
   /** Creates files for data that `TemporaryFiles` does not keep in memory. Default: all data stays in memory. */
   readonly temporaryFile?: (() => TemporaryFile) | undefined;
   /**
@@ -17,8 +15,6 @@ export interface EngineOptions {
    * total limit, only one per cache, which is 16 MiB for a temporary table.
    */
   readonly cacheBytes?: number | undefined;
-  /** Number of compiled statements that each connection keeps; default 64. */
-  readonly cachedStatements?: number;
 }
 
 export interface ConnectionOptions {

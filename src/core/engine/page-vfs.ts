@@ -19,6 +19,8 @@ import { TemporaryFiles } from './temporary-files.ts';
 const FCNTL_PRAGMA = 14;
 const FCNTL_SYNC = 21;
 const FCNTL_COMMIT_PHASETWO = 22;
+/** READWRITE | CREATE | NOMUTEX. */
+const OPEN_FLAGS = 2 | 4 | 0x8000;
 const OPEN_MAIN_DB = 0x100;
 /** TEMP_DB | TRANSIENT_DB | MAIN_JOURNAL | TEMP_JOURNAL | SUBJOURNAL. */
 const OPEN_TEMPORARY = 0x3e00;
@@ -32,7 +34,6 @@ const LETTER_X = 0x78;
 const VFS_NAME = 'quorate';
 /** Julian day of 1970-01-01 in milliseconds. */
 const JULIAN_EPOCH_MS = 210_866_760_000_000;
-const DAY_MS = 86_400_000;
 
 /** Bytes of page 1 that mean "WAL" in stored pages. SQLite must see "rollback journal". */
 const FORMAT_BYTES = [18, 19] as const;
@@ -81,12 +82,11 @@ function damaging(problem: string): FileRefusal {
  * one left (E8).
  */
 export class PageVfs {
-  readonly name = VFS_NAME;
   readonly #library: SqliteLibrary;
   readonly #clock: EngineOptions['clock'];
   readonly #random: Random;
   /** Number of pages that a transaction may change (M13). */
-  transactionPages = 0;
+  transactionPages = LIMITS.transactionBytes / PAGE_SIZE_BYTES;
   /** Number of pages that a database may have. All members must be able to store it. */
   databasePages: number = LIMITS.databasePages;
   readonly #files: (FileHandle | undefined)[] = [undefined];
@@ -103,12 +103,14 @@ export class PageVfs {
     this.#register();
   }
 
-  /** Runs `open`, during which SQLite opens exactly one database file, and binds that file to `handle`. */
-  opening<T>(handle: FileHandle, open: () => T): T {
+  /** Opens a connection whose database file is `handle`. Returns SQLite's result code; the connection is at `out`. */
+  openDatabase(handle: FileHandle): number {
+    const library = this.#library;
+    const [name, vfs] = [library.constantText('database'), library.constantText(VFS_NAME)];
     assert(this.#opening === undefined, 'an open inside an open');
     this.#opening = handle;
     try {
-      return open();
+      return library.exports.sqlite3_open_v2(name, library.out, OPEN_FLAGS, vfs);
     } finally {
       this.#opening = undefined;
     }
@@ -124,14 +126,14 @@ export class PageVfs {
     const { words } = this.#library;
     words[at >> 2] = 0;
     const handle = this.#opening;
-    if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.open(at, flags, flagsOut);
+    if (flagsOut !== 0) words[flagsOut >> 2] = flags;
+    if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.open(at);
     if (name === 0 || (flags & OPEN_MAIN_DB) === 0 || handle === undefined) return SQLITE.CANTOPEN;
     this.#opening = undefined;
     const id = this.#freeIds.pop() ?? this.#files.length;
     this.#files[id] = handle;
     words[at >> 2] = this.#methods;
     words[(at + 4) >> 2] = id;
-    if (flagsOut !== 0) words[flagsOut >> 2] = flags;
     return SQLITE.OK;
   }
 
@@ -390,7 +392,7 @@ export class PageVfs {
       library.tableFunction('ii', () => DEVICE_CHARACTERISTICS),
     ];
     this.#methods = library.allocateStruct(methods);
-    const name = library.allocateText(VFS_NAME);
+    const name = library.constantText(VFS_NAME);
     const vfs = library.allocateStruct([
       2,
       FILE_BYTES,
@@ -431,11 +433,8 @@ export class PageVfs {
         return count;
       }),
       library.tableFunction('iii', (_vfs, microseconds) => microseconds),
-      library.guardedFunction('iii', (_vfs, out) => {
-        const days = (this.#clock.wallMs() + JULIAN_EPOCH_MS) / DAY_MS;
-        library.buffer.writeDoubleLE(days, out);
-        return SQLITE.OK;
-      }),
+      // xCurrentTime, which SQLite never calls if there is xCurrentTimeInt64.
+      0,
       0,
       library.guardedFunction('iii', (_vfs, out) => {
         const milliseconds = Math.floor(this.#clock.wallMs()) + JULIAN_EPOCH_MS;

@@ -1,10 +1,9 @@
-import { assert, QuorateError, SQLITE } from '../../common/base/index.ts';
+import { assert, baseName, QuorateError, SQLITE } from '../../common/base/index.ts';
 import type { EngineOptions } from './options.ts';
 import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
 import { sqliteImports } from './sqlite-imports.ts';
 import { type NumberFunction, type TypedFunction, trampolines } from './trampolines.ts';
 
-const SQLITE_NOMEM = 7;
 const CONFIG_PAGECACHE = 7;
 const CONFIG_LOOKASIDE = 13;
 /** Memory that each connection reserves for short allocations. SQLite's default of 47 KB makes nothing faster. */
@@ -13,6 +12,12 @@ const LOOKASIDE_COUNT = 8;
 /** Size of the buffer for short texts and blobs. */
 export const SCRATCH_BYTES = 65536;
 const UNKNOWN = -1;
+
+/** Returns an error with a result code of SQLite, for a failure that the engine detects itself. */
+export function sqliteError(rawCode: number, message: string, offset?: number): QuorateError {
+  const code = baseName(rawCode);
+  return new QuorateError(code, message, { rawCode, extendedCode: code, offset });
+}
 
 /** An SQL function that can be added to connections. */
 export interface SqlFunction {
@@ -84,12 +89,7 @@ export class SqliteLibrary {
   /** Returns memory from SQLite's heap. Throws QuorateError SQLITE_NOMEM. */
   allocate(bytes: number): Pointer {
     const at = this.exports.sqlite3_malloc(Math.max(1, bytes));
-    if (at === 0) {
-      throw new QuorateError('SQLITE_NOMEM', 'out of memory', {
-        rawCode: SQLITE_NOMEM,
-        extendedCode: 'SQLITE_NOMEM',
-      });
-    }
+    if (at === 0) throw sqliteError(SQLITE.NOMEM, 'out of memory');
     return at;
   }
 
@@ -142,6 +142,13 @@ export class SqliteLibrary {
     const code = this.exports.sqlite3_prepare_v3(db, text, -1, 0, this.out, 0);
     this.exports.sqlite3_free(text);
     return code;
+  }
+
+  /** Sets a switch of a connection (sqlite3_db_config); -1 = leave it. Returns the switch's value afterwards. */
+  configure(db: Pointer, id: number, value: number): number {
+    const code = this.exports.sqlite3__wasm_db_config_ip(db, id, value, this.out);
+    assert(code === SQLITE.OK, () => `db_config ${id}: ${code}`);
+    return this.words[this.out >> 2];
   }
 
   /** Creates a C struct of 32-bit fields that lives as long as the instance. */

@@ -31,17 +31,10 @@ interface Columns {
   readonly types: readonly string[];
 }
 
-/** Facts about a statement from its compilation. */
-type Compiled = Pick<
-  Statement,
-  | 'sql'
-  | 'tail'
-  | 'quotes'
-  | 'cacheKey'
-  | 'makesSessionState'
-  | 'changesObjects'
-  | 'definesSchema'
-  | 'usesCounters'
+/** What the authorizer finds out while a statement is compiled. */
+export type Traits = Record<
+  'makesSessionState' | 'changesObjects' | 'definesSchema' | 'usesCounters',
+  boolean
 >;
 
 /** A compiled statement of one connection. */
@@ -80,7 +73,8 @@ export class Statement {
     execution: Execution,
     at: Pointer,
     released: (statement: Statement) => void,
-    compiled: Compiled,
+    traits: Traits,
+    compiled: Pick<Statement, 'sql' | 'tail' | 'quotes' | 'cacheKey'>,
   ) {
     this.#execution = execution;
     this.#library = execution.library;
@@ -91,10 +85,10 @@ export class Statement {
     this.tail = compiled.tail;
     this.quotes = compiled.quotes;
     this.cacheKey = compiled.cacheKey;
-    this.makesSessionState = compiled.makesSessionState;
-    this.definesSchema = compiled.definesSchema;
-    this.changesObjects = compiled.changesObjects;
-    this.usesCounters = compiled.usesCounters;
+    this.makesSessionState = traits.makesSessionState;
+    this.definesSchema = traits.definesSchema;
+    this.changesObjects = traits.changesObjects;
+    this.usesCounters = traits.usesCounters;
     this.readonly = this.#exports.sqlite3_stmt_readonly(at) !== 0;
     this.parameterCount = this.#exports.sqlite3_bind_parameter_count(at);
     this.hasColumns = this.#exports.sqlite3_column_count(at) > 0;

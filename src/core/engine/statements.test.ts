@@ -199,7 +199,7 @@ describe('compiling', () => {
   });
 
   test('statements are cached by text, up to a limit, and not while in use', () => {
-    const k = new EnginePair({ cachedStatements: 2 });
+    const k = new EnginePair();
     const prepare = (sql: string) => k.writer.prepare(sql);
     const first = prepare('select 1');
     const second = prepare('select 1');
@@ -210,7 +210,7 @@ describe('compiling', () => {
     const again = prepare('select 1');
     expect(again).toBe(first);
     again?.release();
-    for (const sql of ['select 2', 'select 3', 'select 4']) prepare(sql)?.release();
+    for (let other = 0; other < 64; other++) prepare(`select ${other + 2}`)?.release();
     expect(prepare('select 1')).not.toBe(first);
     k.end();
   });

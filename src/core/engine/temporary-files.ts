@@ -1,4 +1,10 @@
-import { DiskError, must, SQLITE, type TemporaryFile } from '../../common/base/index.ts';
+import {
+  DiskError,
+  isDiskFull,
+  must,
+  SQLITE,
+  type TemporaryFile,
+} from '../../common/base/index.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 
@@ -116,9 +122,9 @@ class BufferedFile {
 export class TemporaryFiles {
   readonly #library: SqliteLibrary;
   readonly #create: CreateFile;
-  readonly #files = new Map<number, BufferedFile>();
+  /** Open files by the address of their sqlite3_file. */
+  readonly #files = new Map<Pointer, BufferedFile>();
   readonly #methods: Pointer;
-  #lastId = 0;
 
   constructor(library: SqliteLibrary, create: CreateFile) {
     this.#library = library;
@@ -127,7 +133,7 @@ export class TemporaryFiles {
       1,
       library.guardedFunction('ii', (at) => {
         this.#fileAt(at).close();
-        this.#files.delete(library.words[(at + 4) >> 2]);
+        this.#files.delete(at);
         return SQLITE.OK;
       }),
       this.#function('iiiik', (file, target, count, offset) => {
@@ -159,18 +165,14 @@ export class TemporaryFiles {
   }
 
   /** Turns the file object at `at` into a new temporary file. */
-  open(at: Pointer, flags: number, flagsOut: Pointer): number {
-    const { words } = this.#library;
-    const id = ++this.#lastId;
-    this.#files.set(id, new BufferedFile(this.#create));
-    words[at >> 2] = this.#methods;
-    words[(at + 4) >> 2] = id;
-    if (flagsOut !== 0) words[flagsOut >> 2] = flags;
+  open(at: Pointer): number {
+    this.#files.set(at, new BufferedFile(this.#create));
+    this.#library.words[at >> 2] = this.#methods;
     return SQLITE.OK;
   }
 
   #fileAt(at: Pointer): BufferedFile {
-    return must(this.#files.get(this.#library.words[(at + 4) >> 2]), 'no temporary file');
+    return must(this.#files.get(at), 'no temporary file');
   }
 
   /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */
@@ -183,7 +185,7 @@ export class TemporaryFiles {
         return run(this.#fileAt(at), a, b, c);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        return error.code === 'ENOSPC' || error.code === 'EDQUOT' ? SQLITE.FULL : SQLITE.IOERR;
+        return isDiskFull(error) ? SQLITE.FULL : SQLITE.IOERR;
       }
     });
   }

@@ -214,7 +214,8 @@ describe('transactions', () => {
 
   test('a transaction above the limit fails with TX_TOO_LARGE and leaves nothing (E5)', () => {
     for (const cachePages of [20, 5000]) {
-      const k = new EnginePair({ transactionBytes: 100 * 4096 }, { cachePages });
+      const k = new EnginePair({}, { cachePages });
+      k.engine.transactionBytes = 100 * 4096;
       const db = k.writer;
       k.write('create table t(a integer primary key, b)');
       expect(() => k.write(FILL(1000, 4000))).toThrow(

@@ -1,4 +1,4 @@
-import { nameIn, quoteIdentifier, tokens, unquoted } from '../../common/sql/index.ts';
+import { nameIn, quoteIdentifier, wordsIn } from '../../common/sql/index.ts';
 import type { Execution, RunningStatement } from './execution.ts';
 import { NestedQuery, SqlError } from './nested-query.ts';
 
@@ -29,13 +29,14 @@ export interface VectorIndex {
   readonly key: string;
 }
 
+type Database = Pick<Execution, 'library' | 'db'>;
+
+function texts({ library, db }: Database, sql: string, ...parameters: string[]): string[] {
+  return new NestedQuery(library, db, sql).bind(...parameters).texts();
+}
+
 /** Parses a CREATE INDEX with `libsql_vector_idx`. Throws SqlError. */
-export function vectorIndex(
-  { library, db }: Pick<Execution, 'library' | 'db'>,
-  sql: string,
-): VectorIndex {
-  const texts = (query: string, ...parameters: string[]): string[] =>
-    new NestedQuery(library, db, query).bind(...parameters).texts();
+function vectorIndex(database: Database, sql: string): VectorIndex {
   const found = DEFINITION.exec(sql);
   if (found === null) {
     const rule = 'must contain exactly one column wrapped into the libsql_vector_idx function';
@@ -50,13 +51,13 @@ export function vectorIndex(
     );
   }
   const type = 'select type from pragma_table_xinfo(?) where name = ? collate nocase';
-  const [declared = ''] = texts(type, table, column);
+  const [declared = ''] = texts(database, type, table, column);
   const dimensions = Number(VECTOR_TYPE.exec(declared)?.[1]);
   if (Number.isNaN(dimensions)) {
     const cure = 'declare it as F32_BLOB(n), n numbers';
     throw new SqlError(`vector index: unexpected vector column type: ${declared}; ${cure}`);
   }
-  const keys = texts(KEYS, table);
+  const keys = texts(database, KEYS, table);
   if (keys.length > 1) {
     const rule = 'unsupported for tables without ROWID and composite primary key';
     throw new SqlError(`vector index: ${rule}`);
@@ -85,19 +86,11 @@ export function wrongVectorIndex(execution: Execution, sql: string): string | un
 }
 
 /** Returns the vector index with a name such as `i` or `main.i`. Throws SqlError. */
-export function findVectorIndex(
-  execution: Pick<Execution, 'library' | 'db'>,
-  name: string,
-): VectorIndex {
+export function findVectorIndex(database: Database, name: string): VectorIndex {
   const [, schema = 'main', plain] = /^(?:([^.]*)\.)?([\s\S]*)$/.exec(name) ?? [];
   if (schema !== 'main') throw new SqlError(`vector index(search): unknown schema '${schema}'`);
-  const query = new NestedQuery(
-    execution.library,
-    execution.db,
-    `${ALL} and name = ? collate nocase`,
-  );
-  const [sql] = query.bind(plain).texts();
-  if (sql !== undefined) return vectorIndex(execution, sql);
+  const [sql] = texts(database, `${ALL} and name = ? collate nocase`, plain);
+  if (sql !== undefined) return vectorIndex(database, sql);
   throw new SqlError(`vector index(search): there is no index ${plain} on libsql_vector_idx(…)`);
 }
 
@@ -112,17 +105,13 @@ const known = new WeakMap<
  * function call is for, so this uses the indexes of all tables named in the statement, or else all indexes.
  */
 export function indexedDimensions(execution: Execution): ReadonlySet<number> {
-  const { library, db, running } = execution;
+  const { running } = execution;
   if (running === undefined) return new Set();
   const { compilation, sql } = running;
   const found = known.get(running);
   if (found?.compilation === compilation) return found.dimensions;
-  const all = new NestedQuery(library, db, ALL).texts().map((each) => vectorIndex(execution, each));
-  const names = new Set<string>();
-  for (const { kind, start, end } of tokens(sql)) {
-    const text = sql.slice(start, end);
-    names.add((kind === 'quoted' ? unquoted(text) : text).toLowerCase());
-  }
+  const all = texts(execution, ALL).map((each) => vectorIndex(execution, each));
+  const names = wordsIn(sql);
   const named = all.filter(({ table }) => names.has(table.toLowerCase()));
   const meant = named.length > 0 ? named : all;
   const dimensions = new Set(meant.map((index) => index.dimensions));

@@ -69,7 +69,7 @@ export class VectorSearch {
       ),
       call('iii', (cursor, out) => {
         const rowid = row(cursor).integer();
-        library.words.set([Number(BigInt.asIntN(32, rowid)), Number(rowid >> 32n)], out >> 2);
+        library.buffer.writeBigInt64LE(rowid, out);
         return undefined;
       }),
       ...new Array<number>(12).fill(0),
@@ -145,10 +145,8 @@ export class VectorSearch {
       throw new SqlError(`vector index(search): ${rule}`);
     }
     const text = library.text(exports.sqlite3_value_text(name));
-    const { table, dimensions, metric, where, key, ...index } = findVectorIndex(
-      { library, db },
-      text,
-    );
+    const index = findVectorIndex({ library, db }, text);
+    const { table, dimensions, metric, where, key } = index;
     const bytes = this.#vectors.bytes(vector);
     if (bytes.length !== 4 * dimensions) {
       const lengths = `${bytes.length / 4} != ${dimensions}`;
