@@ -18,8 +18,8 @@ export class WorkTracker {
   readonly #log: Logger;
   readonly #tell: (work: readonly WorkProgress[]) => void;
   readonly #running = new Set<Running>();
-  #saidAt: number;
-  #toldAt: number;
+  #saidAt = 0;
+  #toldAt = 0;
   /** Whether the last call of `#tell` listed any running task. */
   #hasTold = false;
 
@@ -28,8 +28,6 @@ export class WorkTracker {
     this.#clock = clock;
     this.#log = log;
     this.#tell = tell;
-    this.#saidAt = clock.now();
-    this.#toldAt = clock.now();
   }
 
   /** Starts tracking a task. `total` is its size in `unit`; 0 = unknown. */

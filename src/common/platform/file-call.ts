@@ -1,27 +1,16 @@
-import {
-  close,
-  fdatasync,
-  fsync,
-  ftruncate,
-  open,
-  rename,
-  stat,
-  unlink,
-  utimes,
-  writev,
-} from 'node:fs';
+import * as fs from 'node:fs';
 import { DiskError } from '../base/index.ts';
 import { type FileTask, FileThread } from './file-thread.ts';
 import { isNode } from './runtime.ts';
 
 type Done<T> = (error: NodeJS.ErrnoException | null, value?: T) => void;
 
-const CALLS = { writev, fdatasync, ftruncate, rename, unlink, utimes, syncDirectory };
+const CALLS = { ...fs, syncDirectory };
 
 function syncDirectory(path: string, done: Done<void>): void {
-  open(path, 'r', (error, descriptor) => {
+  fs.open(path, 'r', (error, descriptor) => {
     if (error) done(error);
-    else fsync(descriptor, (failed) => close(descriptor, () => done(failed)));
+    else fs.fsync(descriptor, (failed) => fs.close(descriptor, () => done(failed)));
   });
 }
 
@@ -42,7 +31,7 @@ function lookAtPool(): void {
   if (isLooking) return;
   isLooking = true;
   const begun = performance.now();
-  stat('/', () => {
+  fs.stat('/', () => {
     isLooking = false;
     lookedAt = performance.now();
     isPoolBusy = lookedAt - begun > IDLE_MS;
@@ -66,11 +55,11 @@ export function call<T>(what: string, run: (done: Done<T>) => void): Promise<T> 
 
 /** Opens a file and returns its descriptor. A new file is accessible only to its owner. */
 export function openFile(path: string, flags: number): Promise<number> {
-  return call(`open ${path}`, (done) => open(path, flags, 0o600, done));
+  return call(`open ${path}`, (done) => fs.open(path, flags, 0o600, done));
 }
 
 export function closeFile(path: string, descriptor: number): Promise<void> {
-  return call(`close ${path}`, (done) => close(descriptor, done));
+  return call(`close ${path}`, (done) => fs.close(descriptor, done));
 }
 
 /** Like `call`, for latency-critical calls. Uses the dedicated file thread while Node's I/O thread pool is busy. */
