@@ -54,7 +54,7 @@ test('one timer serves all calls, and an earlier deadline is met in time', () =>
   expect(clock.armed).toEqual([]);
 });
 
-test('at rest, running calls still end, and no timer remains after them', () => {
+test('after rest(), pending deadlines still expire, and no timer remains afterwards', () => {
   const clock = new HandClock();
   const deadlines = new Deadlines(clock);
   const expired: number[] = [];

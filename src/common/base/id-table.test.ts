@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { IdTable } from './id-table.ts';
 
-test('behaves like a Map, even if numbers share a place', () => {
+test('behaves like a Map, even if ids share a slot', () => {
   const step = fc.record({
     kind: fc.constantFrom('set', 'set', 'delete', 'get', 'clear'),
     number: fc.oneof(
@@ -35,7 +35,7 @@ test('behaves like a Map, even if numbers share a place', () => {
   );
 });
 
-test('creates its own numbers, and keeps entries that stay for long', () => {
+test('assigns its own ids, and keeps long-lived entries', () => {
   const table = new IdTable<string>();
   const first = table.add('first');
   for (let i = 0; i < 10_000; i++) table.delete(table.add('passing'));

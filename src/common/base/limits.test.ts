@@ -35,7 +35,10 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
   ],
   entryPages: ['core/machine/large-transactions.test.ts', 'is published with the last one'],
   valueBytes: ['core/engine/restrictions.test.ts', 'are refused as parameters, too'],
-  likePatternBytes: ['core/engine/restrictions.test.ts', 'a pattern at the limit has stack enough'],
+  likePatternBytes: [
+    'core/engine/restrictions.test.ts',
+    'a pattern of the maximum length does not overflow',
+  ],
   unsealedPages: [WRITES, 'start nothing while too much is unsealed, or the gate is closed'],
   sealBytes: ['core/machine/writer/sealer.test.ts', 'enough bytes are sealed without waiting'],
   sealWindow: ['core/machine/writer/sealer.test.ts', 'enough bytes are sealed without waiting'],
@@ -106,11 +109,11 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
   members: ['core/raft/configuration-change.test.ts', 'TESTING 6: another member or a longer'],
   databasePages: [
     'core/engine/full-database.test.ts',
-    'a database with all its pages takes no more, but changes and gives back what it has; others grow',
+    'a database at its page limit cannot grow, but can update and reuse its pages; other databases still grow',
   ],
   smallDatabasePages: [
     'core/engine/full-database.test.ts',
-    'a database that a member cannot keep does not grow, until all can',
+    'a database stops growing at the size that an older member can store, until that limit is lifted',
   ],
 };
 

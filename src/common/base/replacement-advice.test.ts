@@ -25,7 +25,7 @@ test('no text tells anybody to destroy a data directory without saying in the sa
   expect(found).toEqual([]);
 });
 
-test('the advice for getting a member its data again never costs anybody the only copy', () => {
+test('the advice for replacing a member never tells an operator to delete the only copy of the data', () => {
   expect(REPLACEMENT_ADVICE).toMatch(/While the other members have a leader.*rename its data dir/);
   expect(REPLACEMENT_ADVICE).toMatch(/no leader.*keep it as it is/);
 });

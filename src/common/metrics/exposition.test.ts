@@ -30,7 +30,7 @@ describe.each(['prometheus', 'openmetrics'] as const)('%s', (format) => {
     expect(commits.at(-1)).toMatchObject({ value: 5 });
   });
 
-  test('names from outside are treated as data', () => {
+  test('special characters in names that users choose are escaped', () => {
     const names = ['it\'s "so"', 'two\nlines', 'back\\slash', '\\n', '{a="b"} 1', 'Käse 🧀'];
     const databases = names.map((name) => database(name));
     const { samples } = parse({ databases }).get('quorate_database_bytes') ?? { samples: [] };

@@ -34,7 +34,7 @@ test('the newest events are kept, and a repeated event counts as one', () => {
   expect(events.counts).toEqual({ info: 0, warn: 1_002, error: 0 });
 });
 
-test('a node that does not answer is asked once, and its last answer counts', async () => {
+test('a node that does not answer is asked only once, and its previous answer is used', async () => {
   const clock = new TestClock();
   const answers: ((value: number) => void)[] = [];
   const ask = () => new Promise<number>((resolve) => answers.push(resolve));

@@ -55,7 +55,7 @@ test('new code waits for older copies only after its migrations succeeded on a c
   expect(judged({}, FAILED)).toMatch(/^not-ready: 2: it would fail.*UNIQUE constraint failed$/);
 });
 
-test('with any other obstacle, the readiness does not depend on older copies', () => {
+test('new code is not ready if anything other than older copies delays its migration', () => {
   const holds = { controls: new Map([['hold', 'Friday']]) };
   expect(judged(holds, PASSED)).toMatch(
     /^not-ready: .*an operator holds all migrations \(Friday\)/,
@@ -65,12 +65,12 @@ test('with any other obstacle, the readiness does not depend on older copies', (
   expect(judged({}, PASSED, { members: [...MEMBERS, unknown] })).toMatch(/^not-ready: .*10.0.0.3/);
 });
 
-test('a C node is an older copy', () => {
+test('a C node counts as an older copy of the application', () => {
   const c: KnownMember = { id: '3', address: '10.0.0.3:9000', make: 'c' };
   expect(judged({}, PASSED, { members: [...MEMBERS, c] })).toMatch(/^waiting: .*is a C node/);
 });
 
-test('a task that only older copies have not done ends with these copies', () => {
+test('a migration waits only for older copies if they alone have not done its task', () => {
   const task = { name: 'cache', once: 'node' } as const;
   const code = program(ONE, { ...entry('2', 'breaking'), tasks: [task] });
   const known = new Map([OLD, code].map((each) => [each.digest, each]));

@@ -115,7 +115,7 @@ test('a C node, or a member as silent as one, blocks what breaks older code, eve
   expect(obstacles('silent')).toEqual(['member [] ']);
 });
 
-test('who is waited for learns for how long nobody will serve, as it was tried', () => {
+test('a wait for older code states the downtime that the trial run measured', () => {
   const trial = (outageMs?: number) =>
     ({ outcome: 'passed', text: '', at: 0, ms: 1, outageMs }) as const;
   const why = (outageMs?: number) => {

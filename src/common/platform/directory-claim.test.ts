@@ -134,7 +134,7 @@ describe('a claim on a directory', () => {
     }
   });
 
-  it('is checked before the first change of a process that stood still (S9)', async () => {
+  it('is checked before the first change by a process that was suspended (S9)', async () => {
     const claim = await take();
     const [name = ''] = (await readdir(root)).filter((each) => !each.endsWith('.live'));
     expect(claim.check()).toBeUndefined();

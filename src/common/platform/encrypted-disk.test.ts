@@ -37,7 +37,7 @@ async function read(disk: Disk, name: string): Promise<Uint8Array> {
   return bytes.slice(0, count);
 }
 
-describe('a file', () => {
+describe('an encrypted file', () => {
   const offset = fc.nat({ max: 40_000 });
   const step = fc.oneof(
     fc.record({ do: fc.constant('write' as const), at: offset, length: fc.nat({ max: 20_000 }) }),
@@ -47,7 +47,7 @@ describe('a file', () => {
     fc.record({ do: fc.constant('reopen' as const) }),
   );
 
-  it('reads as a plain one does, whatever is done to it', async () => {
+  it('has the same content as a plain file after any sequence of operations', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 12 }), async (steps) => {
         const disks = [encrypted(simulated()), new MemoryDisk()];
@@ -77,10 +77,10 @@ describe('a file', () => {
   });
 });
 
-describe('a directory', () => {
+describe('an encrypted directory', () => {
   const files = { metadata1: SECRET, 'open-1': new Uint8Array(8192).fill(7), 'info.yaml': SECRET };
 
-  it('gets another key when it is locked, interrupted at any call', async () => {
+  it('rotates its key when it is locked, even if that is interrupted at any call', async () => {
     for (let call = 1; call < 60; call++) {
       const disk = simulated();
       const { release } = await encrypted(disk).lock();
@@ -168,7 +168,7 @@ describe('a directory', () => {
     await start(disk, OLD);
   });
 
-  it('with plain data takes no key', async () => {
+  it('refuses a key if it already has unencrypted data', async () => {
     const disk = simulated();
     await write(disk.mount(), 'metadata1', SECRET);
     await expect(withKeys(disk.mount(), OLD)).rejects.toThrow('is not encrypted');

@@ -6,7 +6,7 @@ import { collectGarbage, limitGarbage } from './garbage.ts';
 
 const MB = 2 ** 20;
 
-test('unreferenced memory is freed, and programs see a new function only if they asked for it', async () => {
+test('garbage is collected without exposing a global gc() to the program', async () => {
   const forgotten = new WeakRef(new Uint8Array(MB));
   // A WeakRef keeps its target until the turn ends.
   await new Promise((resolve) => setTimeout(resolve, 0));
@@ -46,7 +46,7 @@ function limited(workingBytes: number) {
   return { state, used };
 }
 
-test('a thread is cleaned once after it has worked, and below its limit never while it works', () => {
+test('garbage is collected once when a thread becomes idle, but not while it is busy and below its limit', () => {
   const { state, used } = limited(1000 * MB);
   const collectionsAfter = (megabytes: number, workMs: number) => {
     state.buffers = megabytes * MB;
@@ -62,7 +62,7 @@ test('a thread is cleaned once after it has worked, and below its limit never wh
   expect(collectionsAfter(70, 30)).toBe(2);
 });
 
-test('a working thread is cleaned when buffers or heap have grown by the limit, or by a quarter of a large heap', () => {
+test('garbage of a busy thread is collected when memory has grown by the limit, or by a quarter of a large heap', () => {
   const { state, used } = limited(8 * MB);
   const collectionsAfter = (megabytes: number) => {
     state.buffers = megabytes * MB;

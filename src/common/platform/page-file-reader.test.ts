@@ -35,7 +35,7 @@ it('a damaged page makes the whole checkpoint unusable', () => {
   expect(fs.existsSync(join(root, 'quorate-checkpoint'))).toBe(false);
 });
 
-it('a missing page is no error if no file can be opened', () => {
+it('running out of file descriptors fails the read, but is not reported as a damaged page', () => {
   const spy = vi.spyOn(fs, 'openSync').mockImplementation(() => {
     throw new Error('EMFILE: too many open files');
   });

@@ -27,7 +27,7 @@ test('a temporary file has no name, and contains the written data', () => {
   }
 });
 
-test('an encrypted one reads as a plain one, whatever is written', () => {
+test('an encrypted temporary file has the same content as a plain one after any writes', () => {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-temporary-'));
   const files = [{ dir }, { dir, encryptionKey: 'ab'.repeat(32) }].map(openTemporaryFile);
   const random = new SeededRandom(1);

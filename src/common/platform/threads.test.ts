@@ -117,7 +117,7 @@ test('buffers change their owner, even if one is listed twice', async () => {
   b.close();
 });
 
-test('a busy local port leaves turns to the event loop', async () => {
+test('a busy local port yields to the event loop', async () => {
   const [a, b] = localPorts<number, number>();
   let rounds = 0;
   a.onMessage((message) => a.post(message + 1));
@@ -171,7 +171,7 @@ test('SHA-256 of "abc"', () => {
   );
 });
 
-test('messages that cross as rows of values keep their order among the others', async () => {
+test('messages that are packed as arrays keep their order among other messages', async () => {
   const { port1, port2 } = new MessageChannel();
   type Message = { readonly n: number; readonly text?: string };
   const a = new ThreadPort<Message, Message>(port1, {

@@ -34,7 +34,7 @@ function messageOf(sql: string): string {
 
 const MISSING = 'no such column: "missing" - should this be a string literal in single-quotes?';
 
-describe('a name in double quotes that nothing has is refused', () => {
+describe('an unknown name in double quotes is refused', () => {
   test.each([
     `delete from item where "missing" <> 'no'`,
     `delete from "item" where "id" = 1 or "missing" <> 'no'`,
@@ -68,7 +68,7 @@ describe('a name in double quotes that nothing has is refused', () => {
     expect(one(db, 'select count(*) from sqlite_schema')).toBe(2);
   });
 
-  test('also within a script, at its place, and with other names around it', () => {
+  test('inside a script too, with its offset, and among other quoted names', () => {
     const sql = `insert into log values ('é "x"', 1); select "id", "odd ""name", "a\`b" from item; delete from item where "missing" = 1`;
     const text = utf8(sql);
     let statement = db.prepareAt(text, 0);
@@ -114,7 +114,7 @@ describe('names that exist', () => {
     expect(rows(db, sql)[0]).toEqual(row);
   });
 
-  test('expressions are called as the program has written them', () => {
+  test('result columns of expressions are named as the program wrote them', () => {
     const sql =
       'select "id", max("id") , count([name]), "id" + `id` as "sum `of` two", "odd ""name" + 1, "a`b" from item';
     const statement = db.prepare(sql);
@@ -146,8 +146,8 @@ describe('names that exist', () => {
   });
 });
 
-describe('texts in double quotes', () => {
-  test('are what plain clients may write', () => {
+describe('strings in double quotes', () => {
+  test('are allowed for clients of the dqlite protocol', () => {
     expect(rows(db, 'select "id" from item limit 1')).toEqual([[1]]);
     const statement = db.prepare('select "hello"', 'names-and-texts');
     expect(statement?.step()).toBe(true);
@@ -158,7 +158,7 @@ describe('texts in double quotes', () => {
     stored('select "hello"');
   });
 
-  test('stay what they are in what is stored', () => {
+  test('keep working in stored tables, views, triggers and indexes', () => {
     stored('create table t (a default "word", b check (b <> "bad"))');
     stored('create view v as select a, "text" as x from t where a = "word"');
     stored('create trigger tr after insert on t begin update t set b = "new"; end');
@@ -171,7 +171,7 @@ describe('texts in double quotes', () => {
     expect(pair.problem()).toBe('');
   });
 
-  test('may come in the definitions of a dump, and in nothing else of it', () => {
+  test('are allowed in the definitions of a dump, but not in its other statements', () => {
     db.execute(`pragma foreign_keys = off; begin;
       create table t (a check (a <> "bad")); create index i on t (a) where a <> "none";
       create view v as select "text" as x from t; create trigger tr after insert on t begin update t set a = "new"; end;

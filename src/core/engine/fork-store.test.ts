@@ -33,7 +33,7 @@ function open(copy: ForkStore): Connection {
   return connection;
 }
 
-it('begins as the version below, keeps what it writes to itself, and survives shrinking and growing', () => {
+it('a fork starts as its base version, keeps its writes private, and survives shrinking and growing', () => {
   const store = below();
   const { copy, pin } = fork(store);
   expect(copy.head.index).toBe(7);
@@ -55,7 +55,7 @@ it('begins as the version below, keeps what it writes to itself, and survives sh
   store.release(pin);
 });
 
-it('says when its memory is used up, and the version below is whole', () => {
+it('a fork reports that its memory is used up, and its base version stays intact', () => {
   const store = below();
   const { copy, pin } = fork(store, 256);
   const connection = open(copy);
@@ -68,7 +68,7 @@ it('says when its memory is used up, and the version below is whole', () => {
   reader.close();
 });
 
-it('refuses to read on when the version below was taken away', () => {
+it('a fork refuses further reads once its base version is revoked', () => {
   const store = below();
   const { copy, pin } = fork(store);
   const connection = open(copy);

@@ -29,7 +29,7 @@ function full(small: PageStore, pages: number): PageStore {
   return store;
 }
 
-it('a database with all its pages takes no more, but changes and gives back what it has; others grow', () => {
+it('a database at its page limit cannot grow, but can update and reuse its pages; other databases still grow', () => {
   const small = new PageStore(new SlotArena());
   const other = open(small);
   other.execute(`create table t(id integer primary key, x); ${FILL}`);
@@ -46,7 +46,7 @@ it('a database with all its pages takes no more, but changes and gives back what
   other.close();
 });
 
-it('a database that a member cannot keep does not grow, until all can', () => {
+it('a database stops growing at the size that an older member can store, until that limit is lifted', () => {
   const small = new PageStore(new SlotArena());
   const first = open(small);
   first.execute(`create table t(id integer primary key, x); ${FILL}`);

@@ -52,7 +52,7 @@ test('instr, replace and trim give what SQLite gives', async () => {
   original.close();
 });
 
-test('as SQLite’s own they may stand in indexes, generated columns, triggers and checks', () => {
+test('the replacements work in indexes, generated columns, triggers and checks, like the functions of SQLite', () => {
   k.write(`create table l(a text check (instr(a, 'x') = 0), b as (replace(a, 'b', 'c')) stored);
     create index li on l(trim(a, 'z')); insert into l(a) values('abz')`);
   expect(one(k.writer, "select b from l where trim(a, 'z') = 'ab'")).toBe('acz');

@@ -180,7 +180,7 @@ describe('allowed statements', () => {
     shared.close();
   });
 
-  test('the answer is also there for those who select it', () => {
+  test('the answer to a pragma is also available through SELECT', () => {
     expect(rows(k.writer, 'select * from pragma_journal_mode')).toEqual([['wal']]);
     expect(rows(k.writer, 'explain pragma journal_mode = wal').length).toBeGreaterThan(1);
   });
@@ -196,7 +196,7 @@ describe('allowed statements', () => {
     expect(k.problem()).toBe('');
   });
 
-  test('temp_store is swallowed', () => {
+  test('setting temp_store is ignored', () => {
     expect(rows(k.writer, 'pragma temp_store=1')).toEqual([]);
     k.writer.execute('create temp table big(a); insert into big values(zeroblob(1000000))');
   });
@@ -247,7 +247,7 @@ describe('connections for several sessions', () => {
     own.close();
   });
 
-  test('a setting holds each time it is made, also when the text was compiled before', () => {
+  test('a setting takes effect each time, even if the same text was compiled before', () => {
     const own = k.open({}, 'head');
     for (const depth of [5, 7, 5, 7, 5]) {
       one(own, `pragma cache_size=${depth}`);
@@ -277,7 +277,7 @@ describe('connections that only read', () => {
   });
 });
 
-describe('statements that ask for too much', () => {
+describe('statements that exceed a limit', () => {
   const repeat = (text: string, count: number) => text.repeat(count);
   test.each([
     ['a value of 1 GB', 'select zeroblob(1000000000)', 18],
@@ -309,7 +309,7 @@ describe('statements that ask for too much', () => {
     expect(one(pair.writer, 'select length(?)', large.subarray(2000))).toBe(large.length - 2000);
   });
 
-  test('a pattern at the limit has stack enough', () => {
+  test('a pattern of the maximum length does not overflow the stack', () => {
     const pair = new EnginePair();
     const pattern = repeat('%_', LIMITS.likePatternBytes / 2 - 1);
     expect(one(pair.writer, 'select hex(zeroblob(100000)) like ?', `${pattern}1`)).toBe(0);

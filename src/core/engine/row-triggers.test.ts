@@ -19,7 +19,7 @@ function logged({ writer }: EnginePair): string[] {
   return entries.map(([name, old, fresh]) => `${name}: ${short(old)} -> ${short(fresh)}`);
 }
 
-test('each changed row is logged, also one that makes way for another', () => {
+test('each changed row is logged, including rows that REPLACE deletes', () => {
   const pair = logging('create table item(id integer primary key, name text unique)');
   pair.write(
     `${INSERT} (1, 'a'), (2, null); update item set name = 'b' where id = 1; delete from item where id = 2`,
@@ -50,7 +50,7 @@ test('each changed row is logged, also one that makes way for another', () => {
   expect(pair.problem()).toBe('');
 });
 
-test('a row makes way for another by the rules of the index', () => {
+test('rows that REPLACE deletes are found with the collation of the unique index', () => {
   const pair = logging('create table item(a, "b ""c" text)');
   pair.write('create unique index u on item("b ""c" collate nocase, a)');
   pair.write(`${INSERT} (1, 'x'), (2, 'x'), (3, null); replace into item values (1, 'X')`);
@@ -70,7 +70,7 @@ test('a statement that fails or is rolled back logs nothing', () => {
   expect(logged(pair)).toEqual([]);
 });
 
-test('the log follows renames, new and dropped columns, and a table that is built anew', () => {
+test('the log follows renames, new and dropped columns, and a rebuilt table', () => {
   const pair = logging('create table item(id integer primary key, a, b)');
   pair.write(
     `${INSERT} (1, 2, 3); alter table item drop column a; alter table item add column c default 4`,
@@ -92,7 +92,7 @@ test('the log follows renames, new and dropped columns, and a table that is buil
   expect(pair.problem()).toBe('');
 });
 
-test('what a trigger of the application changes comes after the change that has set it off', () => {
+test('a change made by a trigger of the application is logged after the change that fired it', () => {
   const pair = logging('create table item(id integer primary key, n)');
   pair.write(`create trigger count after update of n on item when new.n < 3 begin update item set n = n + 1 where id = new.id; end;
     ${INSERT} (1, 0); update item set n = 1`);
@@ -136,7 +136,7 @@ test('the log keeps its newest 64 MiB', () => {
   expect(kept * 800_000).toBeLessThan(70e6);
 });
 
-test('whoever drops the log ends it', () => {
+test('dropping the log table ends logging', () => {
   const pair = logging('create table item(v)');
   pair.write(`drop table __quorate_row; ${INSERT} (1)`);
   expect(one(pair.writer, "select count(*) from sqlite_schema where type <> 'table'")).toBe(0);

@@ -43,7 +43,7 @@ test('a reader of another thread sees published versions, through slabs it asks 
   k.end();
 });
 
-test('it cannot write, and a pin that is taken away fails cleanly', () => {
+test('a reader of another thread cannot write, and fails cleanly when its pin is revoked', () => {
   const k = new EnginePair();
   k.write('create table t(a integer primary key, b)');
   k.write(

@@ -177,7 +177,7 @@ describe('compiling', () => {
     k.end();
   });
 
-  test('what a statement says about itself', () => {
+  test('a compiled statement describes its parameters and columns', () => {
     const k = new EnginePair();
     k.write('create table t(a integer primary key, b varchar(10), c)');
     const statement = k.writer.prepare('select a, b as "x y", c+1 from t where a=:a and b=?5');
@@ -297,7 +297,7 @@ describe('running', () => {
     k.end();
   });
 
-  test('closing a connection in the middle of things frees everything', () => {
+  test('closing a connection while it is in use frees everything', () => {
     const k = new EnginePair();
     k.write('create table t(a)');
     const db = k.open({}, 'head');

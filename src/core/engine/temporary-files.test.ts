@@ -71,7 +71,7 @@ test('a statement that changes all pages takes no memory for their old content',
   expect(k.end()).toBe(0);
 });
 
-test('a full disk takes back the statement, and in a transaction only that', () => {
+test('a full disk rolls back the statement, but not the rest of its transaction', () => {
   const { k, disk } = large();
   const sum = (): unknown => one(k.writer, 'select sum(a) from t');
   k.write('create table log(x)');
@@ -98,7 +98,7 @@ test('a full disk takes back the statement, and in a transaction only that', () 
 test.each([
   'select count(distinct b) from t',
   'select max(n) from (select b, count(*) over (order by b rows unbounded preceding) as n from t)',
-])('tables that a query makes for itself keep to the memory for caches: %s', (sql) => {
+])('temporary tables of a query stay within the memory limit for caches: %s', (sql) => {
   const { k, disk } = large({ cacheBytes: 2 ** 21 });
   const before = k.engine.memory.buffer.byteLength;
   expect(one(k.writer, sql)).toBe(ROWS);

@@ -111,7 +111,7 @@ describe('snapshots', () => {
   });
 });
 
-test('a transaction whose pin was taken away is told so, whatever its old pages hold now, and can be rolled back', () => {
+test('a transaction whose pin was revoked gets an error, whatever its old pages hold now, and can be rolled back', () => {
   const k = withTable(2000);
   const reader = k.open({ cachePages: 10 }, 'head');
   reader.execute('begin; select count(*) from t');
@@ -283,7 +283,7 @@ describe('transactions', () => {
     expectSound(k);
   });
 
-  test('giving back a half-run INSERT … RETURNING commits it, unless the hook refuses', () => {
+  test('releasing a half-run INSERT … RETURNING commits it, unless the hook refuses', () => {
     let refusal = 0;
     const k = new EnginePair({}, { hooks: { beforeCommit: () => refusal } });
     k.write('create table t(a integer primary key)');
@@ -298,7 +298,7 @@ describe('transactions', () => {
   });
 });
 
-describe('speculation', () => {
+describe('transactions that are not replicated yet', () => {
   test('five transactions, two committed, three dropped', () => {
     const k = withTable(500);
     for (let i = 1; i <= 5; i++) {

@@ -100,7 +100,7 @@ describe('a vector index', () => {
     expect(rows(pair.open(), 'select * from top')).toEqual([[3], [2]]);
   });
 
-  test('is equal to its table after updates, deletes, a rollback, renames and VACUUM', () => {
+  test('matches its table after updates, deletes, a rollback, renames and VACUUM', () => {
     const pair = items();
     pair.write("update item set v = '[5,0.5]' where id = 3; delete from item where id = 1");
     expect(nearest(pair)).toEqual([3, 2, 5]);
@@ -133,7 +133,7 @@ describe('a vector index', () => {
     expect(nearest(pair)).toEqual([2, 1]);
   });
 
-  test('refuses vectors of other lengths and what is no vector', () => {
+  test('refuses vectors of other lengths, and values that are not vectors', () => {
     const pair = items();
     const write = (sql: string) => () => pair.writer.execute(sql);
     const different = 'vector index(insert): dimensions are different: 1 != 2';

@@ -142,7 +142,7 @@ describe('row sets', () => {
     return bodies;
   };
 
-  it('close a message at 4096 bytes, as C does, and a batch with one of them', () => {
+  it('end a message at 4096 bytes, as C does, and end a batch only with a full message', () => {
     const writer = new RowSetWriter();
     writer.beginFirst(['a'], ['']);
     // Header, count and name: 24 bytes. Each row: 8 for its types, 8 for a length, 1008.

@@ -11,7 +11,7 @@ function written(bytes: Uint8Array): Uint8Array {
 
 const read = (message: Uint8Array): string => readName(new ByteReader(message));
 
-test('decodes as if it remembered nothing', () => {
+test('cached texts decode to the same strings as uncached ones', () => {
   const bytes = fc.oneof(
     fc.string({ unit: 'grapheme', maxLength: 40 }).map((text) => new TextEncoder().encode(text)),
     fc.uint8Array({ maxLength: 40 }),
@@ -30,7 +30,7 @@ test('decodes as if it remembered nothing', () => {
   );
 });
 
-test('the memory of decoded data can be overwritten', () => {
+test('the cache of texts is not affected when a message buffer is overwritten', () => {
   const message = written(new TextEncoder().encode('select 1'));
   expect(read(message)).toBe('select 1');
   message[8 + 7] = 50;
