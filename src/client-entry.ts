@@ -1,8 +1,8 @@
 /**
- * What runs without a node in the process, also in Bun and Deno: `connect`, and the declaration of migrations.
+ * The part of Quorate that needs no node in the process, and also runs in Bun and Deno: `connect` and migrations.
  * @module quorate/client
  */
-// What is disposable says so to programs whose compiler options do not name this library.
+// Makes `await using` type-check in programs whose compiler options do not list this library.
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type ConnectOptions, connect } from './app/connect.ts';
 export {

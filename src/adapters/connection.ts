@@ -15,8 +15,8 @@ import { QuorateError, type Value, withResolvers } from '../common/base/index.ts
 import { copiedTable, droppedTable } from './copied-table.ts';
 
 /**
- * Where the statements of a query builder may run. If this is a transaction, the transactions that the builder begins
- * are savepoints.
+ * The database or transaction on which a query builder runs its statements. Inside a transaction, the builder's own
+ * transactions become savepoints.
  */
 export type AdapterPlace = Transactional | Transaction;
 
@@ -43,40 +43,40 @@ const RELEASE = /^\s*release(?:\s+savepoint)?\s+(\w+)\s*;?\s*$/i;
 const INDEXED = { rows: 'indexed' } as const;
 const KEYS_ON = /^\s*pragma\s+foreign_keys\s*=\s*(?:on|1|true|yes)\s*;?\s*$/i;
 /**
- * Statements that may set state on the connection. Reads of counters such as `changes()` are not included, since a new
- * connection would have different counters.
+ * Matches statements that may set connection state and so need a dedicated connection. A read of a counter such as
+ * `changes()` does not match, since a new connection would have different counters.
  */
 const SETS = /^\s*(?:pragma|attach|create)\b/i;
 const SETS_KEYS = /^\s*pragma\s+foreign_keys\s*=/i;
-/** Statements that leave lasting state on a connection, other than the setting `foreign_keys`. */
+/** Matches statements that change the state of an SQLite connection for good, except `PRAGMA foreign_keys`. */
 const LASTS = /^\s*(?:pragma\s(?!\s*foreign_keys\b)[^(]*=|attach\b|create\s+temp)/i;
 
 /**
- * Acts as one SQLite connection for a query builder. Statements are routed as usual, possibly to the in-process
- * replica, and BEGIN opens a client transaction. A connection to the leader is held only from the first statement that
- * sets connection state, such as `PRAGMA foreign_keys = OFF`, until the keys are on again or the builder releases it.
+ * Emulates one SQLite connection for a query builder. Statements are routed as usual, and BEGIN opens a client
+ * transaction. A statement that sets connection state, such as `PRAGMA foreign_keys = OFF`, opens a dedicated ("held")
+ * connection to the leader, which is closed when foreign keys are on again, or at `release`.
  */
 export class AdapterConnection {
   readonly #database: AdapterPlace;
   readonly #options: TransactionOptions;
   #held: DatabaseConnection | undefined;
-  /** Whether something other than foreign keys was set on the held connection. */
+  /** Whether the dedicated connection (`#held`) has state besides `foreign_keys`, so that it must stay open. */
   #isHeldForMore = false;
-  /** Whether foreign keys were switched on again on the held connection, which may then be released. */
+  /** Whether `PRAGMA foreign_keys` is on again, so that the dedicated connection (`#held`) may be closed. */
   #isSpent = false;
   /** Number of calls that may be running on the held connection. Knex can start one before the last has ended. */
   #callsOnHeld = 0;
   #transaction: Transaction | undefined;
-  /** Name of the savepoint that has begun the transaction, if one has. */
+  /** Name of the savepoint that began the open transaction; undefined if BEGIN did, or if none is open. */
   #outermost: string | undefined;
-  /** Error that describes the state (transaction or settings) that is lost if the connection is released now. */
+  /** Error for `release` to return, because releasing the connection now would drop a transaction or settings. */
   #loses: QuorateError | undefined;
   /** Table that is being rebuilt, within the open transaction if there is one. */
   #copied: string | undefined;
   #running: AbortController | undefined;
   /** Resolves when the most recent query has finished. */
   #newest: Promise<unknown> = Promise.resolve();
-  /** The event that ended the connection, for error messages; '' = the connection is still open. */
+  /** Why this connection was closed, such as 'destroy()', for error messages; '' = it is still open. */
   #end = '';
 
   constructor(database: AdapterPlace, options: TransactionOptions = {}) {
@@ -88,7 +88,7 @@ export class AdapterConnection {
     return this.#transaction !== undefined;
   }
 
-  /** Whether the held connection was lost, with its settings. */
+  /** Whether the dedicated connection to the leader has broken, so that its settings (pragmas) are gone. */
   get isLost(): boolean {
     return this.#held?.closed === true;
   }
@@ -105,7 +105,7 @@ export class AdapterConnection {
     isCancellable = false,
   ): Promise<AdapterResult<R>> {
     this.#running = isCancellable ? new AbortController() : undefined;
-    // Use a separate promise: with a second listener on the query's own, stack traces would lack the caller's lines.
+    // `release` waits on a separate promise. A second listener on the query's promise would cut async stack traces.
     const ended = withResolvers<void>();
     this.#newest = ended.promise;
     try {
@@ -176,7 +176,7 @@ export class AdapterConnection {
   async #dropCopied(sql: string): Promise<void> {
     const script = `PRAGMA foreign_keys = OFF; ${sql}; PRAGMA foreign_keys = ON`;
     this.#place();
-    // Outside of a transaction this uses another connection, because foreign keys may be off on the held one.
+    // Do not use the dedicated connection (`#held`): the script would switch its foreign keys back on.
     await (this.#transaction ?? this.#database).executeMultiple(script);
     this.#copied = undefined;
   }
@@ -280,8 +280,8 @@ export class AdapterConnection {
   }
 
   /**
-   * Resets this connection if the held connection was lost together with its leader. Call this only while reporting
-   * that loss to the program, so that the program knows that its settings are gone.
+   * Makes this adapter usable again after its dedicated connection to the leader has broken. Call this only while
+   * reporting that failure to the program, so that the program knows that its settings (pragmas) are gone.
    */
   async recover(): Promise<void> {
     if (this.isLost && !this.inTransaction) await this.release();
@@ -293,13 +293,13 @@ export class AdapterConnection {
   }
 
   /**
-   * Drops all state of the connection, including an open transaction, and returns an error that describes what was
-   * lost, if anything. The connection can then be reused, unless `end` gives a reason to refuse later calls.
+   * Rolls back an open transaction and drops the connection's settings. Returns an error that describes what was lost,
+   * if anything. A non-empty `end` is the reason to refuse later calls; otherwise the connection can be reused.
    */
   async release(end = ''): Promise<QuorateError | undefined> {
     if (this.#end !== '') return undefined;
     this.#end = end;
-    // Knex does not wait for its own last query, which switches foreign keys on again.
+    // Wait for running queries: Knex releases a connection without awaiting its final `PRAGMA foreign_keys = ON`.
     let query: unknown;
     while (end === '' && query !== this.#newest) {
       query = this.#newest;
@@ -331,8 +331,8 @@ function canHold(place: AdapterPlace): place is Database {
 }
 
 /**
- * Opens a savepoint and returns it with a `commit` and `rollback` that end only the savepoint. A savepoint lasts as
- * long as its callback runs, so the callback waits until the builder calls one of those two methods.
+ * Opens a savepoint, and returns it as a transaction whose `commit` and `rollback` end only the savepoint. The client
+ * offers savepoints only as `savepoint(callback)`, so the callback stays pending until one of the two is called.
  */
 function openSavepoint(outer: Transaction): Promise<Transaction> {
   const opened = withResolvers<Transaction>();

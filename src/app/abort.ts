@@ -6,7 +6,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | unde
     const abort = (): void => reject(signal?.reason);
     if (signal?.aborted) abort();
     const unlisten = onAbort(signal, abort);
-    // This also handles a later failure of the promise, which would otherwise end the process.
+    // `reject` stays attached after an abort, so a later failure of `promise` is not an unhandled rejection.
     void promise.then(resolve, reject).finally(unlisten);
   });
 }

@@ -54,7 +54,7 @@ const OPTIONS: OptionRule = [
 
 type ClusterDatabase = Database & { readonly cluster: Cluster };
 
-/** Databases of one cluster, over the same connections. */
+/** A client whose databases all share the same connections to one cluster. */
 export interface ClusterClient {
   readonly cluster: Cluster;
   database(name: string, defaults: DatabaseOptions): ClusterDatabase;
@@ -94,7 +94,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
   return created;
 }
 
-/** Throws the same errors as `connect`. */
+/** Opens a client for a cluster, possibly shared with other callers. Throws the same errors as `connect`. */
 export function openClient(options: Pick<ConnectOptions, 'servers' | 'tls'>): ClusterClient {
   if (options.tls !== undefined) checkTlsForms(options.tls);
   const used = useClient(options);

@@ -47,9 +47,9 @@ export class CopyReadiness {
     return overallReadiness([this.ofNode(status), this.program]);
   }
 
-  /** The node must catch up once. After that it may be some entries behind, as it is under load. */
+  /** Readiness of the node itself. It must catch up with the log once; later lag is normal under load, and ignored. */
   ofNode({ memberRole, leader, quarantined, commit, applied }: NodeStatus): Readiness {
-    // A spare passes its requests to other members.
+    // A spare has no data to catch up on: it forwards all requests to other members.
     if (memberRole === 'spare') return SERVING;
     if (quarantined) return notReady('the node may have lost data, and waits to be replaced');
     if (memberRole === undefined) return notReady('the node is no member of a cluster yet');
@@ -71,9 +71,9 @@ export class CopyReadiness {
   }
 
   /**
-   * State that `node.ready()` waits for. Unless older instances are at risk, it leaves out schemas that the program may
-   * have to act on first: a schema that waits for a call of `up`, and one that no release has migrated yet, since the
-   * program may adopt the history of another tool.
+   * The readiness that `node.ready()` waits for, and the error that it throws. Two kinds of schemas are left out,
+   * because the program may have to act on them after `ready()`: one that waits for a call of `up`, and one that was
+   * never migrated, for which the program may adopt the history of another tool.
    */
   get awaited(): { readonly readiness: Readiness; readonly refusal: QuorateError | undefined } {
     const awaited = this.#open().filter(({ mode, schema: { reports } }) => {

@@ -29,8 +29,8 @@ export interface EachDatabaseResult<T> {
 }
 
 /**
- * Does the same with all databases of a cluster, or with those that match a pattern, and goes on when one fails. Throws
- * QuorateError TIMEOUT without a leader, and the reason of the signal.
+ * Calls `run` for each database of a cluster, or for those that match a pattern. A failure in one database does not
+ * stop the others. Throws QuorateError TIMEOUT without a leader, and the signal's reason after an abort.
  * @example
  * const options = { servers: ['127.0.0.1:9001'], databases: 'customer-*' };
  * const { failed } = await forEachDatabase(options, (db) => db.backup(`backups/${db.name}.sqlite`));

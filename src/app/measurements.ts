@@ -69,14 +69,14 @@ export class Measurements {
     }
   }
 
-  /** Call this when the node has started. */
+  /** Starts taking measurements from the node. Call this once the node has started. */
   serve(node: NodeServerHandle): void {
     this.#address = node.address;
     this.#ownReads = node.inProcess.reads;
     this.#question = new SharedQuestion(systemClock, ANSWER_MS, () => node.report());
   }
 
-  /** Call this when the program has closed the node. */
+  /** Reports the state 'stopped' from now on. Call this when the program has closed the node. */
   closed(): void {
     this.#hasStopped = true;
   }

@@ -215,11 +215,11 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   /**
    * Resolves when this instance of the program may replace an older one: the node is a member, knows the leader and has
    * caught up once, and each database opened with `schema` either serves or only waits for older instances to stop.
-   * Throws the errors of `joined`; the error that permanently bars this code from a schema, or that made its migration
-   * fail; and TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
+   * Throws the errors of `joined`, the error of a failed migration or of a schema that this code can never use, and
+   * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    */
   ready(options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number }): Promise<void>;
-  /** Whether this instance answers requests ('serving'); if not, whether older ones may stop ('waiting'), and why. */
+  /** Returns this instance's state: 'serving', 'waiting' (for older instances to stop) or 'not-ready', and why. */
   readiness(): Promise<Readiness>;
   status(): Promise<NodeStatus>;
   /** Returns the node's measurements (docs/monitoring.md) within a second, even if the node is busy or stuck. */

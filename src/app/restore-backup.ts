@@ -113,7 +113,7 @@ async function databasesAt({ backup, stop }: RestorePoint, fetched: string[]): P
   );
 }
 
-/** Throws DATABASE_NOT_FOUND. */
+/** Returns the databases that match the patterns in `only`. Throws DATABASE_NOT_FOUND if a pattern matches none. */
 function matching(databases: Files, only: RestoreBackupOptions['only'], backup: string): Files {
   if (only === undefined) return databases;
   const found = [only].flat().flatMap((pattern) => {
@@ -124,7 +124,7 @@ function matching(databases: Files, only: RestoreBackupOptions['only'], backup: 
   return Object.fromEntries(found);
 }
 
-/** Whether members have removed the backup meanwhile, as they do with old ones. */
+/** Whether the backup was deleted during the restore. A running cluster deletes its old backups. */
 function isGone({ place, folder }: LoggedBackup): Promise<boolean> {
   const lacksManifest = place.folder(folder.name).then((now) => now?.files.has(MANIFEST) !== true);
   return lacksManifest.catch(() => false);

@@ -8,7 +8,7 @@ import { refuseClear } from './check-options.ts';
 import type { RunningServer } from './node-server/node-server.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
 
-/** Starts the backups of a node. They get a client of their own, so that they do not use up the program's calls. */
+/** Starts a node's scheduled backups. `client` is theirs alone, so they do not count against the program's limits. */
 export type StartBackups = (client: Client, node: RunningServer) => BackupTask;
 
 /** Prepares the scheduled backups before the node starts. Throws OPTIONS and INSECURE. */

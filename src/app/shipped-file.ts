@@ -17,9 +17,9 @@ export type ShippedFile =
   | `../dashboard/page/${string}`;
 
 /**
- * Returns the path relative to this module. Each path is a separate returned expression, because tools that copy only
- * the files a program needs (those of Nitro, Next.js and Vercel) recognise them by that. Bundlers would rewrite
- * `new URL('…', import.meta.url)`.
+ * Returns the path of a shipped file beside this module. Each path is spelt out, because the file tracers of Nitro,
+ * Next.js and Vercel find the files to deploy by such expressions. `new URL('…', import.meta.url)` is avoided, since
+ * bundlers rewrite it.
  */
 function besideThis(name: ShippedFile): string {
   switch (name) {
@@ -39,9 +39,9 @@ function besideThis(name: ShippedFile): string {
 }
 
 /**
- * Finds a shipped file. If a bundler has put this module into the program's own file, the file is not beside it. Then
- * the installed package is searched for as Node does it, from the program's file and from the working directory. Throws
- * QuorateError BUNDLED.
+ * Finds a file that ships with the package. Normally the file is beside this module. If a bundler has moved this
+ * module, the installed package is resolved from the bundle's location, and then from the working directory. Throws
+ * QuorateError BUNDLED if neither has the file in this version.
  */
 export function shippedFile(name: ShippedFile): URL {
   // `import.meta.url` is undefined in CommonJS bundles.
@@ -87,8 +87,8 @@ function installedPackage(place: string | undefined): InstalledPackage | undefin
 }
 
 /**
- * Size limit of a thread's young generation, in MB: an eighth of V8's default in Node 20. Throughput is the same, and
- * unused buffers are freed sooner. V8's flag for the minimum size would make each thread recompile Node's own code.
+ * Limits a thread's young generation to an eighth of V8's default in Node 20. Throughput is the same, and unused
+ * buffers are freed sooner. The minimum size is left alone: its V8 flag would make each thread recompile Node's code.
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 

@@ -83,7 +83,7 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
       const { prepareBackups } = await import('./scheduled-backups.ts');
       startBackups = await prepareBackups(backup, nodeServer, logger);
     }
-    // With threads, this thread needs neither consensus nor server, so their code is not loaded.
+    // The code of consensus and server is loaded on this thread only if the node runs here (`threads: false`).
     const start =
       options.threads === false
         ? (await import('./node-server/inline-node-server.ts')).startInline
@@ -192,7 +192,7 @@ class RunningNode implements QuorateNode {
     const startedAt = systemClock.now();
     for (;;) {
       options.signal?.throwIfAborted();
-      // Does not wait: the result is also undefined while the join is undecided.
+      // Poll `joined` without waiting: the race yields undefined while that promise is pending.
       const refused = await Promise.race([this.#parts.handle.joined, undefined]);
       if (refused !== undefined) throw refused;
       const status = await this.status();

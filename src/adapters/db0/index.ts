@@ -9,9 +9,9 @@ type Primitive = string | number | boolean | undefined | null;
 export interface RunResult {
   readonly success: true;
   readonly changes: number;
-  /** A bigint only if a number would lose precision. */
+  /** Rowid of the last inserted row: a number, or a bigint if a number would lose precision. */
   readonly lastInsertRowid: number | bigint | undefined;
-  /** The returned rows, since db0 also calls `run` for queries that begin with WITH or VALUES. */
+  /** Rows of the result. `run` returns them because db0 also calls it for queries that begin with WITH or VALUES. */
   readonly rows: PlainRow[];
 }
 
@@ -29,7 +29,7 @@ export interface Statement {
   get(...params: Primitive[]): Promise<PlainRow | undefined>;
 }
 
-/** The type `Connector` of db0. */
+/** A connector that matches db0's `Connector` type. */
 export interface QuorateConnector {
   readonly name: 'quorate';
   readonly dialect: 'sqlite';

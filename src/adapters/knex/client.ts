@@ -6,7 +6,7 @@ import type { Value } from '../../common/base/public.ts';
 import { KnexConnection } from './connection.ts';
 
 export interface QuorateClientConfig {
-  /** The result of `node.database(name)` or `connect(…)`, or a session. `destroy()` leaves it open. */
+  /** The result of `node.database(name)` or `connect(…)`, or a session. Knex's `destroy()` does not close it. */
   readonly database: Transactional;
   /** Limits of all transactions, such as `idleMs`. */
   readonly transaction?: Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> | undefined;
@@ -20,7 +20,7 @@ export function quorateClient({
   database,
   transaction = {},
 }: QuorateClientConfig): typeof Knex.Client {
-  // Programs and libraries recognise SQLite by this class name and by `client` in the configuration.
+  // Libraries detect SQLite by the class name `Client_SQLite3` and by `client: 'sqlite3'`, so both are kept.
   return class Client_SQLite3 extends Dialect {
     override readonly canCancelQuery = true;
 
@@ -75,7 +75,7 @@ export function quorateClient({
     }
 
     override async _query(connection: KnexConnection, query: KnexQuery): Promise<KnexQuery> {
-      // All Knex clients throw this error, for example for an insert of no rows.
+      // Knex generates empty SQL for an insert of no rows, for example. Throw the same error as its own clients.
       if (query.sql === '') throw new Error('The query is empty');
       const bindings = this._formatBindings(query.bindings);
       const result = await connection.execute<Record<string, Value>>(query.sql, bindings);

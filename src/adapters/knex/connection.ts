@@ -36,9 +36,9 @@ export class KnexConnection extends CallbackConnection {
 }
 
 /**
- * Knex creates its two migration tables and its lock row after checking that they are missing. Instances of a program
- * that start together all find them missing. These patterns match the statements, as Knex 3 writes them, that would
- * fail when run twice, or add a second lock row, which blocks migrations for ever.
+ * Match the statements with which Knex 3 creates its two migration tables and its lock row. When several instances of a
+ * program start together, each finds these missing and creates them. A second CREATE TABLE would fail, and a second
+ * lock row would block migrations for ever.
  */
 const TABLE =
   /^create table (`[^`]+`) \((?:`id` integer not null primary key autoincrement, `name` varchar\(255\), `batch` integer, `migration_time` datetime|`index` integer not null primary key autoincrement, `is_locked` integer)\)$/;

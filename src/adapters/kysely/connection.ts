@@ -16,7 +16,7 @@ interface Abortable {
 }
 
 export class KyselyConnection extends AdapterConnection implements DatabaseConnection {
-  /** Called before each query to check whether migrations may continue. */
+  /** Set during migrations, and called before each query outside a transaction. Throws if their lock was lost. */
   guard: (() => Promise<void>) | undefined;
 
   /** As Kysely specifies, aborting `signal` does not stop the query. Only `cancelQuery` does. */
@@ -56,7 +56,7 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
     if (rows.length > 0) yield { rows };
   }
 
-  /** Rethrows the error, marked if it has ended the transaction. Kysely 0.29 and later then sends no ROLLBACK. */
+  /** Rethrows a query's error. If it rolled back the transaction, flags it so that Kysely 0.29+ sends no ROLLBACK. */
   async #failed(error: unknown): Promise<never> {
     const mark: unknown = Reflect.get(kysely, 'markAsAbortedTransactionErrorOrThrow');
     const isEnded = error instanceof QuorateError && error.outcome === 'rolled-back';

@@ -73,14 +73,14 @@ class QuorateAdapter extends SqliteAdapter {
     return true;
   }
 
-  /** Kysely then migrates in a transaction: instances that start together take turns, and a failure changes nothing. */
+  /** Makes Kysely migrate in a transaction, so concurrent instances take turns and a failure changes nothing. */
   override get supportsTransactionalDdl(): boolean {
     return true;
   }
 
   /**
-   * Before Kysely 0.29, `db` is already the migration's transaction, so no further lock is needed. Since 0.29, `db` is
-   * a connection on which a transaction may follow.
+   * Takes the migration lock, unless the migrations already run in a transaction, which excludes other instances.
+   * Before Kysely 0.29, `db` is always that transaction. Since 0.29, `db` is a plain connection.
    */
   override async acquireMigrationLock(
     db: Kysely<unknown>,
@@ -100,7 +100,7 @@ class QuorateAdapter extends SqliteAdapter {
   }
 }
 
-/** Calls `ask` before each query on the connection of `db`. */
+/** Installs `ask` as the check that runs before each query on the connection of `db`; undefined removes it. */
 async function guard(db: Kysely<unknown>, ask: (() => Promise<void>) | undefined): Promise<void> {
   await db.getExecutor().provideConnection(async (connection) => {
     if (connection instanceof KyselyConnection) connection.guard = ask;

@@ -3,7 +3,7 @@ import { type Lock, mayPass, type Transactional, wholeDatabase } from '../../cli
 import { onAbort, QuorateError, withResolvers } from '../../common/base/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
-/** A holder that runs an earlier release counts as dead if its counter in the lock row is unchanged for this long. */
+/** An instance that holds only Kysely's lock row counts as dead if the row's counter is unchanged for this long. */
 const DEAD_MS = 15_000;
 /** Interval at which the holder changes its counter in the lock row, to show that it is alive. */
 const RENEW_MS = 3_000;
@@ -35,11 +35,11 @@ export async function takeMigrationLock(
   const ended = database
     .lock(`migrations of ${options.lockTable}`, { timeoutMs: Number.POSITIVE_INFINITY }, hold)
     .catch((error: unknown) => {
-      // The leader runs a release without `Database.lock`, so all instances use only the row in Kysely's lock table.
+      // The leader's version of Quorate lacks `Database.lock`. Fall back to the row in Kysely's lock table alone.
       if (error instanceof QuorateError && error.code === 'NOT_SUPPORTED') return hold();
       throw error;
     })
-    // A failure after the lock was taken is ignored: the migrations are done, even if the lock was lost at the end.
+    // Only a failure to take the lock is reported. A later failure is ignored, since the migrations are done by then.
     .catch(taken.reject);
   const lock = await taken.promise;
   return {
@@ -61,10 +61,10 @@ function explainLoss(cause: unknown): never {
 }
 
 /**
- * Also takes the lock that earlier releases use, so that they can run during a rolling upgrade. That lock is the row in
- * Kysely's lock table, with a counter that the owner changes every few seconds. The holder of `lock` writes negative
- * counters, and takes over a negative row at once, since its writer has lost `lock`. An instance without `lock` writes
- * positive counters, as earlier releases do. The returned function releases the row.
+ * Takes the row in Kysely's lock table, and returns a function that releases it. Earlier Quorate releases lock only
+ * this row, so it excludes them during a rolling upgrade. The owner changes the row's counter every few seconds.
+ * Counters are negative if the owner also holds `lock`, and positive otherwise. The holder of `lock` takes over a
+ * negative row at once, since the row's previous owner must have lost `lock`.
  */
 async function takeRow(
   database: WholeDatabase,

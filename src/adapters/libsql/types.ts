@@ -51,7 +51,7 @@ export interface Client {
   ): Promise<ResultSet[]>;
   /** Runs all statements as one transaction, with foreign keys switched off. */
   migrate(statements: InStatement[]): Promise<ResultSet[]>;
-  /** Default 'write'. */
+  /** Begins an interactive transaction. `mode` defaults to 'write'. */
   transaction(mode?: TransactionMode): Promise<Transaction>;
   executeMultiple(sql: string): Promise<void>;
   /** Resolves when the node in this process has everything that was committed before the call. */

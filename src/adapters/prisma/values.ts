@@ -69,7 +69,7 @@ function toPrisma(value: Value, type: ColumnType): unknown {
     if (typeof value === 'string' && SQL_TIMESTAMP.test(value))
       return `${value.replace(' ', 'T')}Z`;
   }
-  // Only an integer that no number can hold arrives as a bigint.
+  // Prisma takes large integers as strings. The client returns a bigint only if a number would lose precision.
   return typeof value === 'bigint' ? String(value) : value;
 }
 

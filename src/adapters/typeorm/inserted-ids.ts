@@ -4,8 +4,8 @@ import type { AdapterConnection, AdapterResult } from '../connection.ts';
 const IDS = 'RETURNING rowid AS "id"';
 
 /**
- * The last id that an INSERT reports to TypeORM. TypeORM derives the ids of all entities from a single number; an array
- * has one entry for each entity.
+ * The "last insert id" that TypeORM gets. It computes the id of each inserted entity from that number, assuming
+ * consecutive ids. If the ids are not consecutive, this is an array with one such number for each entity.
  */
 type LastIds = number | number[] | undefined;
 
@@ -39,13 +39,13 @@ async function upserted(
   try {
     result = await connection.execute<{ readonly id: number }>(`${sql} ${IDS}`, values);
   } catch (error) {
-    // The table has no rowid, or the statement already returns something.
+    // RETURNING cannot be added: the table has no rowid, or the statement has its own. The caller runs it unchanged.
     if (/no such column: rowid|syntax error/.test(String(error))) return undefined;
     throw error;
   }
   let { rows } = result;
   if (rows.length < found.rows) {
-    // Find the ids of the rows that the statement left unchanged, with an upsert that is rolled back.
+    // RETURNING omits rows that the upsert skipped. Get their ids from an upsert that touches all and is rolled back.
     const finding = `${found.insert} ON CONFLICT DO UPDATE SET rowid = rowid ${IDS}`;
     rows = await connection.tryOut<{ readonly id: number }>(finding, values).catch(() => []);
   }

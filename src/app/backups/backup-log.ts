@@ -14,7 +14,7 @@ const packAt = promisify(gzip);
 const READ_MS = 1_000;
 /** Maximum time between two writes of the log. If all members fail at once, this much history can be lost. */
 const SHIP_MS = 5_000;
-/** A log file is rewritten with new entries until it has `FILE_BYTES`, or `FILE_PLAIN_BYTES` uncompressed. */
+/** A file of the backup log is full at `FILE_BYTES` compressed, or at `FILE_PLAIN_BYTES` uncompressed. */
 const FILE_BYTES = 256 * 1024;
 const FILE_PLAIN_BYTES = 16 * 1024 * 1024;
 /** Data is compressed only if a sample shrinks by this fraction, because compression is the slowest step here. */
@@ -89,14 +89,14 @@ export class BackupLog {
   #running: Promise<void> | undefined;
   #turning: Promise<void> | undefined;
   #file: GrowingFile | undefined;
-  /** The last entry that was read. */
+  /** Index of the last entry that was read from the Raft log. */
   #last: number;
-  /** Names of the newest files. The last file may exist a moment before `shipped` counts it. */
+  /** Names of the last two files that this writer has begun to store, so that it recognises them as its own. */
   #names: readonly string[] = [];
   #shippedAt = Number.NEGATIVE_INFINITY;
   /** True if the backup place refuses deletes. Files are then never rewritten, so no entry is stored twice. */
   #isAllKept = false;
-  /** Index of the last entry in a stored file. Only this class changes this field and the fields below. */
+  /** Index of the last entry that is stored in the backup. This field and those below are read-only to callers. */
   shipped: number;
   /** Folder of the backup that receives the log files. */
   folder = '';
@@ -109,22 +109,22 @@ export class BackupLog {
   /** True if the log has ended because this node removed entries before they were read. */
   isBroken = false;
 
-  /** The log begins with the entry after `after`. */
+  /** `after` is the index of the last entry that is already backed up. Copying starts with the next entry. */
   constructor(after: number, read: ReadLog) {
     this.#read = read;
     this.#last = after;
     this.shipped = after;
   }
 
-  /** Whether the last stored log file shows that another member also writes this log and is at least as far. */
+  /** Whether another member has written the newest stored log file, and has got at least as far as this writer. */
   isSurpassed({ last, name }: LogEnd): boolean {
     if (name === '' || this.#names.includes(name)) return false;
     return last > this.shipped || (last === this.shipped && this.#names.length > 0);
   }
 
   /**
-   * Starts writing log files into a folder. `isStaged` means that the backup is not published yet: only full files are
-   * written, because nobody needs the files before the next `start`.
+   * Starts or resumes writing log files into a backup's folder. `isStaged` means that the backup is still being made.
+   * Then only full files are written, since nobody can restore from it before `start` is called again.
    */
   start(place: LogPlace, folder: string, isStaged = false): void {
     this.#place = place;
@@ -134,7 +134,7 @@ export class BackupLog {
     this.#running ??= this.#run();
   }
 
-  /** Writes no more files until the next `start`. */
+  /** Stops writing log files until the next `start`. Resolves when the write in progress has ended. */
   async pause(): Promise<void> {
     this.#place = undefined;
     await this.#turning;
@@ -162,7 +162,7 @@ export class BackupLog {
   async #turn(isLast: boolean): Promise<void> {
     const { signal } = this.#abort;
     try {
-      // A full file that could not be written earlier comes first.
+      // If writing a full file failed in the last round, retry that before reading more entries.
       if (this.#file?.isFull === true) await this.#ship(signal);
       const readTo = await this.#readAll(signal);
       const isDue = isLast || systemClock.now() - this.#shippedAt >= SHIP_MS;
@@ -175,7 +175,7 @@ export class BackupLog {
     }
   }
 
-  /** Resolves to the moment up to which everything was read. */
+  /** Reads all new entries. Resolves to the time up to which the log is now read, or to 0 if it was paused. */
   async #readAll(signal: AbortSignal): Promise<number> {
     while (this.#place !== undefined) {
       const piece = await unlessAborted(this.#read(this.#last), signal);

@@ -39,13 +39,13 @@ const RETRY_MS_MAX = 600_000;
 /** Minimum time between the previous backup and an extra one, which is made when the backup log is lost. */
 const BESIDES_MS = 600_000;
 /**
- * Unit of the delay before a member claims a backup. The leader waits longer than the other members, and the member
- * that made the last backup waits least.
+ * Members wait 0 to 3 times this long before they try to claim a due backup. So followers are preferred to the leader,
+ * and among them the member that made the last backup.
  */
 const COURTESY_MS = 1_000;
 /** Time limit for releasing the claim when the node closes. */
 const FAREWELL_MS = 1_000;
-/** Pause if there is no leader or no database. */
+/** Pause before the next attempt while the cluster has no leader, or no database to back up. */
 const PAUSE_MS = 1_000;
 /** Time limit for asking another member for its status. */
 const ANSWER_MS = 5_000;
@@ -76,23 +76,23 @@ export class BackupTask {
   #report: BackupReport = { last: '', problem: '' };
   #told: BackupReport = this.#report;
   readonly #reporting = setInterval(() => void this.#reportAll(), REPORT_MS).unref();
-  /** The backup that this node makes. `lost` is aborted if another member has taken over. */
+  /** The backup that this node is making now, if any. `lost` is aborted when another member takes the job over. */
   #making: { readonly period: number; readonly lost: AbortController } | undefined;
   /** The newest backup of any member. */
   #last: LastBackup | undefined;
-  /** Time since which this member knows databases and could save them. */
+  /** Time since which this member has had databases to back up; undefined = it has none, or cannot make backups. */
   #ableSince: number | undefined;
   #failures = 0;
-  /** Message of the last failure, without the timestamps. */
+  /** Message of the last failed backup, kept so that the same warning is not logged again and again. */
   #failure = '';
   #isClockOff = false;
   /** Mount point of the disk with the backups when this member last checked. */
   #mountedAt: string | undefined;
   /** Problem with the mount point; '' = none. */
   #missingMount = '';
-  /** On a spare, which cannot make backups: the time since which no other member is known to make them. */
+  /** Only on a spare, which cannot make backups itself: since when the cluster's backups have been overdue. */
   #idleSince: number | undefined;
-  /** Newest period with a finished backup. */
+  /** Start time of the latest schedule period whose backup is known to be finished, in ms since 1970. */
   #donePeriod = 0;
   /** The claim of another member that is making a backup, and when its heartbeat last advanced. */
   #seen: { readonly claim: Claim; readonly since: number } | undefined;
@@ -125,7 +125,7 @@ export class BackupTask {
       try {
         pauseMs = await this.#look(signal);
       } catch (error) {
-        // Without a leader, the claim's holder could not send heartbeats either, so its timeout restarts.
+        // There may be no leader, in which case the claim's holder cannot send heartbeats. Restart its timeout.
         this.#seen = undefined;
         if (!signal.aborted) this.#failed(error, pauseMs);
       }
@@ -222,7 +222,7 @@ export class BackupTask {
     if (this.#last === undefined) return;
     const { name } = this.#last;
     if (name !== this.#report.last) this.#tell(name, this.#report.problem);
-    // Each member learns the mount point while the disk is mounted.
+    // Every member checks the backup disk, so that it has recorded the mount point before the disk ever goes missing.
     this.#missingMount = await this.#lookForMount(this.#last, signal);
     if (this.#missingMount !== '') return;
     const { applied } = await this.#options.node.status();
@@ -319,7 +319,7 @@ export class BackupTask {
     const point = await place.mount();
     const before = this.#mountedAt ?? (await this.#claims.mountOf(place.url, signal)) ?? point;
     const isGone = before.length > point.length && before.startsWith(point);
-    // If the last backup is on the new disk, the backups were moved on purpose, and new ones belong there too.
+    // The disk has changed. If the last backup is on the new disk, the operator has moved the backups on purpose.
     const isMoved = isGone && last !== undefined && (await place.folder(last.name, signal));
     if (isGone && !isMoved) {
       return `no disk is mounted at ${before}, as there was for earlier backups: mount it. To keep backups on this disk from now on, copy the newest one there, or name another directory`;
@@ -343,7 +343,7 @@ export class BackupTask {
     return problem;
   }
 
-  /** Finds a backup of this period that was finished but never recorded as done in the claims database. */
+  /** Finds a complete backup of this period whose maker stopped before it could mark its claim as done. */
   async #find(period: number, cluster: string, signal: AbortSignal): Promise<Manifest | undefined> {
     const { place } = this.#options;
     for (const folder of await place.folders(signal).catch(() => [])) {
@@ -362,7 +362,7 @@ export class BackupTask {
     this.#tellAll();
     const making = this.#making;
     if (making === undefined) return;
-    // A failed heartbeat keeps the claim: without a leader, no other member can take over either.
+    // If the heartbeat fails, assume that the claim is still ours: without a leader, nobody can take it over.
     const isOurs = await this.#claims.beat(making.period).catch(() => true);
     if (!isOurs) making.lost.abort(overtaken());
   }

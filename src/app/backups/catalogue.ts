@@ -32,13 +32,13 @@ export interface ListedBackup {
   readonly problem: string | undefined;
 }
 
-/** The backup selected for a restore. It is complete as far as its file names show. */
+/** The backup selected for a restore. Its folder has a manifest; its files have not been checked yet. */
 export interface ChosenBackup {
   readonly name: string;
   /** The previous and the next backup of the same cluster. */
   readonly previous: string | undefined;
   readonly next: BackupName | undefined;
-  /** Newest backup of another cluster, which may be a predecessor of this cluster or be there by mistake. */
+  /** Newest backup of a different cluster in the same location, such as the cluster that this one was restored from. */
   readonly other: BackupFolder | undefined;
   /** Folders that are not complete backups, with the reason. */
   readonly skipped: readonly string[];
@@ -55,7 +55,7 @@ export interface BackupSource {
   readonly from: string;
   /** True if the user has named one backup. */
   readonly isOne: boolean;
-  /** Lists the folders. If the user named one backup: only that one or, with `at`, all backups of its cluster. */
+  /** Lists backup folders. If the user named one backup, lists only that one, or with `at` all of its cluster's. */
   folders(signal: AbortSignal | undefined, at?: number): Promise<readonly BackupFolder[]>;
 }
 
@@ -118,7 +118,7 @@ async function look(
   }
 }
 
-/** Finds problems that the file names alone show. */
+/** Returns why a folder is not a usable backup, judging only by its name and file list; undefined = it may be. */
 function problemOf({ name, files, isForbidden }: BackupFolder): string | undefined {
   if (parseBackupName(name) === undefined) {
     return name.endsWith('.partial') ? 'is being made, or was interrupted' : 'is no backup';
@@ -201,7 +201,7 @@ export function withItsLog(
   return `--at ${new Date(Math.min(at, end)).toISOString()} ${path}`;
 }
 
-/** Leaves out backups whose timestamps contradict those of later backups, since their real time is unknown. */
+/** Leaves out backups made while a clock was wrong: their timestamps are out of order with their log indexes. */
 function withRightClocks(backups: readonly Named[]): Named[] {
   const isRight = steadyTimes(backups.map(({ time }) => time));
   const last = isRight.lastIndexOf(true);

@@ -1,7 +1,7 @@
 import { unlessAborted } from '../abort.ts';
 import { startThread } from '../shipped-file.ts';
 
-/** Arguments of the thread. */
+/** The `workerData` of the thread that checks backup files. */
 export interface CheckThreadData {
   /** Whether SQLite checks the file for damage; otherwise it is only hashed. */
   readonly integrity: boolean;
@@ -12,7 +12,7 @@ export interface CheckThreadData {
 
 export interface CheckedFile {
   readonly bytes: number;
-  /** Hexadecimal. */
+  /** SHA-256 of the stored file, in hex. */
   readonly sha256: string;
   /** First problem that `pragma integrity_check` finds; undefined = none. */
   readonly problem: string | undefined;

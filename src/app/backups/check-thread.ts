@@ -17,8 +17,8 @@ const chunk = new Uint8Array(256 * PAGE_SIZE_BYTES);
 const LOW_PRIORITY = 15;
 
 /**
- * Lets the engine read a SQLite file page by page, so that the database need not fit into memory. The file has one
- * version and no page table: the entry of a page is its number.
+ * Presents a SQLite file to the engine as a read-only page store, so that the database need not fit into memory. Pages
+ * are read from the file on demand. There is no page table: looking up a page just returns its number.
  */
 function pagesOf(file: StoredFile): PageSource {
   const pages = file.sizeBytes / PAGE_SIZE_BYTES;
@@ -81,8 +81,8 @@ function hashOf(path: string): Pick<CheckedFile, 'bytes' | 'sha256'> {
   }
 }
 
-// On Linux a process id can name a thread, and 0 is the calling thread. Elsewhere the priority would apply to the whole
-// process.
+// Lower this thread's priority. Only on Linux does process id 0 mean the calling thread; elsewhere the whole process
+// would be slowed down.
 if (process.platform === 'linux') setPriority(0, Math.max(getPriority(0), LOW_PRIORITY));
 const { integrity, files, encryptionKey } = workerData as CheckThreadData;
 const checked: CheckedFile[] = files.map((path) => ({

@@ -2,15 +2,15 @@ import type { BatchStatement, Database, ResultSet } from '../../client/index.ts'
 import { NOW_MS } from '../../common/sql/index.ts';
 
 /**
- * Database in which the members record who makes which backup. No backup contains it. Likely database names must not be
- * a prefix of this name: up to version 1.15.0, C dqlite mistakes `quorate` for `quorate-backups`.
+ * Internal database that records which member makes which backup; it is not backed up. The leading underscore keeps
+ * likely database names from being a prefix of it: C dqlite up to 1.15.0 mistakes `quorate` for `quorate-backups`.
  */
 export const CLAIMS_DATABASE = '_quorate-backups';
 const CALL_MS = 10_000;
 /** Number of rows kept in the table `backup`. Rows are pruned by order, not by age, because clocks can jump. */
 const KEPT = 1_000;
 
-/** Creates the tables, if missing, and the name of the cluster. */
+/** Statements that create the missing tables and, once, a random name for the cluster. */
 const TABLES = [
   'create table if not exists cluster (only_one integer primary key check (only_one = 1), name text not null)',
   `create table if not exists backup (
@@ -27,16 +27,16 @@ const TABLES = [
   'create table if not exists mount (node text primary key, place text not null, point text not null)',
   'insert or ignore into cluster values (1, lower(hex(randomblob(5))))',
 ];
-/** Frees future periods that were marked as done while a clock ran ahead. Their backups stay recorded. */
+/** Frees future periods that were marked as done while a clock ran ahead, so that they get a backup when they come. */
 const FREE = `update backup set period_ms = -number where state = 'done' and period_ms > ${NOW_MS}`;
 /**
- * Matches claims that do not block this node: its own claim from before a restart, and a stale claim, whose node (?4)
- * is still at the heartbeat count ?5.
+ * SQL condition for a running claim that this node may take over: its own (?2) from before a restart, or the stale
+ * claim of node ?4 if that claim's heartbeat counter is still ?5.
  */
 const IS_FREE = '(node = ?2 or (node = ?4 and beat = ?5))';
 /**
- * Claims a period that is free or whose backup failed. Does nothing while a backup of another period is running, which
- * happens if a backup takes longer than a period. `why` stays in the column `problem` after success.
+ * Returns SQL that claims a schedule period whose backup is missing or has failed. It does nothing while the backup of
+ * another period is still running. `why` is an SQL expression for the column `problem`, and is kept after success.
  */
 const take = (why: string, condition: string): string => `
   insert into backup (period_ms, node, address, beat, state, problem)
@@ -46,8 +46,8 @@ const take = (why: string, condition: string): string => `
   where state = 'failed' or (state = 'running' and ${IS_FREE})`;
 const TAKE = take("''", 'true');
 /**
- * Takes the period of an extra backup if ?6 is still the newest backup. Extra backups displace old ones, so at most a
- * quarter of the newest ?7 backups may be extra ones.
+ * Claims an unscheduled backup, which replaces a lost backup log, if ?6 is still the name of the newest backup. Such
+ * backups push out scheduled ones, so at most a quarter of the newest ?7 backups may be unscheduled.
  */
 const TAKE_BESIDES = take(
   "'the log beside ' || ?6 || ' did not go on'",
@@ -67,7 +67,7 @@ const CLAIM = `
 const LAST = `select name, node, address, period_ms from backup where state = 'done' order by number desc limit 1`;
 const PRUNE = `delete from backup where number <= (select max(number) from backup) - ${KEPT}`;
 
-/** Claim for the backup of a period, or for another backup that must end first. */
+/** A member's claim to make a backup: a row of the table `backup`. */
 export interface Claim {
   /** Id of the member that makes or made the backup. */
   readonly node: string;
@@ -98,8 +98,8 @@ export interface Taken {
 }
 
 /**
- * Decides which member makes the backup of a period. The list is in the cluster itself, so only one member can hold a
- * claim, and a change of the leader does not matter. Methods throw the errors of a write, such as TIMEOUT without a
+ * Decides which member makes the backup of each schedule period. Claims are rows in a replicated database, so only one
+ * member can hold a claim, even across leader changes. Methods throw the errors of a write, such as TIMEOUT without a
  * leader.
  *
  * Claims do not use `Database.lock`, because leaders of release 1 refuse its tables (RESERVED_TABLE), and backups must
@@ -131,9 +131,9 @@ export class Claims {
   }
 
   /**
-   * Claims a period for this member if it is free. `stale` is another member's claim that has had no heartbeat for a
-   * long time; it does not block this member. `besides` is given only for an extra backup: the name of the newest
-   * backup, and the number of backups that are kept.
+   * Claims the backup of a schedule period for this member, unless another member has it. `stale` is a claim whose
+   * heartbeats have stopped, which may be taken over. `besides` is given only for an unscheduled backup: the name of
+   * the newest backup, and the number of backups that are kept.
    */
   async take(
     periodMs: number,

@@ -11,7 +11,7 @@ import { sealed } from './sealed-files.ts';
 
 const STAGED = '.partial';
 const GIGABYTE = 1024 ** 3;
-/** Log files leave this much space free, or `FREE_PART` of a smaller disk, since a node may use the same disk. */
+/** The backup log stops at this much free space, or `FREE_PART` of the disk if less: a node may share the disk. */
 const FREE_BYTES = 10 * GIGABYTE;
 const FREE_PART = 0.1;
 
@@ -147,7 +147,7 @@ export class DirectoryPlace implements BackupPlace {
   async remove({ name, files }: BackupFolder): Promise<void> {
     const path = join(this.url, name);
     await this.#run('written', async () => {
-      // If a folder could not be read, its files are unknown, and none is removed.
+      // Only the listed files are removed, so a folder that could not be read keeps all its content.
       for (const file of manifestFirst(files)) {
         await fs.unlink(join(path, file)).catch(ignore('ENOENT'));
       }

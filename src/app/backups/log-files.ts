@@ -8,14 +8,14 @@ import type { BackupFolder } from './place.ts';
 export interface LogFile {
   readonly folder: string;
   readonly name: string;
-  /** Numbers of its first and last entry. */
+  /** Raft log indexes of the first and the last entry in the file. */
   readonly first: number;
   readonly last: number;
   /** All entries in the file were committed before this moment, in ms since 1970. */
   readonly time: number;
 }
 
-/** Last entry and name of a backup's last log file. If there is no file: the entry before the log, and ''. */
+/** End of a backup's log: last index and name of its last file. Without files: the index before the log, and ''. */
 export type LogEnd = Pick<LogFile, 'last' | 'name'>;
 
 const NAME = /^log-(\d{1,15})-(\d{1,15})-(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d\.\d{3}Z)\.gz$/;
@@ -67,7 +67,7 @@ export function logFilesIn({ name, files }: BackupFolder): readonly LogFile[] {
   return [...files.keys()].flatMap((file) => parseLogFileName(name, file) ?? []);
 }
 
-/** The log since a backup. */
+/** The log files that were stored after a backup, for point-in-time restores. */
 export interface StoredLog {
   /** Files that cover the log from its beginning without a gap, in order. */
   readonly chain: readonly LogFile[];
@@ -84,12 +84,12 @@ export function logOf(folders: readonly BackupFolder[], { logAfter }: Manifest):
 }
 
 /**
- * Marks which timestamps, given in log order, come from a correct clock: those of the longest non-decreasing
- * subsequence. This exposes a clock that was wrong for a while. Of two equally long subsequences, the one with later
- * times wins, so that a restore contains too little rather than too much.
+ * Takes timestamps in log order, and marks those that come from a correct clock: the members of the longest
+ * non-decreasing subsequence. If two subsequences are equally long, the one with later times wins, so that a
+ * point-in-time restore contains too little rather than too much.
  */
 export function steadyTimes(times: readonly number[]): readonly boolean[] {
-  /** `begins[n]` is the start index of the subsequence of length n + 1 that begins with the latest time. */
+  /** `begins[n]` is the start index of the non-decreasing subsequence of length n + 1 with the latest first time. */
   const begins: number[] = [];
   const next = times.map(() => -1);
   for (let i = times.length - 1; i >= 0; i--) {

@@ -9,11 +9,11 @@ import { MANIFEST, type Manifest } from './manifest.ts';
 import { type BackupPlace, readManifest } from './place.ts';
 
 /**
- * Minimum time between two checks of the backup log by a member. The member takes over writing if entries that it had
- * applied at the first check are still missing at the second.
+ * Minimum time between two checks of the backup log. If entries that this member had applied at one check are still not
+ * in the backup at the next, it assumes that the writer has stopped, and takes over.
  */
 const WATCH_MS = 9_000;
-/** Time limit for writing new entries when a log ends. */
+/** Time that a backup log's writer gets to store its remaining entries when it is stopped. */
 const FINISH_MS = 2_000;
 /** A backup place is reported only after it has been silent this long. Until then, new entries just wait. */
 const PATIENCE_MS = 30_000;
@@ -23,7 +23,7 @@ const MAKER_MS = 120_000;
 export interface LogKeeperOptions {
   readonly place: BackupPlace;
   readonly readLog: ReadLog;
-  /** Whether the member that made the newest backup is writing the log, perhaps to a separate backup place. */
+  /** Whether the member that made the newest backup reports that it writes the log, perhaps to a disk of its own. */
   isWrittenElsewhere(): Promise<boolean>;
 }
 
@@ -37,8 +37,8 @@ interface SeenLog {
 }
 
 /**
- * Makes sure that some member keeps writing the log of the newest backup. The member that made the backup writes it.
- * Another member takes over if the files lack entries that it has applied. Two writers for a while do no harm.
+ * Makes sure that some member keeps copying the Raft log into the newest backup. Normally the member that made the
+ * backup does. Another member takes over if the copy falls behind. Two writers at once do no harm.
  */
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
@@ -49,8 +49,8 @@ export class LogKeeper {
   /** The newest backup, and the last known file of its log. */
   #seen: SeenLog | undefined;
   /**
-   * Set while the newest backup's log has stopped. `why` is the reason. After the time `until`, no other member is
-   * expected to continue that log.
+   * Set while no member can write the newest backup's log, with the reason in `why`. If that is still so at the time
+   * `until`, the log counts as lost.
    */
   #standstill: { readonly why: string; readonly until: number } | undefined;
 
@@ -107,8 +107,8 @@ export class LogKeeper {
   }
 
   /**
-   * Completes the log of the previous backup up to `index`, where the new backup is complete. The member that wrote
-   * that log may have stopped meanwhile.
+   * Fills in the log of the previous backup up to the entry `index`, from which on the new backup covers everything.
+   * This closes the gap that is left if the previous log's writer has stopped.
    */
   async complete(name: string, index: number, signal: AbortSignal): Promise<void> {
     const found = await this.#endOf(name, index, signal);
@@ -188,8 +188,8 @@ export class LogKeeper {
     const { place } = this.#options;
     const seen = this.#seen?.name === name ? this.#seen : undefined;
     if (seen?.last !== undefined) {
-      // A long log has thousands of files, so only those after the last known file are listed. Their names are in the
-      // order of the log until an index gets another digit.
+      // A long log has thousands of files, so first list only those whose names sort after the last known one. That
+      // misses files once the index gets another digit; the full listing below then finds them.
       const newer = await place.folder(name, signal, seen.last.name);
       const files = newer === undefined ? [] : [seen.last, ...logFilesIn(newer)];
       const last = chainFrom(files, seen.last.first).at(-1);

@@ -16,7 +16,7 @@ import type { BackupPlace } from './place.ts';
 import { placesIn } from './sealed-files.ts';
 
 const MEGABYTE = 1024 * 1024;
-/** Space for the log of the node, which grows while a backup is made. */
+/** Disk space to reserve for the node's own Raft log, which keeps growing while a backup is made. */
 const LOG_BYTES = 200 * MEGABYTE;
 /** Number of databases copied in parallel. Copying a small one mostly waits for the disk. */
 const PARALLEL = 8;
@@ -24,9 +24,9 @@ const PARALLEL = 8;
 const BEHIND_MS = 10_000;
 const BEHIND_POLL_MS = 100;
 
-/** The node whose databases are saved, and the place for them. */
+/** Everything that making a backup needs: the node with the databases, and the destination. */
 export interface BackupParts {
-  /** The backup task closes this client when it is closed itself. */
+  /** A client for backups alone. `BackupTask` owns and closes it. */
   readonly client: Client;
   readonly place: BackupPlace;
   /** Data directory of this node. */
@@ -43,7 +43,7 @@ export interface BackupJob {
   readonly index: number;
   /** Starts the log since this backup; undefined = no log. */
   readonly keeper: LogKeeper | undefined;
-  /** Called when everything is ready, before the backup counts. Throws if the backup must not count. */
+  /** Called just before the backup is published. Throws if this node has lost its claim to make the backup. */
   confirm(): Promise<void>;
 }
 
@@ -146,8 +146,8 @@ async function copyUnlessDeleted(
 ): Promise<boolean> {
   const database = client.database(name);
   try {
-    // Copy from this node, since another node might be ahead of the index that this one puts into the manifest. This
-    // node has applied the claim, so its current state is recent enough; a C leader could not confirm more anyway.
+    // Copy from this node only: another node's data might be newer than the log index in the manifest. No read index is
+    // needed, since this node has applied the backup's claim; a C dqlite leader could not give one anyway.
     await wholeDatabase(database).copyFrom(node.address, place, signal);
     return true;
   } catch (error) {

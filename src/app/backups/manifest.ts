@@ -26,14 +26,14 @@ export interface BackedUpDatabase {
 export interface BackupName {
   /** Time when all databases had been copied, in ms since 1970. Nothing in the backup is younger. */
   readonly time: number;
-  /** Log index at that time. */
+  /** Last log index that the node had applied when all databases had been copied. */
   readonly index: number;
   /** Cluster that made the backup: a random name that the cluster gives itself for its backups. */
   readonly cluster: string;
 }
 
 export interface Manifest extends BackupName {
-  /** Start of the period of the backup, in ms since 1970. */
+  /** Start of the schedule period for which this backup was made, in ms since 1970. */
   readonly period: number;
   /** Address of the member that made the backup. */
   readonly node: string;
@@ -45,7 +45,7 @@ export interface Manifest extends BackupName {
 }
 
 const NAME = /^(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d)Z-(\d{1,15})-([0-9a-z]{1,32})$/;
-/** Names that are safe as files on every system and as parts of a URL. Names of parent folders do not match. */
+/** Matches file names that are safe on every system and in URLs. `.` and `..` do not match. */
 const FILE = /^[A-Za-z0-9_-][A-Za-z0-9._-]*$/;
 const FILE_CHARACTERS_MAX = 100;
 

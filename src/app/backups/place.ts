@@ -3,7 +3,7 @@ import { MANIFEST, type Manifest, parseManifest } from './manifest.ts';
 
 export type PlaceOptions = Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'>;
 
-/** A folder in the place of backups, whatever it contains. */
+/** A subfolder of the backup directory or bucket. It may or may not be a backup. */
 export interface BackupFolder {
   readonly name: string;
   /** Names of its files with their sizes in bytes. Files of the log may have the size 0 here. */
@@ -23,8 +23,8 @@ export interface BackupPlace {
   /** Lists all folders in the place, and ignores other files. */
   folders(signal?: AbortSignal): Promise<readonly BackupFolder[]>;
   /**
-   * Returns one folder; undefined = it does not exist. With `after`, the result may be limited to the first log files
-   * whose names sort after `after`.
+   * Lists one folder; undefined = it does not exist. `after` is a hint that the caller needs only log files whose names
+   * sort after it. The result may then omit other files, and may be cut short.
    */
   folder(name: string, signal?: AbortSignal, after?: string): Promise<BackupFolder | undefined>;
   /** Writes a file of the log into an existing folder. The file appears completely or not at all. */
@@ -39,13 +39,13 @@ export interface BackupPlace {
   /** Returns a local path to the file, which is not decrypted. A remote file is first downloaded into `directory`. */
   local(folder: string, file: string, directory: string, signal?: AbortSignal): Promise<string>;
   /**
-   * Creates an empty local directory in which a new backup is put together. It removes remains of earlier backups with
-   * the same key. The key begins with the name of the cluster.
+   * Creates an empty local staging directory for a new backup, after removing leftovers with the same key. The key
+   * identifies the writer, and begins with the name of the cluster.
    */
   stage(key: string): Promise<string>;
   /**
-   * Publishes a finished backup under its name. The backup appears completely or not at all. `confirm` is called before
-   * the last step, which makes the backup count, and throws if it must not count.
+   * Publishes a staged backup under its final name. The backup appears completely or not at all. `confirm` is called
+   * just before the backup becomes visible, and cancels the publication by throwing.
    */
   publish(
     staged: string,
@@ -55,11 +55,11 @@ export interface BackupPlace {
   ): Promise<void>;
   /** Removes the files of a folder, the manifest first. Removes the folder too, unless it contains other files. */
   remove(folder: BackupFolder, signal?: AbortSignal): Promise<void>;
-  /** Removes unpublished backups whose keys begin with this text. */
+  /** Removes the staging directories of unpublished backups whose keys begin with `keyPrefix`. */
   removeStaged(keyPrefix: string): Promise<void>;
 }
 
-/** Throws BACKUP_DAMAGED, and the errors of the place. */
+/** Reads a backup's manifest. Throws BACKUP_DAMAGED if it is invalid, and the read errors of `place`. */
 export async function readManifest(
   place: Pick<BackupPlace, 'text'>,
   folder: string,

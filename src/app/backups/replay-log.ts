@@ -34,9 +34,9 @@ export interface Mark {
 }
 
 /**
- * Applies the log of a backup to its databases, up to a mark from `markAt`. `files` are local copies of the databases,
- * in the order of the manifest, and stay unchanged. Resolves to the databases' names at that moment, and their files.
- * If the log is damaged, throws BACKUP_DAMAGED with the last moment that can be restored.
+ * Replays a backup's log on its databases, up to the point `stop`. `files` are local copies of the databases, in the
+ * order of the manifest. Resolves to the resulting file for each database name; the originals in the backup stay
+ * unchanged. If the log is damaged, throws BACKUP_DAMAGED with the last moment that can be restored.
  */
 export async function replayLog(
   backup: LoggedBackup,
@@ -168,7 +168,7 @@ async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Arra
   }
 }
 
-/** `done` is the moment up to which the log was readable. */
+/** Creates the error for a damaged log. `done` is the last point up to which the log was readable. */
 function damaged({ folder, manifest }: LoggedBackup, what: string, done: Mark): QuorateError {
   const cure =
     done.last < manifest.index

@@ -32,7 +32,7 @@ export async function removeOld(
     const manifest = await readManifest(place, folder.name, signal).catch(ignore('BACKUP_DAMAGED'));
     await place.remove(ownFiles(folder, manifest ?? newest), signal);
   }
-  // An interrupted backup has no manifest. Use the newest one, which mostly lists the same database files.
+  // An interrupted backup has no manifest that says which files are ours, so use the newest backup's file list.
   for (const { folder } of own) {
     if (!isWhole(folder)) await place.remove(ownFiles(folder, newest), signal);
   }

@@ -37,7 +37,7 @@ interface RequestOptions {
 
 interface Answer {
   readonly response: Response;
-  /** '' if the caller reads the body. */
+  /** The body of the response; '' if the caller streams it (`isStream`). */
   readonly text: string;
 }
 

@@ -11,7 +11,7 @@ export interface S3Settings {
   readonly region: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
-  /** '' = none. */
+  /** Token of temporary credentials; '' = none. */
   readonly sessionToken: string;
 }
 

@@ -12,7 +12,7 @@ import { makeTemporary } from './temporary-place.ts';
 const PARALLEL = 8;
 const SMALL_BYTES = 1024 * 1024;
 
-/** Backups below a prefix of a bucket. */
+/** Stores backups in an S3 bucket, under a key prefix. */
 export class S3Place implements BackupPlace {
   readonly url: string;
   readonly #client: S3Client;
@@ -20,7 +20,7 @@ export class S3Place implements BackupPlace {
   readonly #staging: string;
   readonly encryptionKey: string | undefined;
 
-  /** Throws OPTIONS. */
+  /** Throws OPTIONS if the URL, the endpoint or the credentials are missing or malformed. */
   constructor({ to, s3, encryptionKey }: PlaceOptions, staging: string) {
     this.encryptionKey = encryptionKey;
     this.url = to;
@@ -93,7 +93,7 @@ export class S3Place implements BackupPlace {
       await inParallel(small, PARALLEL, upload);
     };
     await send();
-    // Sending may have taken hours. If another member has taken over meanwhile, it has removed these files.
+    // Check the claim again, since uploading may take hours. A member that took over has removed the uploaded files.
     await confirm();
     // Send the log files that were written meanwhile.
     await send();

@@ -15,7 +15,7 @@ import type { BackupFolder } from './place.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** Whether a backup is encrypted. Encryption adds a header and a block, so sizes are no multiples of a page. */
+/** Whether a backup is encrypted, judging by file sizes: only an encrypted database is not a whole number of pages. */
 export function isSealed({ files }: BackupFolder): boolean {
   return [...files].some(
     ([file, bytes]) => file.endsWith('.sqlite') && bytes % PAGE_SIZE_BYTES > 0,
@@ -37,7 +37,7 @@ export function sealed(
   return file;
 }
 
-/** Skips directory syncs, because the directory's owner syncs it once for all files. */
+/** A disk that skips directory syncs. The caller syncs the directory once, after it has written all files. */
 class SyncedLater extends DiskLayer {
   override syncDirectory(): Promise<void> {
     return Promise.resolve();
@@ -45,8 +45,8 @@ class SyncedLater extends DiskLayer {
 }
 
 /**
- * Returns a function that gives the destination for a file name in a directory that only the caller uses. The file
- * names are durable only after the caller has synced the directory.
+ * Returns a function that maps a file name to a destination in `directory`, encrypted if there is a key. Nobody else
+ * may write to the directory. The caller must sync it to make the file names durable.
  */
 export async function placesIn(
   directory: string,

@@ -20,7 +20,7 @@ export interface DumpOptions extends DirectoryOptions {
   readonly file: string;
   /** Leaves out data that this directory cannot prove to be committed. Default false: everything in the log. */
   readonly committedOnly?: boolean | undefined;
-  /** Uses the data before the damaged part of a log. Default false: such a directory is refused. */
+  /** If the log is damaged, dumps the data up to the damage. Default false: a damaged log is an error. */
   readonly untilDamage?: boolean | undefined;
   /** Cancels the dump and leaves nothing behind. */
   readonly signal?: AbortSignal | undefined;

@@ -32,9 +32,9 @@ export interface RecoveryPlan {
 }
 
 /**
- * Compares what is left of a cluster that lost a majority of its voters (`readSurvivor`), and selects the newest log.
- * Changes nothing. Asks the other members whether they run, unless `isOffline`. Throws RECOVERY_REFUSED with the
- * reason, and the errors of `inspectDirectory`.
+ * Plans the recovery of a cluster that has lost a majority of its voters: compares the surviving members and selects
+ * the one with the newest log. Changes nothing. Unless `isOffline`, checks that no member still runs. Throws
+ * RECOVERY_REFUSED with the reason, and the errors of `inspectDirectory`.
  */
 export async function planRecovery(
   named: readonly string[],
@@ -115,8 +115,8 @@ function survivorInFile(name: string, text: string): Survivor {
 }
 
 /**
- * Refuses if another member still runs, since it may have a leader and more data than the named directories. Also
- * refuses a copy of a directory whose node runs on the original.
+ * Throws RECOVERY_REFUSED if a process listens at the address of any member. Another member may still have a leader and
+ * newer data. A listener at this node's own address means that the directory is only a copy of the live one.
  */
 async function checkSilent(name: string, own: string, others: readonly Member[]): Promise<void> {
   const network = openNetwork(undefined);
@@ -148,7 +148,7 @@ export async function recoverCluster(
   const options = { existing: true, encryptionKey };
   const disk = await LockedDisk.hold(await openDisk(resolve(chosen.directory), options));
   try {
-    // This flag may remain from a crash while the node joined. With it, the node would look for others to join.
+    // A crash during joining may have left these flags. With them, the recovered node would try to join again.
     await clearFlag(disk, 'joining');
     await clearFlag(disk, 'fresh');
     const { lastTerm, lastIndex } = chosen;
@@ -156,8 +156,8 @@ export async function recoverCluster(
       member,
       lastTerm,
       lastIndex,
-      // As after a restore, the index jumps ahead, so that sessions that had seen newer entries than this node do not
-      // wait for them.
+      // Jump to a much higher log index, as a restore does. Otherwise client sessions that have seen entries which are
+      // now lost would wait for this node to reach them.
       index: Date.now(),
       progress: (done, total) => {
         checkAborted(signal, 'the recovery');

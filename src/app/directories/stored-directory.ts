@@ -35,7 +35,7 @@ export async function withStoredDirectory<T>(
     const total = picture.openBytes;
     let done = 0;
     picture.onRead = (bytes) => {
-      // The content of a damaged directory is read twice, so the sum may exceed the total.
+      // Cap the progress at the total, because the files of a damaged directory are read twice.
       done = Math.min(total, done + bytes);
       progress?.(done, total);
     };

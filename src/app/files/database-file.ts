@@ -29,8 +29,8 @@ export interface DatabaseFile extends InitialDatabase {
 }
 
 /**
- * `read` is called with the number of pages read, after each chunk. Throws FILE_FAILED and NOT_A_DATABASE, with advice if
- * the file can be used after a change.
+ * Opens and checks a SQLite file for a restore. `read` is called with the page count of each chunk that is read. Throws
+ * FILE_FAILED, and NOT_A_DATABASE with advice on how to convert the file.
  */
 export async function openDatabaseFile(
   name: string,
@@ -111,7 +111,7 @@ async function stateOf(file: FileHandle): Promise<string> {
   return `${size} bytes, written ${mtimeNs}`;
 }
 
-/** Refuses a file with a journal, whose content belongs to the database or must be undone. */
+/** Refuses a file with a non-empty WAL or rollback journal, since the file alone is then not the whole database. */
 async function refuseJournals(path: string, realPath: string): Promise<void> {
   for (const journal of [`${realPath}-wal`, `${realPath}-journal`]) {
     const found = await stat(journal).catch(() => undefined);

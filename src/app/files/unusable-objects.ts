@@ -7,7 +7,7 @@ import type { DatabaseFile } from './database-file.ts';
 
 const TOLD_MAX = 20;
 const VIRTUAL = /^\s*create\s+virtual\s/i;
-/** Tables of SQLite and of the engine, which nobody creates by hand. */
+/** Matches the names of SQLite's and Quorate's internal tables. */
 const OWN = /^(sqlite_|__quorate_)/i;
 /**
  * Errors that do not depend on the build of SQLite: another object is missing, or the object already exists, as with
@@ -126,7 +126,7 @@ function objectsOf(connection: Connection): SchemaObject[] {
   return objects;
 }
 
-/** An empty database with the same schema, as far as it can be created. */
+/** Recreates a file's schema objects in an empty database, and records those that this SQLite build cannot run. */
 class Trial {
   readonly found: string[] = [];
   readonly #connection: Connection;
@@ -164,7 +164,7 @@ class Trial {
     this.#connection.execute(`drop trigger ${quoteIdentifier(trigger.name)}`);
   }
 
-  /** Compiles statements that need the object. */
+  /** Compiles statements that use the object, and records the object as unusable if this build rejects one. */
   use(object: SchemaObject, statements: readonly string[]): void {
     for (const sql of statements) {
       // Bypass the statement cache, since a statement compiled earlier would not include the trigger.
@@ -198,7 +198,7 @@ class Trial {
     ];
   }
 
-  /** Returns the reason if an object needs another one that is unusable. */
+  /** If the error is about a missing table that was already found unusable, returns a message that names it. */
   #lacking(reason: string): string | undefined {
     const name = MISSING_TABLE.exec(reason)?.[1] ?? '';
     return this.#unusable.has(name.toLowerCase()) ? `it needs ${name}` : undefined;

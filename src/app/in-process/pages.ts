@@ -28,8 +28,8 @@ export class NodePages implements LocalPages {
   }
 
   open(database: string, mode: 'statement' | 'snapshot', declaration: string): LocalView {
-    // Read the freshness before taking the database version. The version is then at least as new as the freshness
-    // claims.
+    // Read how fresh the replica is before pinning the database version. In this order, the version is at least as
+    // fresh as reported.
     const freshness = this.#freshness.read();
     if (mode === 'snapshot') {
       requireStack();
@@ -46,7 +46,7 @@ export class NodePages implements LocalPages {
   }
 }
 
-/** A view that stays open after a statement, so that later statements in this event-loop turn can reuse it. */
+/** A read view of one database version. It stays open after a statement, so that the next statements can reuse it. */
 class TurnView implements LocalView {
   readonly pin: PinnedDatabase;
   /** The replica's freshness, read just before this version was last confirmed to be the newest. */

@@ -4,8 +4,8 @@ import { COLUMN_TYPE, type Statement } from '../../core/engine/index.ts';
 import { parameterIndex, tooManyParameters } from '../../core/machine/index.ts';
 
 /**
- * Binds the program's values, and returns rows with values for the program. Throws QuorateError: PARAMETERS, and
- * SQLite's codes.
+ * Runs a statement with the query's parameters, and returns its rows as JavaScript values. Throws QuorateError:
+ * PARAMETERS, and SQLite's codes.
  */
 export function takeValues(statement: Statement, query: LocalQuery): LocalResult {
   bind(statement, query.parameters);

@@ -15,9 +15,9 @@ export interface Departing {
 }
 
 /**
- * Prepares a planned end (roles-and-app.md §6). A stand-by or spare gets this node's role, another voter gets the
- * leadership, and this node becomes a spare. Steps that take too long are left out, and the cluster recovers as after a
- * crash. Never rejects.
+ * Hands this node's duties over before a planned shutdown (roles-and-app.md §6). A stand-by or spare gets its role,
+ * another voter gets the leadership, and the node becomes a spare. After the time limit the remaining steps are
+ * skipped, and the cluster recovers as after a crash. Never rejects.
  */
 export async function depart(departing: Departing): Promise<void> {
   const late = withResolvers<void>();

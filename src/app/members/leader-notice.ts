@@ -3,7 +3,7 @@ import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { type Answer, type Asked, rivalryOf, standingOf } from '../../health/index.ts';
 
-/** Time without a leader before that is reported. An election that can succeed is over by then. */
+/** A missing leader is logged only after this long. An election that can succeed is over by then. */
 const PATIENCE_MS = 5_000;
 /** Interval at which a spare that has no leader contact asks the cluster whether it is still a spare. */
 const SPARE_MS = 10_000;
@@ -18,7 +18,7 @@ export interface LeaderNoticeOptions {
   readonly servers: readonly string[];
   readonly notice: Notice;
   ask(addresses: readonly string[]): Promise<ReadonlyMap<string, Answer>>;
-  /** Asks these addresses, and all members that they know. */
+  /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<Asked>;
   /**
    * Called with true if the leader confirms that this node is a spare. A spare has to ask, because leaders send nothing
@@ -44,7 +44,7 @@ export class LeaderNotice {
   async look(status: NodeStatus, heardMs: number): Promise<void> {
     const { notice, spare } = this.#options;
     const { leader, memberRole } = status;
-    // A non-voter starts no elections and keeps naming its last leader, so the leader's silence counts instead.
+    // A non-voter starts no elections, so it never forgets a dead leader. Go by how long that leader has been silent.
     const isLacking = leader === undefined || (memberRole !== 'voter' && heardMs > PATIENCE_MS);
     const now = systemClock.now();
     const wasLacking = this.#lackingSince !== undefined;

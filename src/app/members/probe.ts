@@ -30,7 +30,7 @@ export async function probeMembers(
   );
 }
 
-/** Returns the member at whose address `member` answers: normally itself, unless two members swapped addresses. */
+/** Returns the member entry with the address at which `member` really answers: its own, unless two have swapped. */
 function placeOf(
   member: Member,
   members: readonly Member[],

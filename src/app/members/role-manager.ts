@@ -40,7 +40,7 @@ const HANDOVER_MS = 1_000;
 /** Updates `cluster.yaml` in the background, reports a missing leader, and on the leader assigns roles to members. */
 export class RoleManager {
   readonly #context: TaskContext;
-  /** Undefined if clients assign the roles. */
+  /** Wanted numbers of voters and stand-bys; undefined if roles are assigned manually. */
   readonly #targets: RoleTargets | undefined;
   readonly #leaderNotice: LeaderNotice;
   readonly #presence: PresenceNotice;
@@ -196,7 +196,7 @@ export class RoleManager {
     return true;
   }
 
-  /** Counts a member that became silent only recently as online. */
+  /** Treats a member that stopped answering less than `OFFLINE_MS` ago as still online, unless it is a spare. */
   #withPatience(state: MemberState): MemberState {
     const { id, role, online } = state;
     const now = this.#context.clock.now();
@@ -223,8 +223,8 @@ export class RoleManager {
 }
 
 /**
- * Whether this node, as the only voter, was restarted under a new address (option `moved`) that the member list does
- * not show yet. Other nodes and clients learn the address from that list.
+ * Whether this node leads, and the member list still shows its old address. That happens when the only voter restarts
+ * under a new address (option `moved`). Other nodes and clients learn the address from that list.
  */
 function hasMoved(node: Node): boolean {
   const { id, address, members } = node.status();

@@ -12,7 +12,7 @@ import { type NodeServer, type NodeServerOptions, startNodeServer } from './node
 /** The `workerData` of the consensus thread. */
 export interface ConsensusThreadData {
   readonly options: NodeServerOptions;
-  /** Passed on to the SQL thread, which announces page memory and page stores to the program's thread through it. */
+  /** Port on which the SQL thread tells the program's thread about shared pages and databases, for local reads. */
   readonly hostDirectory: MessagePort;
   /** Memory of the `SharedFreshness`. */
   readonly freshness: SharedArrayBuffer;
@@ -87,7 +87,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
 function plainError(error: unknown): PlainError {
   if (!(error instanceof Error)) return { code: undefined, message: String(error) };
   const { name, message } = error;
-  // An error from another thread has lost its class.
+  // Test by name, because an error that was copied from another thread is no longer an instance of QuorateError.
   const isOurs = name === 'QuorateError' && 'code' in error;
   return { code: isOurs ? String(error.code) : undefined, message };
 }

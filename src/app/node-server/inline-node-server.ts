@@ -39,7 +39,7 @@ export async function startInline(
   listener: (event: NodeEvent) => void,
 ): Promise<NodeServerHandle> {
   const { temporary, memoryBytes } = options;
-  // Temporary nodes get more time: in tests all members share this thread, so a long statement pauses them all alike.
+  // Temporary nodes get a longer limit: in a test all members share this thread, so no election starts meanwhile.
   const statementMs = temporary
     ? TEMPORARY_STATEMENT_MS
     : Math.floor(timersOf(options).electionTimeoutMs / 2);

@@ -34,7 +34,7 @@ import type {
 } from './consensus-thread.ts';
 import type { NodeServer, NodeServerOptions } from './node-server.ts';
 
-/** A node server as the program's thread sees it, with the parts of the node that always run there. */
+/** The program's handle on a running node: calls to the node, and local reads, which run on the program's thread. */
 export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
   /** The committed pages of this node, for local reads. */
   readonly pages: NodePages;
@@ -88,7 +88,7 @@ export async function startThreaded(
     pageFile = new PageFileReader(options);
     const messages = new ThreadPort<never, DirectoryMessage>(directoryPort);
     directory = new SharedDirectory(messages, pageFile.read);
-    // The port must not keep the process alive.
+    // This message port must not keep the process alive.
     directoryPort.unref();
     return directory;
   };

@@ -3,13 +3,13 @@ import type { Limits, Logger } from '../../common/base/index.ts';
 
 /** File descriptors reserved for the node itself: its directory, its threads and connections to other members. */
 const OWN = 128;
-/** Maximum number of connections that do not count as clients, if the process may open enough files. */
+/** Maximum number of guests: connections without database access, such as members and waiting clients. */
 const GUESTS = 256;
 
-/** How many connections a node takes. */
+/** A node's connection limits. */
 export interface Room {
   readonly connections: number;
-  /** Maximum number of connections that do not count as clients. */
+  /** Limit on connections without database access: members, administrators, and waiting clients. */
   readonly guestsMax: number;
 }
 
@@ -30,7 +30,7 @@ export async function roomForConnections(asked: Limits, log: Logger): Promise<Ro
   return room;
 }
 
-/** Splits the available files. Non-client connections get up to `GUESTS`, or a third if files are scarce. */
+/** Divides the file descriptors between clients and guests. Guests get `GUESTS`, or a third if there are few. */
 export function roomWithin(files: number, asked: number): Room {
   const left = Math.max(3, files - OWN);
   const connections = Math.min(asked, Math.max(Math.floor((left * 2) / 3), left - GUESTS));

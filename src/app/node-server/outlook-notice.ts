@@ -14,8 +14,8 @@ type Room = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'>;
 type Watched = Pick<Node, 'on' | 'profile' | 'report' | 'status'>;
 
 /**
- * Shares the free disk space with the members, and logs problems that will stop this node: a full disk at once, others
- * daily. `askRoom` returns the space on the data directory's disk. Call the returned function to stop watching.
+ * Periodically publishes this node's free disk space to the members, and logs problems that will stop the node: a full
+ * disk at once, others once a day. `askRoom` measures the data directory's disk. Returns a function that stops this.
  */
 export function watchOutlook(
   askRoom: () => Promise<Room>,
@@ -61,7 +61,7 @@ export function watchOutlook(
   };
 }
 
-/** The size in memory is capped at the data size, because page memory also holds page tables and old versions. */
+/** Returns the size of all databases, and how much of it is in memory. Capped, since memory also holds old versions. */
 function dataOf({ databases, memory }: NodeReport): Partial<NodeProfile> {
   const dataBytes = databases.reduce((sum, { bytes }) => sum + bytes, 0);
   const used = memory.pageBytes - memory.pageBytesFree;

@@ -3,9 +3,9 @@ import { INFO, readText, removeText, replaceText } from './identity.ts';
 
 /** Small files that record how far a new node has got with joining (docs/spec/disk-format.md §12.1). */
 const FLAGS = {
-  /** The cluster has not added the node yet. Without this flag the next start resumes. */
+  /** Set while the cluster has not added this node yet. A start that finds this flag continues to join. */
   joining: { file: 'join', text: '' },
-  /** Set before the first Add request is sent. From then on, a member with this node's id may be this node. */
+  /** Set before this node first asks to be added. Until then, a member with the same id must be another node. */
   addSent: { file: 'join', text: 'add sent\n' },
   /**
    * The node has never had a log: it waits, joins or is a spare. The flag distinguishes it from a member that lost its

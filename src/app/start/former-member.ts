@@ -4,8 +4,8 @@ import { askNode } from '../../health/index.ts';
 import type { Identity } from './identity.ts';
 
 /**
- * A member counts as alive or gone only after it has looked so for this long. A killed process may have answered a
- * moment ago, and a slow one may answer in a moment.
+ * A member counts as alive, or as gone, only after all checks have agreed for this long. A killed process may have
+ * answered a moment ago, and a slow one may answer in a moment.
  */
 const PATIENCE_MS = 5_000;
 const ASK_MS = 2_000;
@@ -20,9 +20,9 @@ interface Finding {
 }
 
 /**
- * A member that has a joining node's address but another id, usually because that computer lost its disk. But the
- * address may also be a mistake, and removing the member would then cost the cluster a healthy voter. So the member
- * counts as gone only if the joining node answers at the address and the leader has no contact with the member.
+ * Decides whether a joining node may replace a member with the same address but another id, usually the same computer
+ * before it lost its disk. If the address is a mistake, the removal would cost a healthy voter. So the member counts as
+ * gone only if the joining node answers at the address and the leader has no contact with the member.
  */
 export class FormerMember {
   readonly #cluster: Pick<Cluster, 'leader' | 'status'>;
@@ -39,8 +39,8 @@ export class FormerMember {
   }
 
   /**
-   * Resolves when the member may be removed. If it lives, throws JoinRefused (DUPLICATE_ADDRESS). While that is
-   * uncertain, throws a plain DUPLICATE_ADDRESS, and the caller asks again.
+   * Resolves if the member is gone and may be removed. Throws JoinRefused (DUPLICATE_ADDRESS) if it is alive. While
+   * neither is certain, throws a retryable QuorateError with the same code.
    */
   async checkGone(member: Member): Promise<void> {
     const { evidence, text } = await this.#look(member);

@@ -7,11 +7,11 @@ import type { StartOptions } from '../options.ts';
 import { isAlone, othersToJoin, type StartPlan } from './plan.ts';
 import { whySilent } from './silent-servers.ts';
 
-/** How long servers are asked again before the node gives up. */
+/** How long a starting node keeps asking the servers of `join` whether they belong to a cluster. */
 interface Patience {
-  /** For an address where no process listens. */
+  /** Time limit for an address at which no process listens. */
   readonly silentMs: number;
-  /** For an address where a process listens but does not answer yet, such as a node that reads its directory. */
+  /** Time limit for an address at which a process listens but does not answer yet, such as a starting node. */
   startingMs(address: string): number;
 }
 
@@ -35,16 +35,16 @@ export async function checkWithOthers(
   if (others.length === 0) return plan;
   const { address } = plan.identity;
   if (plan.mode === 'bootstrap') {
-    // The other nodes of a compose file may start at the same moment, and one may have restored data. If two nodes are
-    // both told to found a cluster, their different timeouts make one of them found it, and the other joins.
+    // Wait for nodes that start at the same moment, since one may have restored data. The time limit depends on the
+    // order of addresses, so of two nodes that are both told to found a cluster, one does, and the other joins.
     const startingMs = (other: string): number =>
       other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
     const found = await lookAround(network, random, others, { silentMs: 2_000, startingMs });
     return joinInstead(plan, found);
   }
   if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
-    // This wait is shorter, since a node that is to found a cluster may be waiting for this one. A process that
-    // listens but does not answer may be a busy member of a cluster.
+    // Wait less long than a founding node does, since such a node may be waiting for this one's answer. Still wait a
+    // little for a process that listens but does not answer, which may be a busy member of a cluster.
     const patience = { silentMs: 500, startingMs: () => 3_000 };
     const isMeant = facts.isRestored || options.start === 'bootstrap';
     const found = await lookAround(network, random, others, patience);
@@ -65,7 +65,7 @@ export function joinInstead(plan: StartPlan, found: readonly Found[]): StartPlan
   return { ...plan, mode: 'join', reason };
 }
 
-/** A directory with a cluster of one node, which founded it. */
+/** A node that has founded a cluster and is still its only member. */
 export interface LoneCluster {
   readonly directory: string;
   readonly address: string;
@@ -74,9 +74,9 @@ export interface LoneCluster {
 }
 
 /**
- * Checks a node that has a cluster of its own and was told to join others. All nodes may be given the same list, so
- * this is correct if the others are to join this node, as after a restore. If they have or may have a cluster, this
- * node must not continue alone: it would accept writes that their cluster never gets. Throws ALREADY_BOOTSTRAPPED.
+ * Throws ALREADY_BOOTSTRAPPED if a node with a single-member cluster of its own must not start, because the servers of
+ * `join` have or may have another cluster. The node would accept writes that their cluster never gets. It may start if
+ * those servers are waiting to join it, as after a restore where all nodes get the same `join` list.
  */
 export function checkNotJoining(
   { directory, address, isMeant }: LoneCluster,
@@ -128,7 +128,7 @@ async function lookAround(
   return await Promise.all(servers.map(look)).finally(() => client.close());
 }
 
-/** Never rejects. */
+/** Asks the server at `address` whether it belongs to a cluster. Never rejects. */
 export async function lookAt(
   cluster: Pick<Cluster, 'leader' | 'status'>,
   address: string,

@@ -66,7 +66,7 @@ export function joinCluster(
         why === undefined ? [] : `${servers[i]} (${why})`,
       );
       const isAlone = silent.length === servers.length;
-      // Log now, since the attempt will probably take seconds to fail. Still try: other members may be known by now.
+      // If no server answers, log that now, since the attempt takes seconds to fail. The client may know other members.
       if (isAlone && !isStopped) notice.say(waitingFor(undefined, silent));
       try {
         await attempt(client.cluster, context, identity, former);
@@ -114,9 +114,9 @@ async function explain(
 }
 
 /**
- * Tries to join once. A dead member with this node's address and another id is this computer before it lost its disk.
- * That id may have acknowledged data that is now lost, so the id is removed and never returns (M15). For the same
- * reason, a member with this node's id counts as this node only if this directory has asked to be added.
+ * Makes one attempt to join. A dead member with this node's address but another id is this computer before it lost its
+ * disk. That id may have acknowledged entries that are now lost, so it is removed for good (M15). For the same reason,
+ * a member with this node's id is taken for this node only if an Add request was sent from this data directory.
  */
 async function attempt(
   cluster: Cluster,

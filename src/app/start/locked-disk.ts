@@ -81,8 +81,8 @@ function directoryUnusable(cause: unknown): QuorateError {
 }
 
 /**
- * Returns the error for an operator if the disk fails while no log is open that would report it. `doing` completes the
- * sentence "cannot …".
+ * Turns a disk error outside of the Raft log into DISK_FULL or DISK_FAILED, with the message "cannot <doing>: …".
+ * Returns other errors unchanged.
  */
 export function diskFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof DiskError)) return error;

@@ -6,11 +6,11 @@ import { type Identity, readIdentity } from './identity.ts';
 import { wasSpareOfC } from './membership-file.ts';
 import { refuseUnfinished } from './unfinished-restore.ts';
 
-/** How this start continues: resume a directory, found a cluster, join one, wait to be added, or stay out. */
+/** How a node starts: it resumes its data, founds a cluster, joins one, waits to be added, or is quarantined. */
 export interface StartPlan {
   readonly mode: 'resume' | 'bootstrap' | 'join' | 'wait' | 'quarantine';
   readonly identity: Identity;
-  /** True if the identity must still be written. */
+  /** True if the node's id and address must still be written to `info.yaml`. */
   readonly isNew: boolean;
   /** Reason for the mode 'quarantine', or for a new id in a directory that had one. */
   readonly reason?: string;

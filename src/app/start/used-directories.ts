@@ -21,7 +21,7 @@ export function useDirectory(directory: string): () => void {
   used.add(directory);
   let isOver = false;
   return () => {
-    // At a second call, the directory may already belong to the next node.
+    // Only the first call frees the directory. By a second call, another node may be using it.
     if (!isOver) used.delete(directory);
     isOver = true;
   };
