@@ -7,6 +7,7 @@ import type { LogRecord } from '../options.ts';
 import type { Identity } from '../start/identity.ts';
 import { PipeConnection } from '../threads/pipe.ts';
 import { spawnSqlThreads } from '../threads/sql-threads.ts';
+import { sqliteModule } from '../threads/sqlite-module.ts';
 import { type NodeServer, type NodeServerOptions, startNodeServer } from './node-server.ts';
 
 /** The `workerData` of the consensus thread. */
@@ -21,7 +22,8 @@ export interface ConsensusThreadData {
 /** Calls from the program's thread (the host). They wait until the node has started, and fail if its start fails. */
 export interface ConsensusCalls
   extends Omit<NodeServer, keyof Identity | 'joined' | 'accept' | 'confirm'> {
-  identity(): Identity;
+  /** Includes the compiled SQLite, so that local reads need no file of the package later. */
+  started(): Identity & { readonly module: WebAssembly.Module };
   joined(): Promise<[code: string, message: string] | undefined>;
   accept(port: MessagePort): void;
   confirm(question: ReadQuestion): Promise<LogIndex | undefined>;
@@ -58,10 +60,11 @@ const fail = (error: Error): void =>
 
 async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   const { options, hostDirectory, freshness } = data;
+  const loaded = withResolvers<void>();
   const death = withResolvers<never>();
   const starting = startNodeServer(
     options,
-    (limits) => spawnSqlThreads(hostDirectory, limits, options, death.reject),
+    (limits) => spawnSqlThreads(hostDirectory, limits, options, loaded.resolve, death.reject),
     new SharedFreshness(freshness),
     recordingLogger((record) => post({ kind: 'log', record })),
     (event) => post({ kind: 'event', event }),
@@ -73,10 +76,11 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     setTimeout(exit, STOP_MS);
     starting.then((server) => server.close(false)).then(exit, exit);
   });
-  const server = await Promise.race([starting, death.promise]);
+  // An update may replace the package as soon as the start has resolved, so the SQL thread must have its code by then.
+  const [server] = await Promise.race([Promise.all([starting, loaded.promise]), death.promise]);
   return {
     ...server,
-    identity: () => ({ id: server.id, address: server.address }),
+    started: () => ({ id: server.id, address: server.address, module: sqliteModule() }),
     joined: () => server.joined.then((refusal) => refusal && [refusal.code, refusal.message]),
     accept: (port) => server.accept(new PipeConnection(port)),
     confirm: (question) => new Promise((done) => server.confirm(question, done)),

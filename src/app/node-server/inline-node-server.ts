@@ -91,6 +91,7 @@ export async function startInline(
     server.accept(other);
     return own;
   };
-  const access = { directory: () => must(machine).directory, freshness, statementMs };
+  const directory = (): SqlSide['directory'] => must(machine).directory;
+  const access = { module: sqliteModule, directory, freshness, statementMs };
   return handleOf({ ...server, dial }, options, access);
 }

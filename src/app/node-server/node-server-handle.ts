@@ -22,9 +22,7 @@ import { NodePages, type NodePagesOptions } from '../in-process/pages.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import type { LogSink } from '../options.ts';
 import { startThread } from '../shipped-file.ts';
-import type { Identity } from '../start/identity.ts';
 import { openPipe } from '../threads/pipe.ts';
-import { sqliteModule } from '../threads/sqlite-module.ts';
 import type {
   ConsensusCalls,
   ConsensusThreadData,
@@ -48,11 +46,10 @@ type DialledServer = Omit<NodeServerHandle, 'pages' | 'inProcess'>;
 export function handleOf(
   server: DialledServer,
   options: NodeServerOptions,
-  access: Pick<NodePagesOptions, 'directory' | 'freshness' | 'statementMs'>,
+  access: Pick<NodePagesOptions, 'module' | 'directory' | 'freshness' | 'statementMs'>,
 ): NodeServerHandle {
   const published = {
     ...access,
-    module: sqliteModule,
     engineBytes: options.limits?.engineBytes ?? LIMITS.engineBytes,
     clock: systemClock,
     random: new SystemRandom(),
@@ -80,7 +77,7 @@ export async function startThreaded(
   const freshness = new SharedFreshness();
   const data = { options, hostDirectory, freshness: freshness.buffer };
   const thread = new ConsensusThread(data, log, listener);
-  const identity = await thread.start();
+  const { module, ...identity } = await thread.start();
   let pageFile: PageFileReader | undefined;
   let directory: SharedDirectory | undefined;
   const openDirectory = (): SharedDirectory => {
@@ -118,7 +115,8 @@ export async function startThreaded(
     },
   };
   const statementMs = options.limits?.transactionTotalMs ?? LIMITS.transactionTotalMs;
-  return handleOf(server, options, { directory: openDirectory, freshness, statementMs });
+  const access = { module: () => module, directory: openDirectory, freshness, statementMs };
+  return handleOf(server, options, access);
 }
 
 /** Starts the consensus thread and makes calls to it. */
@@ -145,9 +143,9 @@ class ConsensusThread {
     this.#worker.on('exit', (code) => this.#died(`the consensus thread ended with code ${code}`));
   }
 
-  async start(): Promise<Identity> {
+  async start(): Promise<ReturnType<ConsensusCalls['started']>> {
     try {
-      return await this.call('identity');
+      return await this.call('started');
     } catch (error) {
       this.#ending = true;
       void this.#worker.terminate();

@@ -1,4 +1,5 @@
-import { workerData } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
+import { must } from '../../common/base/index.ts';
 import {
   limitGarbage,
   openTemporaryFile,
@@ -21,6 +22,8 @@ import { SHARE } from './page-memory.ts';
 import type { SqlThreadData } from './sql-threads.ts';
 
 // The SQL thread: the only thread that changes page stores.
+// All imports have been read by now. The node's start waits for that, but not for SQLite's own start below.
+must(parentPort, 'not a worker thread').postMessage('loaded');
 const { module, port, limits, memoryBytes, directoryPorts, files } = workerData as SqlThreadData;
 new Machine({
   port: new ThreadPort<FromMachine, ToMachine>(port, {
