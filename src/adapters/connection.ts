@@ -366,18 +366,16 @@ export function mapParameters<T>(
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, convert(value)]));
 }
 
-function adapterResult<R>({
-  columns,
-  rows,
-  rowsAffected,
-  lastInsertRowid,
-}: ResultSet): AdapterResult<R> {
-  return {
-    columns,
-    rows: rows.map((row) => plainRow(row, columns) as R),
-    rowsAffected,
-    lastInsertRowid,
-  };
+function adapterResult<R>(result: ResultSet): AdapterResult<R> {
+  const { columns, rowsAffected, lastInsertRowid } = result;
+  const rows = result.rows.map((row) => plainRow(row, columns) as R);
+  return { columns, rows, rowsAffected, lastInsertRowid };
+}
+
+/** Returns a rowid as a number, or as a bigint if a number would lose precision. */
+export function asNumber(rowid: bigint | undefined): number | bigint | undefined {
+  const number = Number(rowid);
+  return Number.isSafeInteger(number) ? number : rowid;
 }
 
 /**

@@ -2,7 +2,7 @@
 export async function inParallel<T, R>(
   items: readonly T[],
   count: number,
-  run: (item: T, at: number) => Promise<R>,
+  run: (item: T) => Promise<R>,
 ): Promise<R[]> {
   const results: R[] = [];
   let next = 0;
@@ -10,7 +10,7 @@ export async function inParallel<T, R>(
     while (next < items.length) {
       const at = next++;
       try {
-        results[at] = await run(items[at], at);
+        results[at] = await run(items[at]);
       } catch (error) {
         next = items.length;
         throw error;

@@ -3,6 +3,7 @@
  * @module quorate/db0
  */
 import type { AnyDatabase, InValue, PlainRow } from '../../client/public.ts';
+import { asNumber } from '../connection.ts';
 
 type Primitive = string | number | boolean | undefined | null;
 
@@ -83,9 +84,4 @@ function prepared(database: AnyDatabase, sql: string): Statement {
 /** Replaces undefined by NULL, as the other connectors of db0 do. */
 function toArgs(params: readonly Primitive[]): InValue[] {
   return params.map((value) => value ?? null);
-}
-
-function asNumber(rowid: bigint | undefined): number | bigint | undefined {
-  const number = Number(rowid);
-  return Number.isSafeInteger(number) ? number : rowid;
 }

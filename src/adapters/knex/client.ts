@@ -3,6 +3,7 @@ import type { Knex } from 'knex';
 import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.js';
 import type { Transactional, TransactionOptions } from '../../client/public.ts';
 import type { Value } from '../../common/base/public.ts';
+import { asNumber } from '../connection.ts';
 import { KnexConnection } from './connection.ts';
 
 export interface QuorateClientConfig {
@@ -99,10 +100,4 @@ export function quorateClient({
       await pipeline(connection.stream(query.sql, bindings), stream);
     }
   };
-}
-
-/** Returns a bigint only if a number would lose precision. */
-function asNumber(rowid: bigint | undefined): number | bigint | undefined {
-  const number = Number(rowid);
-  return Number.isSafeInteger(number) ? number : rowid;
 }

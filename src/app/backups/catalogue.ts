@@ -56,7 +56,7 @@ export interface BackupSource {
   /** True if the user has named one backup. */
   readonly isOne: boolean;
   /** Lists backup folders. If the user named one backup, lists only that one, or with `at` all of its cluster's. */
-  folders(signal: AbortSignal | undefined, at?: number): Promise<readonly BackupFolder[]>;
+  folders(signal?: AbortSignal, at?: number): Promise<readonly BackupFolder[]>;
 }
 
 /** Opens a backup place (the value of `--backup-to`), or a single backup in it. Throws OPTIONS. */
@@ -92,24 +92,20 @@ export async function openSource(
 }
 
 /** Lists all backups, the oldest first. Reads only manifests, not databases. */
-export async function listBackups(
-  { place, folders }: BackupSource,
-  signal?: AbortSignal,
-): Promise<readonly ListedBackup[]> {
-  const found = (await folders(signal)).toSorted((one, other) => (one.name < other.name ? -1 : 1));
-  return await inParallel(found, AT_ONCE, (folder) => look(place, folder, signal));
+export async function listBackups({
+  place,
+  folders,
+}: BackupSource): Promise<readonly ListedBackup[]> {
+  const found = (await folders()).toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  return await inParallel(found, AT_ONCE, (folder) => look(place, folder));
 }
 
-async function look(
-  place: BackupPlace,
-  folder: BackupFolder,
-  signal: AbortSignal | undefined,
-): Promise<ListedBackup> {
+async function look(place: BackupPlace, folder: BackupFolder): Promise<ListedBackup> {
   const { name } = folder;
   const unnamed = problemOf(folder);
   if (unnamed !== undefined) return { name, problem: unnamed };
   try {
-    const manifest = parseManifest(await place.text(name, MANIFEST, signal), MANIFEST);
+    const manifest = parseManifest(await place.text(name, MANIFEST), MANIFEST);
     const loggedTo = logOf([folder], manifest).chain.at(-1)?.time;
     return { name, manifest, loggedTo, problem: missingFile(folder, manifest) };
   } catch (error) {
