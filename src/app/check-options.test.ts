@@ -24,11 +24,11 @@ describe('addresses to which nobody can connect', () => {
     check({ ...PLACE, bind: '0.0.0.0:9001', insecure: true });
   });
 
-  test('capital letters do not make another host of the own computer', () => {
+  test('localhost counts as loopback in any letter case', () => {
     check({ ...PLACE, address: 'LocalHost:9001' });
   });
 
-  test('but not without certificates, unless that is permitted explicitly', () => {
+  test('listening on all addresses needs certificates or the option insecure', () => {
     const bind = '0.0.0.0:9001';
     const thrown = expect.objectContaining({ code: 'INSECURE' });
     expect(() => check({ ...PLACE, bind })).toThrow(thrown);

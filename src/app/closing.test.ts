@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { startNode } from './start-node.ts';
 
-test('a node that closes lets writes and transactions under way end', async () => {
+test('a closing node lets running writes and transactions finish', async () => {
   const node = await startNode({ temporary: true });
   const db = node.database('shop');
   await db.execute('create table sale (item)');
@@ -27,7 +27,7 @@ test('a node that closes lets writes and transactions under way end', async () =
   await closing;
 });
 
-test('a transaction that was forgotten delays the end of a node by one second only', async () => {
+test('a transaction that is never ended delays the closing of a node by only one second', async () => {
   const node = await startNode({ temporary: true });
   const transaction = await node.database('shop').transaction('write');
   await node.close();

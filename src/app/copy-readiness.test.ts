@@ -72,7 +72,7 @@ test('a program whose migration fails is not ready, and every interface gives th
   await rm(dir, { recursive: true });
 });
 
-test('a program that must act itself before its schema is ready does not wait', async () => {
+test('ready() does not wait for a schema that needs a call of up, or the history of another tool', async () => {
   await using node = await startNode({ temporary: true });
   const migrations = defineMigrations({ entries: [USER] });
   const manual = node.database('manual', { schema: { migrations, mode: 'wait' } });

@@ -3,7 +3,7 @@ import { freePort } from '../../test/interop/processes.ts';
 import type { Readiness } from '../common/base/index.ts';
 import { HttpPort, type ServedNode } from './http-port.ts';
 
-test('a node that is too busy to answer is not ready, and is asked once', async () => {
+test('a node that is too busy to answer counts as not ready, and is not asked again meanwhile', async () => {
   const address = `127.0.0.1:${await freePort()}`;
   const port = await HttpPort.open(
     { dir: 'unused', address: '127.0.0.1:9001', http: { address } },

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { NodeEmitter } from './node-emitter.ts';
 
-test('the end of a node is reported once, with its first reason, although its threads report it again', () => {
+test('the event stopped is emitted once, with the first reason, even if several threads report it', () => {
   const emitter = new NodeEmitter();
   const reasons: string[] = [];
   emitter.on('stopped', ({ reason }) => reasons.push(reason));

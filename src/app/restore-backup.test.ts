@@ -45,7 +45,7 @@ test('if a backup is removed while it is being restored, that is reported, and n
   expect(existsSync(dir)).toBe(false);
 });
 
-test('the place of the backups is refused as data directory', async () => {
+test('the backup directory is refused as the data directory', async () => {
   const folder = writeBackup();
   for (const dir of [root, folder, join(folder, 'data')]) {
     for (const from of [root, folder]) {

@@ -127,7 +127,7 @@ test('transactions, nested transactions, and batches', async () => {
   expect(await names()).toHaveLength(4);
 });
 
-test('copies that start together migrate once, and a later release continues', async () => {
+test('instances that start together migrate once, and a later release applies the new migrations', async () => {
   const copies = [1, 2, 3].map(() => connect({ servers: [node.address], database: 'copies' }));
   const first = folder(TABLES, "INSERT INTO author (name) VALUES ('Ada')");
   await Promise.all(
@@ -167,7 +167,7 @@ test('migrations applied by Drizzle itself are adopted', async () => {
   ]);
 });
 
-test('a database that already takes part in migrations is refused', async () => {
+test('migrate refuses a database that was opened with the option schema', async () => {
   const { migrationsFromFolder } = await import('../../../dist/index.js');
   const migrationsFolder = folder(TABLES);
   const migrations = await migrationsFromFolder(migrationsFolder);

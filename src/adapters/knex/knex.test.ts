@@ -114,7 +114,7 @@ test('BEGIN and settings are refused if the next query uses another connection',
   await db.destroy();
 });
 
-test('in a pool of one, settings and transactions last as in SQLite itself', async () => {
+test('with a pool of one connection, settings and transactions last between queries, as in SQLite', async () => {
   const db = await open({ pool: { min: 1, max: 1 } });
   await db('person').insert({ name: 'Ada' });
   await db('pet').insert({ owner: 1, name: 'Byron' });
@@ -161,7 +161,7 @@ test('a connection taken from the pool has the methods of sqlite3, until its las
   await db.destroy();
 });
 
-test('three copies that start together migrate once', async () => {
+test('three instances that start together migrate once', async () => {
   await open();
   const runs: string[] = [];
   const migrationSource: Knex.MigrationSource<string> = {

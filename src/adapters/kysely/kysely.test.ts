@@ -51,7 +51,7 @@ test('counters and rows are exact', async () => {
   expect(gone.numDeletedRows).toBe(0n);
 });
 
-test('an error names the lines of the program, if Node.js keeps long stacks', async () => {
+test('the stack trace of an error includes the calling code, if Node.js keeps long stacks', async () => {
   const db = await open();
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 50;
@@ -80,13 +80,13 @@ test('large integers, dates, booleans and blobs', async () => {
   ]);
 });
 
-test('a misspelt column is not treated as a text', async () => {
+test('a misspelt column name is an error, not a string literal', async () => {
   const db = await open();
   const wrong = db.selectFrom('person').selectAll().where(sql.ref('nmae'), '=', 'nmae');
   await expect(wrong.execute()).rejects.toThrow('no such column: nmae');
 });
 
-test('a transaction is rolled back together with its function, and a violation does not end it', async () => {
+test('a transaction is rolled back if its callback throws, and survives a constraint violation', async () => {
   const db = await open();
   await db.insertInto('person').values({ name: 'Ada' }).execute();
   await db.transaction().execute(async (trx) => {
@@ -157,7 +157,7 @@ test('a setting lasts as long as its connection, and is refused without one', as
   });
 });
 
-test('a counter of an earlier statement is refused if that had another connection', async () => {
+test('last_insert_rowid() is refused if the insert may have run on another connection', async () => {
   const db = await open();
   await db.connection().execute(async (one) => {
     await one.insertInto('person').values({ name: 'Ada' }).execute();
@@ -166,7 +166,7 @@ test('a counter of an earlier statement is refused if that had another connectio
   });
 });
 
-test('no statement after a BEGIN is left out silently', async () => {
+test('several statements in one text that starts with BEGIN are refused, not partly run', async () => {
   const db = await open();
   await db.connection().execute(async (one) => {
     const both = sql.raw("begin; insert into person (name) values ('Ada'); commit").execute(one);
@@ -178,7 +178,7 @@ test('no statement after a BEGIN is left out silently', async () => {
   expect(await names(db)).toEqual([]);
 });
 
-test('an open transaction is refused when its connection is returned', async () => {
+test('releasing a connection with an open transaction rolls it back and throws', async () => {
   const db = await open();
   const refused = { code: 'TRANSACTION_OPEN', outcome: 'rolled-back' };
   await expect(sql`begin`.execute(db)).rejects.toMatchObject(refused);
@@ -213,7 +213,7 @@ test('destroy ends transactions and leaves the database open', async () => {
   expect(await database.query('select * from person')).toEqual([]);
 });
 
-test('transactions of Kysely on a transaction are savepoints', async () => {
+test('on a Quorate transaction, the transactions of Kysely are savepoints', async () => {
   await open();
   await database.transaction(async (tx) => {
     const db = new Kysely<Tables>({ dialect: new QuorateDialect({ database: tx }) });
@@ -228,7 +228,7 @@ test('transactions of Kysely on a transaction are savepoints', async () => {
   expect(await database.query('select name from person')).toEqual([{ name: 'a' }, { name: 'c' }]);
 });
 
-test('three copies that start together migrate once', async () => {
+test('three instances that start together migrate once', async () => {
   await open();
   const runs: string[] = [];
   const migrate = (fail: boolean, disableTransactions = false) => {

@@ -30,7 +30,7 @@ async function within(world: World, ms: number, promise: Promise<unknown>): Prom
   return isDone;
 }
 
-test('one copy after another has the lock, also where Kysely was given a session or connection', () =>
+test('instances get the lock one at a time, also if Kysely was given a session or a connection', () =>
   story(101, async (world) => {
     const [one, two] = await copies(world);
     const connection = await two.connection();
@@ -45,7 +45,7 @@ test('one copy after another has the lock, also where Kysely was given a session
     expect(await one.first(LOCKED)).toEqual({ n: 0 });
   }));
 
-test('a copy of an earlier release waits, and is waited for until it is silent', () =>
+test('instances of an earlier release and of this one exclude each other, until the holder stops renewing', () =>
   story(102, async (world) => {
     const [database, earlier] = await copies(world);
     /** Statements of earlier releases: they take a free lock, or one whose number has not changed for 15 s. */
@@ -70,7 +70,7 @@ test('a copy of an earlier release waits, and is waited for until it is silent',
     await (await acquired).release();
   }));
 
-test('a copy that has lost the lock does not let earlier releases in beside the next copy', () =>
+test('an instance that has lost the lock does not release the lock row of the next holder', () =>
   story(103, async (world) => {
     const [one, two] = await copies(world);
     const first = await takeMigrationLock(one, OPTIONS);
@@ -83,7 +83,7 @@ test('a copy that has lost the lock does not let earlier releases in beside the 
     expect(await one.first(LOCKED)).toEqual({ n: 0 });
   }));
 
-test('one copy after another has the lock while a leader of an earlier release refuses tables of locks', () =>
+test('instances get the lock one at a time under a leader whose release lacks Database.lock', () =>
   story(104, async (world) => {
     const databases = await copies(world);
     const refuse = async (): Promise<never> => {

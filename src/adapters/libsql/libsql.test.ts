@@ -23,7 +23,7 @@ afterAll(() => node.close());
 const clientOf = (intMode: IntMode): Client =>
   createClient({ database: node.database('app'), intMode });
 
-test('it has the type that other packages accept', () => {
+test('the client has the type that packages for @libsql/client accept', () => {
   expectTypeOf<Client>().toExtend<core.Client>();
 });
 
@@ -59,7 +59,7 @@ test('integers too large for a number', async () => {
   expect(() => clientOf('number ' as IntMode)).toThrow('intMode');
 });
 
-test('errors have the names and codes of the other client', async () => {
+test('errors have the names and codes of @libsql/client', async () => {
   await client.execute({ sql: 'insert into item values (1, :name)', args: { name: 'lamp' } });
   const twice = client.execute('insert into item values (2, ?)', ['lamp']);
   await expect(twice).rejects.toMatchObject({
@@ -81,7 +81,7 @@ test('errors have the names and codes of the other client', async () => {
   await expect(client.execute('select ?', [Number.NaN])).rejects.toThrow(RangeError);
 });
 
-test('migrate builds a table anew without losing the rows that refer to it', async () => {
+test('migrate rebuilds a table without losing the rows that refer to it', async () => {
   await client.executeMultiple(`drop table if exists part; insert into item values (1, 'lamp');
     create table part (item integer references item on delete cascade); insert into part values (1)`);
   const results = await client.migrate([

@@ -11,7 +11,7 @@ beforeAll(async () => {
 
 afterAll(() => node.close());
 
-test('answers the questions of TypeORM to its driver', async () => {
+test('the driver handles the calls that TypeORM makes', async () => {
   const database = node.database('app');
   const driver = await typeormDriver({ database }).openDatabaseAsync();
   const run = async (sql: string, ...parameters: unknown[]) => {
@@ -49,7 +49,7 @@ test('answers the questions of TypeORM to its driver', async () => {
   expect(database.closed).toBe(false);
 });
 
-test('a migration that loses its settings with the leader learns that, and later ones continue', async () => {
+test('a migration fails if its connection to the leader breaks, and later statements work again', async () => {
   const database = node.database('lost');
   const connection = vi.spyOn(database, 'connection');
   const driver = await typeormDriver({ database }).openDatabaseAsync();

@@ -64,7 +64,7 @@ function chainIn(names: Iterable<string>, first: number): readonly LogFile[] {
   return chainFrom(files, first);
 }
 
-test('data that a place does not accept waits in the log of the node, and nothing is missing later', async () => {
+test('entries that cannot be stored wait in the Raft log, and are all backed up later', async () => {
   const log = new FakeLog(300_000);
   const files = new Set<string>();
   let isWell = false;
@@ -90,7 +90,7 @@ test('data that a place does not accept waits in the log of the node, and nothin
   expect(files.size).toBeLessThan(4);
 });
 
-test('if nothing can be removed, nothing is written repeatedly', async () => {
+test('if the backup place refuses deletes, log files are no longer rewritten as they grow', async () => {
   const log = new FakeLog(1_000);
   const files = new Set<string>();
   const store: LogPlace = {
@@ -111,7 +111,7 @@ test('if nothing can be removed, nothing is written repeatedly', async () => {
   expect(parts.map(({ first, last }) => last - first)).toEqual([0, 1, 0, 0, 0]);
 });
 
-test('the log ends if entries are removed before they were read', async () => {
+test('the backup log ends if the node removes entries before they were read', async () => {
   const log = new FakeLog(10);
   const written = new BackupLog(10, (after) => log.read(after));
   log.last = 30;
@@ -229,7 +229,7 @@ test('if nobody can continue the log, a new backup is requested with the reason'
   expect(await look(other, false, 10_000)).toBe(false);
 });
 
-test('a place that does not answer is reported, and the end does not wait for it', async () => {
+test('a backup place that hangs is reported, and closing does not wait for it', async () => {
   class Away extends DirectoryPlace {
     override write(): Promise<void> {
       return new Promise(() => undefined);

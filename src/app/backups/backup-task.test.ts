@@ -165,7 +165,7 @@ test('a missing disk is reported before the next backup is due', async () => {
   expect(problem).toContain(`no disk is mounted at ${join(root, 'disk')}`);
 });
 
-test('a place that does not answer is reported, and the node does not wait for it when it ends', async () => {
+test('a backup place that hangs is reported, and a closing node does not wait for it', async () => {
   await node.database('old').execute('create table if not exists t (v)');
   class Away extends DirectoryPlace {
     override mount(): Promise<string> {

@@ -33,7 +33,7 @@ test('the newest complete backup is selected, or the last one before a moment, a
   expect(() => chooseBackup(others, 'place')).toThrow(/photos is no backup/);
 });
 
-test('unusable folders are reported with the reason, but not a thousand times', () => {
+test('unusable folders are reported with the reason, and a long list of them is shortened', () => {
   const forbidden = { ...backup(4, 40, 'one', []), isForbidden: true };
   expect(() => chooseBackup([forbidden], 'place')).toThrow(/cannot be read by this user/);
   const photos = Array.from({ length: 1_000 }, (_, i) => ({ name: `${i}`, files: new Map() }));
@@ -54,7 +54,7 @@ test('a backup in a renamed folder is recognised by its manifest', async () => {
   rmSync(directory, { recursive: true });
 });
 
-test('the path of a backup means that backup, and with a moment its cluster', async () => {
+test('the path of a backup selects that backup alone, or with a time all backups of its cluster', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-named-'));
   const [first, other, last] = [backup(1, 10), backup(2, 20, 'two'), backup(3, 30)];
   for (const { name } of [first, other, last]) mkdirSync(join(directory, name));
@@ -79,7 +79,7 @@ test('a backup made while a clock was behind is not mistaken for an earlier one'
   expect(chooseBackup([...folders, backup(2, 50)], 'place', at(6)).name).toBe(backup(2, 50).name);
 });
 
-test('a restored cluster continues the old one; if two continue at the same time, the user must choose', () => {
+test('backups of a restored cluster follow those of the old one; if both clusters run, the user must choose', () => {
   const old = [backup(1, 10), backup(2, 20)];
   const restored = [backup(3, 5, 'two'), backup(4, 6, 'two')];
   expect(chooseBackup([...old, ...restored], 'place').name).toBe(backup(4, 6, 'two').name);

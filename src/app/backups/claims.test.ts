@@ -78,7 +78,7 @@ test('a backup that takes longer than its period excludes others as long as its 
   await two.done(next, 'the next');
 });
 
-test('an extra backup follows the newest one once, and the number of extra ones is limited', async () => {
+test('only one unscheduled backup follows the newest one, and their number is limited', async () => {
   const [first, second] = ['1', '2'].map((id) => {
     return new Claims(node.database('besides'), id, `n${id}:9001`);
   });
@@ -107,7 +107,7 @@ test('an extra backup follows the newest one once, and the number of extra ones 
   });
 });
 
-test('a question without a result writes nothing', async () => {
+test('a failed attempt to claim a backup writes nothing to the log', async () => {
   await one.take(PERIOD, undefined, signal);
   const { lastIndex } = await node.status();
   for (let i = 0; i < 3; i++) await two.take(PERIOD, undefined, signal);

@@ -88,7 +88,7 @@ test('the mount point of a disk is found even before the directory is created', 
   expect(await place.mount()).toBe(outside);
 });
 
-test('the log leaves some space on the disk', () => {
+test('the backup log leaves some free space on the disk', () => {
   const disk = (gigabytes: number, free: number) => {
     return { bsize: 4_096, blocks: gigabytes * 2 ** 18, bavail: free * 2 ** 18 };
   };

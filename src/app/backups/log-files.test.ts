@@ -12,7 +12,7 @@ const file = (first: number, last: number, time = last): LogFile => {
   return { folder: '', name: logFileName({ first, last, time }), first, last, time };
 };
 
-test('a name contains the entries of a file and the time of their commit', () => {
+test('the name of a log file has its range of entries and their commit time', () => {
   const time = Date.UTC(2026, 11, 20, 14, 5, 12, 250);
   const name = logFileName({ first: 1735, last: 1800, time });
   expect(name).toBe('log-1735-1800-2026-12-20T140512.250Z.gz');

@@ -94,7 +94,7 @@ test('everything up to a moment is restored, and nothing later', async () => {
   expect(await stateAt([[500]], 1_500)).toBeUndefined();
 });
 
-test('the cluster continues during a restore, and the growing file gets other names', async () => {
+test('a restore works while the running cluster replaces its newest log file by longer ones', async () => {
   const grow = (folder: string): void => {
     const last = must(readdirSync(folder).find((name) => name.startsWith('log-3-')));
     const run = encodeRun({

@@ -6,7 +6,7 @@ import { openSource } from './catalogue.ts';
 import { backupName, MANIFEST, type Manifest, manifestText } from './manifest.ts';
 import { findRestorePoint } from './restore-point.ts';
 
-test('a newest backup without its log is not used silently', async () => {
+test('a restore warns if the log of the newest backup is missing or left out', async () => {
   const root = mkdtempSync(join(tmpdir(), 'quorate-point-'));
   try {
     const database = { name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) };

@@ -71,7 +71,7 @@ test('a large file is sent in parts, and downloaded completely over breaking con
   expect(Buffer.compare(readFileSync(join(root, 'again')), bytes)).toBe(0);
 });
 
-test('temporary problems are no failure, because the same request is sent again', async () => {
+test('a request is retried after a temporary failure', async () => {
   const faults: { isMeant: (request: S3Request) => boolean; fault: S3Fault }[] = [
     {
       // A socket was silent for too long.
@@ -112,7 +112,7 @@ test.each([17 * 2 ** 20, 2 ** 34, 2 ** 34 + 1, 2 ** 38])(
   },
 );
 
-test('a time limit works even if only another signal refers to it', async () => {
+test('a time limit survives garbage collection if only another signal refers to it', async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const signal = AbortSignal.any([new AbortController().signal, timeLimit(100)]);

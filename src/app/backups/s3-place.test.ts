@@ -7,7 +7,7 @@ import { backupName, MANIFEST } from './manifest.ts';
 import { openPlace } from './open-place.ts';
 import { S3Place } from './s3-place.ts';
 
-test('for a folder with many files, the first ones after a name are returned without the rest', async () => {
+test('listing a large folder after a file name returns only the first page', async () => {
   const server = await S3Server.start();
   try {
     const place = new S3Place({ to: 's3://bucket/here', s3: server.options }, tmpdir());
@@ -31,7 +31,7 @@ test.each(['s3:bucket', 's3:/bucket/x', 'S3:https://s3.example.com/bucket'])(
   },
 );
 
-test('an overtaken member does not publish its backup', async () => {
+test('a member that has lost its claim does not publish its backup', async () => {
   const server = await S3Server.start();
   const staged = mkdtempSync(join(tmpdir(), 'quorate-staged-'));
   try {

@@ -163,7 +163,7 @@ test('classes of TypeORM run with the result of the handle', async () => {
   expect(ran).toEqual(['a']);
 });
 
-test('a module in a separate directory is included', async () => {
+test('a module in a subdirectory is refused, because it would be left out', async () => {
   const directory = folder({ '1_a.mjs': 'export function up() {}' });
   mkdirSync(join(directory, '2026'));
   writeFileSync(join(directory, '2026', '2_b.mjs'), '');

@@ -66,7 +66,7 @@ function applied(): SchemaCluster {
 
 const refused = (code: string) => expect.objectContaining({ code });
 
-describe('statements of one turn', () => {
+describe('statements in one turn of the event loop', () => {
   const count = 'select count(*) as n from t';
 
   it('see versions that are published meanwhile', () => {
@@ -82,7 +82,7 @@ describe('statements of one turn', () => {
     expect(reader.state.index).toBeGreaterThan(index);
   });
 
-  it('keep nothing after a moment', () => {
+  it('release their database version after 50 ms', () => {
     const cluster = applied();
     const reader = replica(cluster).of(OLD);
     const store = must(cluster.world.machine.directory.find('main.db'));
@@ -114,8 +114,8 @@ describe('statements of one turn', () => {
   });
 });
 
-describe('the fence of Database.local', () => {
-  it('lets only code read that fits the version', () => {
+describe('the schema check of Database.local', () => {
+  it('lets code read only if its migrations fit the schema version', () => {
     const cluster = applied();
     const { of } = replica(cluster);
     expect(of(OLD).all('select * from t')).toEqual([{ a: 1 }]);
@@ -125,7 +125,7 @@ describe('the fence of Database.local', () => {
     expect(() => of(unknown).all('select * from t')).toThrow(refused('SCHEMA_UNREGISTERED'));
   });
 
-  it('follower read by old code on a lagging follower that has not applied the contract yet: allowed; after apply: fenced', () => {
+  it('lets old code read on a lagging replica until that has applied the breaking migration', () => {
     const cluster = applied();
     const { of } = replica(cluster);
     const old = of(OLD);
@@ -142,7 +142,7 @@ describe('the fence of Database.local', () => {
     expect(of(NEW).all('select * from u')).toEqual([{ a: 1 }]);
   });
 
-  it('undeclared code follows the policy', () => {
+  it('treats code that declares no schema as the policy of the database says', () => {
     const cluster = applied();
     const { undeclared, of } = replica(cluster);
     expect(undeclared.get('select * from t')).toEqual({ a: 1 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { logIndex } from '../../common/base/index.ts';
 import { keepCurrent, nowMs, SharedFreshness } from './shared-freshness.ts';
 
-test('a word that was never written has an unknown age', () => {
+test('the age is unknown until the freshness has been written', () => {
   expect(new SharedFreshness().read()).toEqual({
     applied: 0,
     commit: 0,
@@ -33,7 +33,7 @@ test('threads agree on the time', async () => {
   expect(there).toBeLessThanOrEqual(nowMs());
 });
 
-test('the value is written at once and after every possible change', () => {
+test('the freshness is written at once and after every possible change', () => {
   const word = new SharedFreshness();
   let state = { applied: logIndex(7), ageMs: Number.POSITIVE_INFINITY, lag: 2 };
   const listeners = new Set<(freshness: typeof state) => void>();

@@ -42,7 +42,7 @@ function departing(text: string, leads: boolean, refusing: readonly NodeId[] = [
   return { done, departing: { node, cluster: cluster as Cluster, givesRole: true } };
 }
 
-describe('a planned end (roles-and-app.md §6)', () => {
+describe('a planned shutdown (roles-and-app.md §6)', () => {
   test.each([
     ['a leader', 'VVVS', true, ['here: 4 voter', 'handover', 'leader: 1 spare']],
     ['a follower', 'VVVS', false, ['leader: 4 voter', 'leader: 1 spare']],

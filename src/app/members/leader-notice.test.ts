@@ -50,7 +50,7 @@ test('an election is not reported, but a lasting lack of a leader and its end ar
   expect(asked).toBe(2);
 });
 
-test('a member with a leader asks the non-members that it was told to join for their cluster', async () => {
+test('a member with a leader asks join servers that are not members whether they have another cluster', async () => {
   vi.spyOn(systemClock, 'now').mockReturnValue(1_000);
   const asked: string[] = [];
   const notice = new LeaderNotice({

@@ -3,7 +3,7 @@ import { FakeNode } from '../../../test/support/fake-node.ts';
 import { logIndex, term } from '../../common/base/index.ts';
 import { PresenceNotice } from './presence-notice.ts';
 
-test('the leader alone reports once that a member is gone or back', () => {
+test('only the leader logs that a member is gone or back, and only once', () => {
   const said: string[] = [];
   const notice = new PresenceNotice((_level, message, fields) =>
     said.push(`${message}: ${fields?.address}`),

@@ -53,7 +53,7 @@ describe('a member is', () => {
     expect(state).toMatchObject({ id: 2n, online: true, weight: 2n });
   });
 
-  test('accepted as itself if a C node answers, which does not say who it is', async () => {
+  test('taken for itself if a C dqlite node answers, since that does not report its id', async () => {
     const state = await second(cluster({ 'n2:1': 'c' }));
     expect(state).toMatchObject({ online: true, weight: 100n });
   });

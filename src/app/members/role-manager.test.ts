@@ -74,7 +74,7 @@ class StuckLeader {
   }
 }
 
-test('the end of the manager does not wait for a promotion', async () => {
+test('stopping the manager does not wait for a promotion', async () => {
   let leader: StuckLeader | undefined;
   const assigning = new Promise<void>((resolve) => {
     leader = new StuckLeader(resolve);
@@ -88,7 +88,7 @@ test('the end of the manager does not wait for a promotion', async () => {
   await roleManager.stop(false);
 });
 
-test('members that do not say what they are are asked repeatedly, although raft hears them', async () => {
+test('members that fail the probe are probed again, even if they answer Raft heartbeats', async () => {
   const leader = new StuckLeader(() => undefined);
   leader.members = MEMBERS.map((member) => ({ ...member, role: 'voter' as const }));
   let asked = 0;
@@ -166,7 +166,7 @@ test('the second of two remaining voters keeps its vote for 10 s', async () => {
   await roleManager.stop(false);
 });
 
-test('it keeps its vote when a member is added meanwhile', async () => {
+test('the second of two remaining voters stays a voter if a member is added meanwhile', async () => {
   const { leader, roleManager, left } = await bereaved();
   await passing(5_000);
   leader.configure([...left, { id: 4n, address: 'c:1', role: 'stand-by' }]);
@@ -175,7 +175,7 @@ test('it keeps its vote when a member is added meanwhile', async () => {
   await roleManager.stop(false);
 });
 
-test('two voters without a removal are one too many at once', async () => {
+test('the second of two voters is demoted at once if no member was removed', async () => {
   const { leader, roleManager, assigned } = hurried(MEMBERS.slice(0, 1));
   roleManager.start();
   await passing(2_000);
@@ -186,7 +186,7 @@ test('two voters without a removal are one too many at once', async () => {
   await roleManager.stop(false);
 });
 
-test('a voter that stops and gives its vote away first costs no other member its vote', async () => {
+test('no other voter is demoted while a voter that shuts down hands over its role', async () => {
   const voters = ['a', 'b', 'c'].map((host, i) => ({
     id: BigInt(i + 1),
     address: `${host}:1`,
@@ -207,7 +207,7 @@ test('a voter that stops and gives its vote away first costs no other member its
   await roleManager.stop(false);
 });
 
-test('members that change while others are asked are checked at once', async () => {
+test('a membership change during a probe starts the next round at once', async () => {
   // With one member there is nothing to do, so the role manager would rest.
   const { leader, roleManager, assigned } = hurried(MEMBERS.slice(0, 1));
   leader.probed = () => {

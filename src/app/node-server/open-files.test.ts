@@ -14,6 +14,6 @@ test.each([
   },
 );
 
-test('a program that asks for few connections leaves the others theirs', () => {
+test('a low limit on client connections does not lower the limit on other connections', () => {
   expect(roomWithin(4_096, 4)).toEqual({ connections: 4, guestsMax: 256 });
 });

@@ -168,7 +168,7 @@ describe('migrations applied by another tool are adopted', () => {
     });
   });
 
-  test('a copy that started too early fails, does no harm, and continues once the history is adopted', async () => {
+  test('an instance that starts before the adoption fails without harm, and continues after it', async () => {
     const sql = `${SQL.user};${SQL.note};insert into user values (1);
       create table knex_migrations (id int, name text); insert into knex_migrations values (1, '001_user.js'), (2, '002_note.js')`;
     await holding(sql, async (world) => {
@@ -188,7 +188,7 @@ describe('migrations applied by another tool are adopted', () => {
     });
   });
 
-  test('without a history the state of the schema can be named', async () => {
+  test('without a history, the caller can name the last migration that the schema has', async () => {
     await holding(SQL.user, async (world) => {
       await expect(adopt(world, three)).rejects.toMatchObject({ code: 'HISTORY_NOT_FOUND' });
       await expect(adopt(world, three, { at: '009_x' })).rejects.toMatchObject({

@@ -57,8 +57,8 @@ class Scene {
   }
 }
 
-describe('a member with the address of a newcomer', () => {
-  test('is gone if the address leads here and the leader has not heard it for a while', async () => {
+describe('a member with the address of a joining node', () => {
+  test('is gone if the joining node answers at the address and the leader has had no contact for a while', async () => {
     const scene = new Scene({ at: 9n, state: 'silent' });
     expect(await scene.outcome(4_000)).toBe('waits');
     expect(await scene.outcome(2_000)).toBe('gone');
@@ -78,11 +78,11 @@ describe('a member with the address of a newcomer', () => {
     );
   });
 
-  test('lives if the leader hears it, although the address leads here', async () => {
+  test('is alive if the leader has contact with it, even if the joining node answers at the address', async () => {
     expect(await new Scene({ at: 9n, state: 'probe' }).outcome(6_000)).toBe('refused');
   });
 
-  test('is slow if it is heard now and then, and never counts as gone', async () => {
+  test('never counts as gone if the leader hears from it now and then', async () => {
     const scene = new Scene({ at: 9n, state: 'silent' });
     for (let i = 0; i < 10; i++) {
       scene.view.state = i % 2 === 0 ? 'silent' : 'pipeline';
@@ -95,12 +95,12 @@ describe('a member with the address of a newcomer', () => {
     expect(await scene.outcome(60_000)).toBe('waits');
   });
 
-  test('stays undecided without a leader; a C leader cannot say, so the address must be enough', async () => {
+  test('stays undecided without a leader; under a C dqlite leader, only the address decides', async () => {
     expect(await new Scene({ at: 9n, state: 'TIMEOUT' }).outcome(60_000)).toBe('waits');
     expect(await new Scene({ at: 9n, state: 'NOT_SUPPORTED' }).outcome(6_000)).toBe('gone');
   });
 
-  test('is never heard if it is a spare, so the address must be enough', async () => {
+  test('is judged only by the address if it is a spare, since leaders have no contact with spares', async () => {
     const spare: Member = { ...former, role: 'spare' };
     expect(await new Scene({ at: 9n, state: 'silent' }).outcome(6_000, spare)).toBe('gone');
   });

@@ -83,7 +83,7 @@ describe('the state of a server', () => {
     expect(await lookAt({ status, ...none }, second, 10)).toBe('silent');
   });
 
-  test('silent if it cannot be asked', async () => {
+  test('a server counts as silent if it does not answer', async () => {
     const status = async () => {
       throw new QuorateError('TIMEOUT', 'no answer');
     };

@@ -5,7 +5,7 @@ import { readIdentity } from './identity.ts';
 
 const read = (text: string) => readIdentity(new MemoryDisk(new Map([['info.yaml', utf8(text)]])));
 
-test('the identity of go-dqlite', async () => {
+test('info.yaml is read as go-dqlite writes it', async () => {
   expect(await read('Address: 127.0.0.1:9001\nID: 18446744073709551615\nRole: 0\n')).toEqual({
     id: 18446744073709551615n,
     address: '127.0.0.1:9001',
@@ -19,6 +19,6 @@ test.each([
   ['ID: 1\nAddress: ""\n', 'no address'],
   ['ID: 1\nAddress: a:1\nRole:\n'.repeat(10_000), 'thousands of lines'],
   [`ID: 1\nAddress: a:1\n# ${'x'.repeat(64 * 1024)}`, 'more than these files hold'],
-])('damage is named: %#', async (text) => {
+])('a damaged info.yaml throws IDENTITY_DAMAGED: %#', async (text) => {
   await expect(read(text)).rejects.toMatchObject({ code: 'IDENTITY_DAMAGED' });
 });

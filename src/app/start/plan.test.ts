@@ -65,7 +65,7 @@ test('an only voter can continue under another address, and is never told to giv
   }
 });
 
-test('capital letters make no other address, and the node stays known as first written', async () => {
+test('addresses are compared without letter case, and the node keeps the first spelling', async () => {
   const addressed = utf8('Address: Node-1:9001\nID: 7\nRole: 0\n');
   const disk = new MemoryDisk(new Map([['info.yaml', addressed]]));
   const options = { dir: 'data', address: 'node-1:9001', join: ['NODE-1:9001'] };

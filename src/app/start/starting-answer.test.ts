@@ -32,7 +32,7 @@ test('a client that asks for the progress of a start gets an answer; all others 
   expect(await askStarting(network, systemClock, listener.address, 5_000)).toBeUndefined();
 });
 
-test('a client that is sent away does not consider the certificates to be the reason', async () => {
+test('a TLS client that a starting node turns away sees no certificate error', async () => {
   const [cert, key] = ['crt', 'key'].map((kind) =>
     readFileSync(new URL(`../../../testdata/tls/shared.${kind}`, import.meta.url)),
   ) as [Buffer, Buffer];
@@ -49,7 +49,7 @@ test('a client that is sent away does not consider the certificates to be the re
   await listener.close();
 });
 
-test('any other answer does not come from a starting node', async () => {
+test('any other answer is not taken for the progress of a start', async () => {
   const network = new TcpNetwork();
   for (const answer of ['', 'HTTP/1.1 400 Bad Request', '{}', '[{"task":1}]']) {
     const listener = await network.listen('127.0.0.1:0', (connection) => {

@@ -96,14 +96,14 @@ test('a failure leaves the directory as it was, even one that a kill has left un
   }
 });
 
-test('inspecting an unfinished directory gives the same message', async () => {
+test('inspecting the directory of an interrupted restore advises to restore again', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-unfinished-'));
   writeFileSync(join(dir, 'quorate-restoring'), '');
   await expect(inspectDirectory(dir)).rejects.toThrow(/Run quorate restore again/);
   rmSync(dir, { recursive: true });
 });
 
-test('a log without the name of its node does not count as a member to be replaced', async () => {
+test('a restore refuses a directory that has a log, even without info.yaml', async () => {
   const disk = diskOf(1);
   await restore(disk);
   await disk.mount().remove('info.yaml');

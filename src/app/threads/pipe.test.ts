@@ -55,7 +55,7 @@ describe.each([
     return pair;
   }
 
-  test('bytes arrive in order, and the buffered number falls to 0 when they were taken', async () => {
+  test('bytes arrive in order, and bufferedBytes falls to 0 once they are consumed', async () => {
     const [left, right] = pipe();
     const sent: number[] = [];
     for (let i = 0; i < 100; i++) {
@@ -68,7 +68,7 @@ describe.each([
     expect(left.connection.bufferedBytes).toBe(0);
   });
 
-  test('an answer shows that its request was taken', async () => {
+  test('a response acknowledges the bytes of its request', async () => {
     const [left, right] = pipe();
     right.answer = (bytes) => bytes.slice();
     for (let i = 1; i <= 50; i++) {
@@ -80,7 +80,7 @@ describe.each([
     await until(() => right.connection.bufferedBytes === 0);
   });
 
-  test('a paused end takes nothing, and the other one notices that', async () => {
+  test('a paused end consumes nothing, so the sender sees back-pressure', async () => {
     const [left, right] = pipe();
     right.connection.pause();
     const chunk = new Uint8Array(100_000);
@@ -111,7 +111,7 @@ describe.each([
     expect(left.closed).toBe(true);
   });
 
-  test('nothing arrives inside a call', () => {
+  test('data is never delivered synchronously inside write', () => {
     const [left, right] = pipe();
     left.connection.write(Uint8Array.of(1));
     right.connection.write(Uint8Array.of(1));
