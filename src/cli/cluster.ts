@@ -10,7 +10,7 @@ import { waitingFor } from './patience.ts';
 /** Timeout for read-only requests. Membership changes may take longer: a new voter must first get all data. */
 const LOOK = { timeoutMs: 10_000 };
 
-/** Runs an action. Returns a sentence to print; or the exit code, if the action has printed its result. */
+/** A subcommand such as `add`. Returns the sentence to print, or the exit code if it has printed its own result. */
 type Action = (
   cluster: Cluster,
   words: readonly string[],

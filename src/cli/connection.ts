@@ -5,7 +5,7 @@ import { messageOf, printable } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import { addressList, type CommandInput, UsageError } from './command.ts';
 
-/** Certificates: options of every command that listens or connects. */
+/** The TLS certificate options, shared by every command that listens or connects. */
 export const TLS_OPTIONS = {
   '-c, --cert FILE': 'certificate (PEM) of a cluster that uses TLS; with --key',
   '-k, --key FILE': 'its key (PEM)',

@@ -14,7 +14,7 @@ export async function silence(database: ClusterDatabase): Promise<string> {
     await database.cluster.members({ timeoutMs: HINT_MS });
     return '';
   } catch (error) {
-    // Only a timeout matters here. The user's own call will hit any other error and report it.
+    // Only a timeout means "no leader". Any other error will also fail the user's own call, which reports it.
     if (database.closed || !(error instanceof QuorateError) || error.code !== 'TIMEOUT') return '';
     return printable(error.message.replace(/^no result within \d+ ms; /, ''));
   }

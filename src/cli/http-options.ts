@@ -29,7 +29,7 @@ export function httpOf(input: CommandInput): NodeOptions['http'] {
   };
 }
 
-/** Returns the tokens in a file, one a line. Throws UsageError. */
+/** Reads a file of access tokens, one token per line. Throws UsageError. */
 export function tokensOf(file: string): readonly string[] {
   const text = contentOf(file, '--http-token-file');
   const tokens = text.split('\n').map((line) => line.trim());

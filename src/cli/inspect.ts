@@ -59,7 +59,7 @@ function textOf(report: InspectedDirectory): string {
       `quorate-pages: all data up to entry ${report.checkpointIndex}, with which a start begins`,
     );
   }
-  // Omit the notes while a node is running, because a write in progress looks like a torn write.
+  // Omit the report's notes while a node is running: they would mistake a write in progress for a torn write.
   if (usedBy === undefined) for (const note of notes) lines.push(`note: ${note}`);
   return [...lines, ...tablesOf(report)].join('\n');
 }

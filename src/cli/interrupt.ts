@@ -25,13 +25,13 @@ export async function interruptible<T>(
 /** Like `interruptible`, but also aborts when standard output is closed, as in `… --watch | head`. */
 export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
   return await interruptible(async (signal, stop) => {
-    // The listener is never removed, because later writes fail as well.
+    // Never remove this listener: later writes to the closed stdout also emit 'error', which would be uncaught.
     process.stdout.on('error', stop);
     return await run(signal);
   });
 }
 
-/** `untilStopped` for work that throws on abort. Resolves to the exit code. `left` says what was done by then. */
+/** Runs `run` until done or Ctrl-C, and resolves to the exit code. `left` describes the partial result after Ctrl-C. */
 export function stoppable(
   run: (signal: AbortSignal) => Promise<number>,
   left: () => string,

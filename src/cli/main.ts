@@ -60,7 +60,7 @@ export async function main(args: readonly string[]): Promise<number> {
   }
 }
 
-/** Error codes that count as usage errors. They include the node's, since only the node can check some options. */
+/** Error codes that count as usage errors (exit code 2). Some come from the node, which checks options too. */
 const WRONG_USE: ReadonlySet<string> = new Set(['USAGE', 'OPTIONS', 'BAD_ADDRESS']);
 
 function reportFailure(error: unknown, command: Command | undefined): number {

@@ -97,7 +97,7 @@ function told(
   ].join('\n');
 }
 
-/** Whether an argument is a place with backups and not `DATABASE=FILE`. Names of databases have no slash. */
+/** Whether an argument is a backup directory or S3 URL rather than `DATABASE=FILE`. Database names have no slash. */
 function isPlace(positional: string): boolean {
   const [name = '', ...rest] = positional.split('=');
   if (positional === '' || (rest.length > 0 && !/[/\\]/.test(name))) return false;

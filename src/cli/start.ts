@@ -143,7 +143,7 @@ async function isServing(node: QuorateNode, options: NodeOptions): Promise<boole
   const { memberRole } = await node.status();
   await node.joined();
   const getsData = memberRole === undefined && options.join !== undefined;
-  // Ignore a timeout: a spare never gets data, but is still usable because it knows the other members.
+  // Ignore a timeout of `ready`: a spare never gets data, but can already direct clients to the other members.
   if (getsData && options.roles !== 'manual') {
     await node.ready({ timeoutMs: DATA_MS }).catch(() => undefined);
   }
@@ -259,7 +259,7 @@ function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
   return 'manual';
 }
 
-/** With manual roles, id 1 bootstraps and other ids wait, as tools for C dqlite expect (roles-and-app.md §13). */
+/** With `--roles manual`, node 1 bootstraps and others wait to be added, as in C dqlite (roles-and-app.md §13). */
 function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions['start'] {
   const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
   if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');

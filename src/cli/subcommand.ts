@@ -27,7 +27,7 @@ export function chosen(command: Command, args: readonly string[]): [Command, rea
   return [found, args.toSpliced(word.index, 1)];
 }
 
-/** Returns a command that only contains others. */
+/** Builds a command group, such as `quorate migrate`, which does nothing but hold subcommands. */
 export function commandGroup(group: Omit<Command, 'usage' | 'options' | 'run'>): Command {
   const { name } = group;
   return {

@@ -52,18 +52,18 @@ export interface PlacedTask {
 export interface RecordedMigration {
   readonly name: string;
   readonly kind: MigrationKind;
-  /** 0 for a contract. */
+  /** Position in the history, from 1; 0 for a contract migration, since contracts are not numbered. */
   readonly version: number;
   readonly checksum: string;
-  /** Checksum of its text without comments and white space; undefined if it was not recorded. */
+  /** Checksum of the migration's SQL without comments and white space; undefined if none was recorded. */
   readonly bare?: string | undefined;
 }
 
-/** Kind and checksum as the database recorded them. They override the program's values if those differ harmlessly. */
+/** A migration's recorded kind and checksum. They override the declared ones after an edit such as a new comment. */
 type Recorded = Pick<ManifestEntry, 'kind' | 'checksum'>;
 
 interface Variant {
-  /** Only these migrations are applied. */
+  /** Names of the migrations that the program may apply; undefined = all. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly recorded?: ReadonlyMap<string, Recorded> | undefined;
 }
@@ -122,7 +122,7 @@ export class Migrations {
     return { version, chain, contracts, release };
   }
 
-  /** The repeatable texts, joined; '' = none. */
+  /** All repeatable SQL (triggers, views) as one script; '' if there is none. */
   get repeatable(): string {
     return (this.#options.repeatable ?? []).join('\n;\n');
   }
@@ -142,16 +142,16 @@ export class Migrations {
   }
 
   /**
-   * Returns the migrations as a database has applied them. An applied migration stays applied if a later build gives it
-   * another kind, comment or white space, and builds with either form can serve side by side. `history`: in the order
-   * of application.
+   * Returns this list with the kinds and checksums that the database has recorded in `history` (in order of
+   * application). An applied migration therefore still matches after a later build has changed its kind, comments or
+   * white space, and the old and the new build can serve side by side.
    */
   asRecorded(history: readonly RecordedMigration[]): Migrations {
     const recorded = new Map(this.#variant.recorded);
     for (const row of history) {
       const step = this.#steps.get(row.name);
       if (step === undefined) continue;
-      // Release 1 could apply one migration both with a number and as a contract. The numbered record wins.
+      // Release 1 could record a migration twice: with a version, and as a contract (version 0). Ignore the latter.
       const { kind = 'contract' } = recorded.get(row.name) ?? {};
       if (row.version === 0 && kind !== 'contract') continue;
       const own = checksumOf(step);
@@ -174,7 +174,7 @@ function asApplied(entry: ManifestEntry, recorded: Recorded | undefined): Manife
   const { checksum } = recorded;
   const applied = { name, kind: recorded.kind, checksum };
   if ((kind === 'contract') === (recorded.kind === 'contract')) return { ...entry, checksum };
-  // An applied contract no longer waits for other migrations.
+  // Clear `after`: a contract migration that is already applied has no prerequisites to wait for.
   return recorded.kind === 'contract' ? { ...applied, after: [] } : applied;
 }
 
@@ -230,7 +230,7 @@ function entryOf(step: Step, tasks: ReadonlyMap<string, NodeTask>): ManifestEntr
   const { name } = step;
   const needed = (step.after ?? []).flatMap((other) => tasks.get(other) ?? []);
   const others = (step.after ?? []).filter((other) => !tasks.has(other));
-  // If `after` names only tasks, the step keeps the default order among migrations.
+  // If `after` names only tasks, the migration still waits for all earlier migrations, which is the default.
   const after = needed.length > 0 && others.length === 0 ? undefined : step.after && others;
   const waitsFor = needed.map(({ name: task, once }) => ({ name: task, once }));
   const kind = step.kind ?? 'breaking';

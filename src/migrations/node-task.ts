@@ -1,13 +1,13 @@
 import type { Database } from '../client/public.ts';
 import type { TaskScope } from '../common/migration-rules/public.ts';
 
-/** What a task can use. */
+/** The argument of a task's `run` function. */
 export interface TaskContext {
   /** The program's own handle, with its options. Calls wait until the program may use the database. */
   readonly database: Database;
   /** Id of the participant that runs the task. */
   readonly node: string;
-  /** Aborted when the program leaves. */
+  /** Aborted when the program closes its database or node. */
   readonly signal: AbortSignal;
 }
 

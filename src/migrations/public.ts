@@ -1,4 +1,4 @@
-// The part of this room that belongs to the package's public API.
+// The exports of src/migrations that belong to the package's public API.
 
 export type { DryRunReport, MigrationKind, TaskScope } from '../common/migration-rules/public.ts';
 export { changeColumns } from './change-columns.ts';

@@ -22,7 +22,7 @@ export interface RebuildOptions extends StepOptions {
    * old column of the same name. `null`: the column gets its default.
    */
   readonly copy?: Readonly<Record<string, string | null>> | undefined;
-  /** Indexes and triggers of the old table that are not created again. All others are. */
+  /** Names of indexes and triggers to drop for good. All others of the old table are created again on the new one. */
   readonly drops?: readonly string[] | undefined;
   /** Further statements at the end, for example `create index`. */
   readonly indexes?: readonly string[] | undefined;

@@ -2,7 +2,7 @@ import type { NamespaceStatus, SchemaEvent } from '../client/index.ts';
 import type { Clock } from '../common/base/index.ts';
 import { exposition, type MetricFamily, type Sample } from '../common/metrics/index.ts';
 
-/** Counts of one program since its start. */
+/** Migration metrics of one program, counted since the program started. */
 export interface SchemaCounts {
   /** How long migrations were delayed by older code, operators' holds and ordering rules, in seconds. */
   readonly blockedSeconds: number;
@@ -61,7 +61,7 @@ export class SchemaMeter {
     this.#blocked.delete(key);
   }
 
-  /** Returns the counts. A migration not pending in `statuses` stops counting as blocked, whoever applied it. */
+  /** Returns the metrics. First stops the blocked time of migrations that are no longer pending in `statuses`. */
   counts(statuses: readonly NamespaceStatus[]): SchemaCounts {
     const keys = statuses.flatMap((each) =>
       each.pending.map(({ name }) => `${each.namespace} ${name}`),

@@ -21,8 +21,8 @@ export interface UndoOptions {
 const TEXT = `select json_extract(x, '$.sql') as text from __quorate_schema_history where seq = ?1`;
 
 /**
- * Whether the database is merely behind: its newest migration is declared unchanged, and later ones are pending. An
- * undo would not help then, because the developer means a later migration whose attempt has failed.
+ * Whether the newest applied migration is unchanged and later ones are pending. `redo` then skips the undo, because
+ * the migration that the developer wants to redo is a later one, which failed and was never applied.
  */
 export async function isOnlyBehind(
   database: AnyDatabase,

@@ -19,7 +19,7 @@ export class Ledger {
       this.lastAcknowledgedAt = now;
     } catch (error) {
       const isOurs = error instanceof QuorateError;
-      // An error without an outcome counts as unknown, because the write may or may not have been committed.
+      // If the error does not say whether the write was committed, record the outcome as unknown.
       outcome = (isOurs ? error.outcome : undefined) ?? 'unknown';
       const code = isOurs ? error.code : String(error);
       this.errors.set(code, (this.errors.get(code) ?? 0) + 1);

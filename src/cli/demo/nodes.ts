@@ -37,7 +37,7 @@ export class DemoNode {
   /** Starts the node's process and waits until it prints that it serves. */
   async start(others: readonly string[]): Promise<void> {
     if (this.retired) throw new QuorateError('DEMO_NODE', 'the demo has ended');
-    // The path with which this program was started.
+    // Each node runs the same script as the demo itself.
     const program = process.argv[1] ?? 'quorate';
     const place = ['--dir', this.directory, '--address', this.address];
     const args = [program, 'start', ...place, ...SNAPSHOT_OPTIONS];
@@ -71,7 +71,7 @@ export class DemoNode {
   }
 }
 
-/** The demo's ports lie below the ephemeral range, where an outgoing connection could take a node's port first. */
+/** The demo's ports lie below the ephemeral range, so that no outgoing connection can occupy one by chance. */
 const FIRST_PORT = 20_000;
 const END_OF_PORTS = 30_000;
 

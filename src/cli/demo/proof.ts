@@ -54,7 +54,7 @@ async function proveIntegrity({ name, address }: DemoNode, database: string): Pr
   return text === 'ok' ? [] : [`${name}: integrity_check: ${text}`];
 }
 
-/** Waits until all replicas report the same index. Then their pages must be equal. */
+/** Waits until all replicas have applied the same log index, then checks that their pages have the same hash. */
 async function proveReplicas(
   nodes: readonly DemoNode[],
   leader: ClusterDatabase,

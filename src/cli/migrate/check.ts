@@ -20,7 +20,7 @@ import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 const EXIT = { fine: 0, waits: 3, bad: 4 } as const;
 const PROBE_MS = 2000;
-/** How long to look for a node that answers. */
+/** Timeout for the first request, which finds out whether the cluster answers at all. */
 const ANSWER_MS = 10_000;
 /** A follower is chosen for the dry run only if it has at most this many committed entries left to apply. */
 const BEHIND_MAX = 1000;
@@ -53,14 +53,14 @@ export const checkCommand: Command = {
   run: (input) => (input.has('servers') ? check(input) : checkTexts(input)),
 };
 
-/** Commands of the first releases that `check` has replaced. They still work under their old names. */
+/** `lint`, `preflight` and `plan`: commands of early releases that `check` has replaced, kept for old scripts. */
 export const formerCheckCommands: readonly Command[] = [
   { ...checkCommand, name: 'lint', run: checkTexts },
   { ...checkCommand, name: 'preflight', run: check },
   {
     ...checkCommand,
     name: 'plan',
-    // The old `plan` had no exit code for a migration that would wait, so that case still exits with 0.
+    // `plan` exits with 0, not 3, if a migration would have to wait, as it did in early releases.
     run: async (input) => ((await check(input)) === EXIT.bad ? EXIT.bad : 0),
   },
 ];
@@ -98,7 +98,7 @@ async function check(input: CommandInput): Promise<number> {
   });
 }
 
-/** Returns the exit code of the worst namespace. */
+/** Returns the exit code for the plans of all namespaces: the most severe result decides. */
 export function checkExit(plans: readonly Pick<MigrationPlan, 'ok' | 'verdict'>[]): number {
   if (plans.some(({ ok }) => !ok)) return EXIT.bad;
   return plans.some(({ verdict }) => verdict === 'waits') ? EXIT.waits : EXIT.fine;

@@ -5,7 +5,7 @@ import type { CommandInput } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts';
 import { runEach } from '../each.ts';
 
-/** How to find the database. Options of every command of `quorate migrate` that needs one. */
+/** The options that name the cluster and the database, shared by the `quorate migrate` commands that connect. */
 export const DATABASE_OPTIONS = { ...CONNECTION_OPTIONS, '-d, --database NAME': 'the database' };
 
 export const NAMESPACE_OPTION = { '-n, --namespace NAME': '' };
@@ -19,13 +19,13 @@ export const COMMON_OPTIONS = { ...DATABASE_OPTIONS, ...NAMESPACE_OPTION, '--jso
 
 const SECONDS_MAX = 7 * 24 * 3600;
 
-/** Milliseconds of --timeout; undefined = no limit. */
+/** Returns --timeout in milliseconds; undefined = no limit. */
 export function timeoutOf(input: CommandInput): number | undefined {
   const seconds = input.number('timeout', 1, SECONDS_MAX);
   return seconds === undefined ? undefined : seconds * 1000;
 }
 
-/** Returns the options with which suggested commands find the same database. */
+/** Returns the user's connection options, which are appended to every command that the output suggests. */
 export function whereOf(input: CommandInput): Where {
   const tls = ['cert', 'key', 'ca'].flatMap(
     (name) => input.parsed(name, (file, option) => [option, file]) ?? [],

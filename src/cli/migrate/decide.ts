@@ -69,7 +69,7 @@ export const unseenDecisionCommands: readonly Command[] = [
   plainCommand('ddl-policy', 'allow|migrations-only', 'the same as policy ddl'),
 ];
 
-/** Returns a command that has the name of its action. */
+/** Builds a command that sends the control action of the same name, such as `repair`, with one argument. */
 function plainCommand(action: ControlAction, words: string, summary: string): Command {
   return decisionCommand(`${action} ${words}`.trim(), summary, ([value = '']) => [action, value]);
 }
@@ -88,7 +88,7 @@ function decisionCommand(usage: string, summary: string, choose: Choose): Comman
   };
 }
 
-/** Returns NAME=CHECKSUM, as the leader expects it. */
+/** Returns `NAME=CHECKSUM` for the named migration, the argument that the leader needs for `rerecord`. */
 async function withChecksum(name: string, input: CommandInput): Promise<string> {
   if (name.includes('=')) return name;
   for (const { program } of await declaredMigrations(input)) {
@@ -112,7 +112,7 @@ async function decide([action, word]: Choice, input: CommandInput): Promise<numb
   });
 }
 
-/** Whether an attempt to run the migration is recorded. True if the read fails, as this only affects a hint. */
+/** Whether the database has recorded an attempt to run the migration. True if the read fails: only a hint is lost. */
 async function hasBegun(
   database: ClusterDatabase,
   namespace: string,
@@ -125,7 +125,7 @@ async function hasBegun(
 
 const COPIES: ReadonlySet<ControlAction> = new Set(['exclude', 'include']);
 
-/** Converts a node's address to its id. Application copies are displayed by address but stored by id. */
+/** Converts a node's address to its id: users see participants by address, but the migration tables store ids. */
 async function idOf({ cluster }: ClusterDatabase, copy: string): Promise<string> {
   const members = await cluster.members().catch(() => []);
   return String(members.find(({ address }) => address === copy)?.id ?? copy);
@@ -144,7 +144,7 @@ const OF_NAMESPACE: ReadonlySet<ControlAction> = new Set([
  * not an error, because the namespace may be registered later.
  */
 async function warnOfNamespace(database: ClusterDatabase, namespace: string): Promise<void> {
-  // The decision has succeeded, so a failure to learn more is ignored.
+  // Ignore a failure of this read: the operator's command has succeeded, and only the warning is lost.
   const found = await lookAt(database).catch(() => undefined);
   const known = found?.statuses.filter(({ participants, applied }) => {
     return participants.length > 0 || applied.length > 0;

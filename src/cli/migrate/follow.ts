@@ -24,7 +24,7 @@ export const EXIT_TEXT =
 /** Result of one poll of the migration state. `end` is set if polling should stop. */
 export interface Step extends Look {
   readonly end?: 'reached' | 'failed' | 'blocked' | undefined;
-  /** The reason for stopping, or the database's answer. */
+  /** Explanation that is printed with `end`, such as the error of a failed migration. */
   readonly text?: string | undefined;
   /** Errors of refused attempts, by migration. */
   readonly refusals?: ReadonlyMap<string, string> | undefined;
@@ -33,7 +33,7 @@ export interface Step extends Look {
 export interface Following {
   readonly view: View;
   readonly where: Where;
-  /** undefined = no limit. */
+  /** How long to poll; undefined = no limit. */
   readonly timeoutMs?: number | undefined;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
@@ -86,7 +86,7 @@ async function lookOnce(
     return step;
   } catch (error) {
     if (stop.aborted) return undefined;
-    // No wait makes an impossible name possible.
+    // An invalid database name is rethrown, because polling again cannot fix it.
     if (!(error instanceof QuorateError) || error.code === 'DATABASE_NAME') throw error;
     const { code, message } = error;
     const text = printable(`the database cannot be asked: ${code}: ${message}`);

@@ -82,8 +82,8 @@ async function runUp(input: CommandInput): Promise<number> {
 }
 
 /**
- * Rejects migrations that need a query builder's handle, which the command line lacks. This runs before registering;
- * otherwise every attempt would fail in the cluster, and the migration would soon be stuck.
+ * Throws UsageError for a migration module that needs a query builder (Kysely, Knex), which the CLI cannot supply.
+ * Otherwise every attempt to apply the module would fail, and the cluster would soon mark the migration as stuck.
  */
 function refuseWithoutHandle(migrations: Migrations): void {
   for (const { name } of migrations.program.manifest.entries) {
@@ -113,7 +113,7 @@ function goalOf(input: CommandInput): Goal {
 
 interface Run {
   readonly input: CommandInput;
-  /** A second connection for reading status, because the participant's own sessions are refused while it waits. */
+  /** Connection for reading the status. The one that migrates refuses queries until its migrations are applied. */
   readonly database: ClusterDatabase;
   readonly declared: readonly Migrations[];
   readonly goal: Goal;
@@ -158,7 +158,7 @@ class Up {
     try {
       return EXIT[await follow({ view, where: this.#where, timeoutMs, signal, look })];
     } finally {
-      // From here on, report only migrations that still commit or fail during the close.
+      // The result is printed. While the connection closes, print only migrations that still commit or fail.
       this.#over = true;
       await participant.close();
     }
@@ -182,7 +182,7 @@ class Up {
       waits: found.waits.filter((wait) => own.has(wait.namespace) && isWanted(wait.migration)),
       refusals: this.#refusals,
     };
-    // No text is needed, because `#onEvent` has already printed the failure.
+    // Return no error text, because `#onEvent` has already printed why the migration failed.
     if (this.#failed) return { ...look, end: 'failed' };
     const [barred] = states.flatMap((each) => each?.barred ?? []);
     if (barred !== undefined) {
@@ -197,7 +197,7 @@ class Up {
       const { code, message } = event.error;
       const text = withWhere(message, event.namespace, this.#where);
       if (this.#refusals.get(event.name) === text) return;
-      // Show only these two refusals. All others go away as this program applies its migrations.
+      // Show only MIGRATION_BLOCKED and MIGRATION_HELD. Other refusals end once earlier migrations are applied.
       if (code === 'MIGRATION_BLOCKED' || code === 'MIGRATION_HELD') {
         this.#refusals.set(event.name, text);
       } else this.#refusals.delete(event.name);

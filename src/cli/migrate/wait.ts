@@ -75,7 +75,7 @@ async function isApplied(database: ClusterDatabase, ns: string, to: string): Pro
   return (await database.first(sql, [ns, to])) !== undefined;
 }
 
-/** Uses the preflight reports to show what blocks the declared migrations, even if no running program has them. */
+/** Decides from the preflight reports whether to stop waiting, and what blocks the migrations of --migrations. */
 function forecastOf(found: Step, reports: readonly PreflightReport[], untilReady: boolean): Step {
   const refused = reports.find(({ verdict }) => verdict === 'refused');
   if (refused) return { ...found, end: 'failed', text: `${refused.code}: ${refused.reason}` };

@@ -14,7 +14,7 @@ export class PlacedError extends Error {
   }
 }
 
-/** Returns the error without its place. */
+/** Unwraps a PlacedError. Returns any other error unchanged. */
 export function causeOf(error: unknown): unknown {
   return error instanceof PlacedError ? error.cause : error;
 }

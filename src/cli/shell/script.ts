@@ -106,7 +106,7 @@ export class Script {
 
   async #placed(run: () => Promise<void>): Promise<void> {
     try {
-      // This check also keeps `end` from running a statement that Ctrl-C cut short, which could change its meaning.
+      // Stop after Ctrl-C. Otherwise `end` would run a truncated statement, such as a DELETE without its WHERE.
       this.#session.checkSignal();
       await run();
     } catch (error) {

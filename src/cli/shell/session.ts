@@ -12,10 +12,10 @@ import type { Output } from './output/output.ts';
 export class ShellSession {
   readonly database: ClusterDatabase;
   readonly output: Output;
-  /** Encoding of files without a byte-order mark; undefined: UTF-8, or what the bytes clearly show. */
+  /** Encoding of input files without a byte-order mark; undefined = detect UTF-8 or UTF-16 from the bytes. */
   encoding: string | undefined;
   isTimed = false;
-  /** Whether .quit was given, which may name an exit code. */
+  /** Set by `.quit`, which may also set `exitCode`. */
   isOver = false;
   exitCode: number | undefined;
   /** Aborts the running statement. Each new input gets a new signal. */

@@ -71,7 +71,7 @@ async function runShell(input: CommandInput): Promise<number> {
       await interact(session, process.stdin, process.stdout);
       return session.exitCode ?? 0;
     }
-    // Omit this hint for scripts that pass --servers, because they may parse stdout and stderr as one stream.
+    // Say why no leader answers, except to scripts that pass --servers: they may parse stdout and stderr together.
     if (process.stderr.isTTY || !input.has('servers')) {
       void silence(database).then((why) => why && console.error(`quorate: trying on: ${why}`));
     }
@@ -95,7 +95,7 @@ async function runShell(input: CommandInput): Promise<number> {
   }
 }
 
-/** Throws at the first failure. */
+/** Runs the SQL and dot commands given as command-line arguments. Throws at the first failure. */
 async function runArguments(session: ShellSession, args: readonly string[]): Promise<void> {
   const script = new Script(undefined, session, runCommand);
   try {

@@ -9,7 +9,7 @@ import { type HistoryTool, readHistory } from './foreign-history.ts';
 import { matchHistory } from './match-history.ts';
 
 export interface AdoptOptions {
-  /** The tool whose history counts. Default 'auto': the only tool whose table exists. */
+  /** The migration tool whose history table is read. Default 'auto': the only tool whose table exists. */
   readonly from?: HistoryTool | 'auto' | undefined;
   /** Name of the tool's table, if it is not the usual one. Only together with `from`. */
   readonly table?: string | undefined;
@@ -18,7 +18,7 @@ export interface AdoptOptions {
   /** Author of the decision, stored in the audit with the reason. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
-  /** Records nothing. */
+  /** If true, only returns what would be adopted, and writes nothing. */
   readonly dryRun?: boolean | undefined;
 }
 
@@ -32,7 +32,7 @@ export interface Adoption {
   readonly table?: string;
   /** The migrations that count as applied, in order. */
   readonly migrations: readonly string[];
-  /** Harmless irregularities of the history. */
+  /** Remarks for the user that do not prevent the adoption, such as migrations that were applied out of order. */
   readonly notes: readonly string[];
 }
 

@@ -12,7 +12,7 @@ export interface Contents {
   readonly files: MigrationFiles;
   readonly directory: string;
   readonly names: readonly string[];
-  /** Files with SQL. */
+  /** Names of the `.sql` files. */
   readonly texts: readonly string[];
   /** Subdirectories, with the names of their content. */
   readonly directories: ReadonlyMap<string, readonly string[]>;
@@ -28,7 +28,7 @@ export async function contentsOf(files: MigrationFiles, directory: string): Prom
   const directories = new Map<string, readonly string[]>();
   for (const name of names) {
     if (SQL_FILE.test(name)) continue;
-    // Listing fails if the name is a file.
+    // `list` rejects for a plain file, which is how files are told from subdirectories.
     const inside = await files.list(`${directory}/${name}`).catch(() => undefined);
     if (inside !== undefined) directories.set(name, visible(inside));
   }

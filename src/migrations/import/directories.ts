@@ -17,7 +17,7 @@ async function checkPrisma({ files, directory }: Contents): Promise<void> {
 
 type DirectoryFormat = 'prisma' | 'drizzle-v1' | 'diesel';
 
-/** The numbers by which directories are ordered. Throws MIGRATION_FOLDER where a name has none. */
+/** Returns the number at the start of a migration directory's name. Throws MIGRATION_FOLDER if there is none. */
 function numberIn(directory: string, name: string, format: DirectoryFormat): readonly bigint[] {
   const isTimed = format === 'drizzle-v1';
   const number = isTimed && !TIMED.test(name) ? undefined : numberOf(name);

@@ -35,9 +35,9 @@ export async function placesInJournal(contents: Contents): Promise<PlacedFile[]>
 }
 
 /**
- * Makes the SQL run correctly without splitting it at breakpoints. SQLite reads a breakpoint as a comment, so most
- * texts stay unchanged. Adds a semicolon if the statement before a breakpoint lacks one. Moves a statement that follows
- * a breakpoint on the same line to a new line.
+ * Adapts a Drizzle file, whose statements are separated by `--> statement-breakpoint`, to run as one script. SQLite
+ * reads that marker as a comment, so most files stay unchanged. Adds a missing semicolon before a marker, and a line
+ * break if a statement follows the marker on the same line.
  */
 export function withoutBreakpoints(sql: string): string {
   const pieces = sql.split(BREAKPOINT);

@@ -52,7 +52,7 @@ export function flywayPlaces(directory: string, paths: readonly string[]): Place
   return [...repeatable, ...places];
 }
 
-/** Throws MIGRATION_FOLDER for a script that Flyway would change, or would not always run. */
+/** Throws MIGRATION_FOLDER for Flyway features that Quorate lacks: `${…}` placeholders and `shouldExecute`. */
 export async function refuseSettings(files: MigrationFiles, script: FolderText): Promise<void> {
   const { source } = script;
   const bytes = await files.read(`${source}.conf`).catch(() => new Uint8Array());

@@ -13,9 +13,9 @@ export type HistoryTool =
   | 'goose'
   | 'flyway';
 
-/** A migration according to the tool that applied it. */
+/** An applied migration, as another migration tool's history table describes it. */
 export interface ForeignMigration {
-  /** Name for messages. */
+  /** How error messages refer to the migration, such as "version 7". */
   readonly label: string;
   readonly name?: string | undefined;
   readonly version?: string | undefined;
@@ -25,7 +25,7 @@ export interface ForeignMigration {
   readonly digest?: string | undefined;
   /** Flyway's checksum. */
   readonly crc32?: number | undefined;
-  /** All earlier migrations count as applied, too. */
+  /** True if the row also stands for all earlier migrations: golang-migrate records only the newest version. */
   readonly andBefore?: boolean | undefined;
   /** For Flyway: everything up to this version counts as applied, whether or not the list has that version. */
   readonly isBaseline?: boolean | undefined;

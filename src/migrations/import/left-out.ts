@@ -48,7 +48,7 @@ function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): str
   if (PROGRAM.test(name)) {
     return 'a program cannot be read as a migration; declare it with codeMigration, or write it as SQL';
   }
-  // A twin may be an editor's backup of the migration file.
+  // Ignore documents, and files named like a migration with another extension, which may be an editor's backups.
   if (DOCUMENT.test(name) || hasTwin) return undefined;
   return "would be left out, since its name does not end with '.sql'; correct that, or move it elsewhere";
 }

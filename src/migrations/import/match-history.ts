@@ -8,7 +8,7 @@ import type { ForeignHistory, ForeignMigration } from './foreign-history.ts';
 export interface HistoryMatch {
   /** The migrations that count as applied: a prefix of the program's list. */
   readonly names: readonly string[];
-  /** Harmless irregularities. */
+  /** Remarks for the user about migrations that the tool applied in another order than the list has. */
   readonly notes: readonly string[];
 }
 

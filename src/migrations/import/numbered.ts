@@ -12,7 +12,7 @@ const BACK = /^(.+)[-_.](?:down|undo|rollback|revert)$/;
 const UNDO = /^(\d+)\.undo(?=\.|$)/;
 
 /**
- * Returns plain files and those of golang-migrate and goose in the order of the numbers at their beginning. Throws
+ * Returns the migration files of a plain, golang-migrate or goose directory, sorted by their leading numbers. Throws
  * MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP.
  */
 export function numberedPlaces({ directory, texts }: Contents, gaps: boolean): PlacedFile[] {

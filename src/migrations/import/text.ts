@@ -9,7 +9,7 @@ export function folderError(path: string, what: string, cause?: unknown): Quorat
   return new QuorateError('MIGRATION_FOLDER', `${printable(path)}: ${printable(what)}`, { cause });
 }
 
-/** Throws MIGRATION_FOLDER. */
+/** Throws MIGRATION_FOLDER if the file cannot be read. */
 export function readBytes(files: MigrationFiles, path: string): Promise<Uint8Array> {
   return files.read(path).catch((cause: unknown) => {
     throw folderError(path, 'the file cannot be read; restore it or correct its access', cause);

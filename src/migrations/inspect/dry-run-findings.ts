@@ -8,7 +8,7 @@ import { finding, type LintCode, type LintFinding } from '../lint/finding.ts';
 
 /** A migration with at least this many pages (16 MiB) counts as large. */
 const LARGE_PAGES = 4096;
-/** A migration gets a warning if it exceeds this share of the transaction size limit that old members impose. */
+/** Warn of a migration above this fraction of `singleEntryBytes`, the transaction limit while old nodes are members. */
 const ENTRY_PART = 0.25;
 
 const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {

@@ -12,7 +12,7 @@ export interface Goal {
 /** Returns the migrations that may be applied on the way to a goal. */
 export function allowedNames({ program }: Migrations, { to, phase }: Goal): ReadonlySet<string> {
   const { entries } = program.manifest;
-  // An empty database begins with the snapshot, which removes nothing that older code needs.
+  // Always allow the snapshot (the squashed old migrations): it runs only on an empty database, so it breaks no code.
   const first = program.snapshot === undefined ? [] : [program.snapshot.name];
   const last = to === undefined ? entries.length : entries.findIndex(({ name }) => name === to) + 1;
   const wanted = entries
@@ -22,8 +22,8 @@ export function allowedNames({ program }: Migrations, { to, phase }: Goal): Read
 }
 
 /**
- * Returns whether a goal is reached. `barred` names a migration that makes the goal unreachable, because it must come
- * first but the goal's phase does not allow it. `report` must be about the same migrations.
+ * Returns whether all migrations up to the goal are applied, according to `report` for the same list. `barred` names
+ * an earlier migration that makes `goal.to` unreachable, because `goal.phase` forbids applying it.
  */
 export function goalState(
   migrations: Migrations,
@@ -43,7 +43,7 @@ export function goalState(
   return { reached: false, barred: isBarred(goal.to) ? barred : undefined };
 }
 
-/** Returns all entries that can be applied: the snapshot, if there is one, and the migrations. */
+/** Returns the declared migrations, preceded by the snapshot (the squashed old migrations) if there is one. */
 export function knownEntries({ program }: Migrations): readonly ManifestEntry[] {
   const { snapshot, manifest } = program;
   return snapshot === undefined ? manifest.entries : [snapshot, ...manifest.entries];
@@ -63,10 +63,10 @@ export function hasApplied(migrations: Migrations, report: NamespaceReport, name
   const ordinal = program.ordinal(name);
   if (ordinal !== undefined) return ordinal <= report.version;
   const entry = program.entry(name);
-  // A contract is pending as soon as its prerequisites are applied. If they are and it is not pending, it is done.
+  // A contract has no version. It is applied if its prerequisites are and the leader does not list it as pending.
   return (
     entry !== undefined &&
-    // Nothing is pending below the base version, so `pending` proves nothing there.
+    // For a database older than the squashed history (`base`), the leader lists nothing as pending.
     report.version >= program.base &&
     !report.pending.includes(name) &&
     program.needed(entry).every((needed) => hasApplied(migrations, report, needed))

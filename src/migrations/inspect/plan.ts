@@ -110,7 +110,7 @@ async function plansOf(
   const client = new SchemaClient(schemaAccess(database));
   const sight = await readTables(database, call);
   const statements = dryRun === undefined ? [] : await client.sentStatements(call);
-  // Checks and dry runs may read all data, so they get a long timeout. The calls above detect a missing server sooner.
+  // Only checks and dry runs get the long timeout, as they may read all data. An unreachable cluster has failed above.
   const { timeoutMs = TIMEOUT_MS } = call;
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
@@ -135,7 +135,7 @@ async function pretend(
   migrations: Migrations,
   call: CallOptions,
 ): Promise<NamespaceReport | QuorateError> {
-  // A made-up participant. With `pretend`, nothing is registered under this name.
+  // A placeholder identity: with `pretend`, the leader answers the registration but stores nothing.
   const participant = { id: 'preflight', kind: 'client', boot: 'preflight', release: '' } as const;
   try {
     const options = { ...call, pretend: true };
@@ -178,7 +178,7 @@ function planOf(
     situation && sight ? waitsOf(situation, entry, sight.presence) : [],
   );
   const tried = rehearsal?.migrations ?? [];
-  // A failed check delays the build until the data is corrected.
+  // If a `checks.before` of the next migration fails, the build must wait until someone corrects the data.
   const stops = checks.filter(({ outcome, isNext }) => outcome === 'failed' && isNext);
   const inTheWay = [
     ...[...waits, ...stops].map(({ migration }) => migration),

@@ -14,7 +14,7 @@ export interface Precheck {
   readonly outcome: 'passed' | 'failed' | 'unknown';
   /** The first offending rows, or why the outcome is unknown; '' if the check passed. */
   readonly detail: string;
-  /** Whether its migration is the next one, so that the real run has the same result on the same data. */
+  /** Whether the check belongs to the next migration to run. If not, earlier migrations may still change the result. */
   readonly isNext: boolean;
 }
 

@@ -60,7 +60,7 @@ export async function readTables(
   const exist = await database.query(TABLES_EXIST, [], options);
   if (exist.length === 0) return undefined;
   if (options.consistency === 'local') {
-    // A transaction would need a leader, so use separate queries. The next call sees any change between them.
+    // Read the tables one by one, because a transaction needs a leader. The result may therefore mix two versions.
     const tables = await tablesOf((sql) => database.query(sql, [], options));
     return { tables, presence: UNKNOWN_PRESENCE };
   }
@@ -120,7 +120,7 @@ function activePrograms({ participants, programs }: Situation): Program[] {
   return active.flatMap(({ manifest }) => programs.get(manifest) ?? []);
 }
 
-/** Returns the next migrations, according to the participant that knows most of them. */
+/** Returns the migrations that can be applied next, taken from the active program with the longest list. */
 function nextOf(situation: Situation): readonly ManifestEntry[] {
   const size = ({ manifest }: Program): number => manifest.entries.length;
   const [newest] = activePrograms(situation).sort((a, b) => size(b) - size(a));

@@ -56,7 +56,7 @@ export function differences(
     if (own === undefined && place !== undefined && place !== version) {
       return { text: `${name} was applied as number ${version} and has moved since` };
     }
-    // The snapshot has a number, but `program.at` does not return it.
+    // `program.at` does not return the snapshot (the squashed old migrations), so look up its checksum separately.
     const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);
     if (declared === undefined || declared === checksum) return [];
     const [now, then] = [declared, checksum].map((digits) => digits.slice(0, 12));

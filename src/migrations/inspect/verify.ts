@@ -83,7 +83,7 @@ async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
     findings.push(finding('migrations', ns, texts, declaredText(declared, own), commands));
   }
   findings.push(...missing(applied, wanted), drift(tables));
-  // Only finished tasks are listed, because the task table has no record of open ones.
+  // List the finished tasks (`nodeTask`). The database does not record unfinished ones.
   for (const ns of tables.namespaces) {
     for (const [name, nodes] of tables.of(ns).tasks) {
       findings.push(finding('tasks', ns, [], `${name} was done on ${[...nodes].join(', ')}`));

@@ -1,8 +1,8 @@
 import { find, isAt, type Word } from '../../common/sql/index.ts';
 
 /**
- * Returns the reason why SQLite refuses to add such a column to a table with rows, or undefined. SQLite accepts some of
- * these columns if the table is empty, so a test may not show the problem.
+ * Returns why ALTER TABLE ADD COLUMN with this definition fails on a table that has rows; undefined if it succeeds.
+ * SQLite accepts some of these columns if the table is empty, so a test may not show the problem.
  */
 export function unaddable(
   column: string,
@@ -36,9 +36,9 @@ export function keepsCheck(column: string, definition: readonly Word[]): boolean
 }
 
 type Literal = number | string | null;
-/** A value in a CHECK; undefined = not known. */
+/** An operand of a comparison in a CHECK constraint; undefined if lint cannot evaluate it. */
 type Operand = number | string | undefined;
-/** Stands for a literal whose exact value is unknown, such as a name used as a string, which was lower-cased. */
+/** Marks a constant, non-NULL DEFAULT whose value lint does not know: a blob, or a name used as a string. */
 const UNKNOWN = Symbol('text');
 
 /** Reads the literal at `start`; undefined = it is an expression. */
@@ -111,7 +111,7 @@ function holds(
 }
 
 function compare(left: Operand, operator: string, right: Operand): boolean | undefined {
-  // Give up on mixed types and on the order of texts: SQLite uses affinity for the first, bytes for the second.
+  // Do not evaluate mixed types, which depend on affinity, or `<` and `>` of texts, which SQLite does bytewise.
   if (left === undefined || right === undefined || typeof left !== typeof right) return undefined;
   if (operator === '=' || operator === '==') return left === right;
   if (operator === '!=' || operator === '<>') return left !== right;

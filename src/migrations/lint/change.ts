@@ -81,7 +81,7 @@ function update(words: readonly Word[], at: number): Change {
   const set = findOutside(words, ['set'], end);
   const last = findOutside(words, ENDS_OF_SET, end);
   const assignments = set < 0 ? [] : partsOf(words.slice(set + 1, last < 0 ? undefined : last));
-  // A list of columns in parentheses gets its values from a query, so only single columns count.
+  // Find assignments `column = constant`. The form `(a, b) = …` is ignored, as its values come from a query.
   const constant = assignments.filter((part) => isAt(part, 1, '=') && isConstant(part.slice(2)));
   return { kind: 'update', table: name, where, overwritten: constant.map(([{ text }]) => text) };
 }
@@ -123,7 +123,7 @@ export function asWritten(words: readonly Word[], name: string): string {
   return words.find(({ text }) => text === name)?.written ?? name;
 }
 
-/** Returns the first name of each part of the list in parentheses at `at`. */
+/** Returns the first word of each item in the parenthesized list at `at`, such as the columns of an index. */
 export function namesIn(words: readonly Word[], at: number): string[] {
   return partsIn(words, at).map(([first]) => first?.text ?? '');
 }

@@ -4,7 +4,7 @@ export type LintCode =
   | `C${1 | 2 | 3}`
   | `S${1 | 2 | 3 | 4 | 5}`
   | `N${1 | 2}`
-  /** T1 is no longer reported: statements that are removed before the run need no attention. */
+  /** T1 (BEGIN or COMMIT in a migration) is no longer reported, because the leader removes these statements. */
   | `T${1 | 2}`
   | `V${1 | 2 | 3}`
   | `O${1 | 2 | 3 | 4 | 5 | 6}`;

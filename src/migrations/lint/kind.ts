@@ -18,7 +18,7 @@ export interface JudgedKind {
 }
 
 const NAMES_MAX = 4;
-/** Statements that change neither tables nor rows, or that are removed before the run. */
+/** First keywords of statements that cannot affect older code: they only read, or the leader removes them (BEGIN). */
 const NEUTRAL = new Set(['begin', 'commit', 'end', 'pragma', 'select', 'analyze', 'explain']);
 
 /**
@@ -51,7 +51,7 @@ export function onlyDrops(sql: string): boolean {
 }
 
 interface Effect {
-  /** What the statement adds; undefined if that is not worth a mention. */
+  /** The object that the statement adds, such as 'table orders', for the explanation of the inferred kind. */
   readonly adds?: string;
   /** Why older code may notice the change. */
   readonly doubt?: string | undefined;

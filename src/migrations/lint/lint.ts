@@ -63,8 +63,8 @@ function empty(migration: string): LintFinding {
 }
 
 /**
- * Returns one warning for all steps that count as breaking because they declare no kind, with the reason for the last
- * step. The kind does not matter for applied migrations.
+ * Returns a single warning that covers all migrations without a declared kind, which count as breaking by default.
+ * The warning explains only the last one, because the kind no longer matters once a migration is applied.
  */
 function withoutKind(steps: readonly Step[]): LintFinding[] {
   const last = steps.at(-1);

@@ -1,7 +1,7 @@
 import { find, isAt, partsIn, type Word } from '../../common/sql/index.ts';
 import { type Change, type ChangeOf, namesIn, type Parent, parentsIn } from './change.ts';
 
-/** A table after the statements so far. It remains the same object when it is renamed. */
+/** Lint's model of a table, built from the statements read so far. A rename keeps the same object. */
 export interface Table {
   readonly definition: readonly Word[];
   /** Indexes and triggers created by CREATE INDEX or CREATE TRIGGER, by name. */
@@ -70,7 +70,7 @@ export class SchemaModel {
   }
 }
 
-/** Whether a rebuilt table lacks an old trigger, or an old index whose columns remain and that no key replaces. */
+/** Whether rebuilding a table lost this trigger or index. Ignores indexes on dropped columns or covered by a key. */
 export function lacks(
   { definition, objects }: Table,
   { object, name, columns }: TableObject,

@@ -1,6 +1,6 @@
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
 
-/** Splits a migration into statements, with their lines from 1. `file` is the whole file if the text is a part of it. */
+/** Splits a migration's SQL into statements, each with its line number (from 1) in `file`, which contains `text`. */
 export function placedStatements(text: string, file = text): readonly FoundStatement[] {
   const inFile = linesIn(text, file);
   const reader = new StatementReader();

@@ -23,7 +23,7 @@ interface Applied {
   readonly version: number;
   readonly pages: number;
   readonly ms: number;
-  /** For a backfill: whether nothing is left. */
+  /** False while a backfill has more batches to run. */
   readonly complete: boolean;
   /** For a backfill: number of rows changed in this pass. */
   readonly done: number;
@@ -31,7 +31,7 @@ interface Applied {
 
 /** Added to a request's timeout, for the time that the request waits in the queue of writers. */
 const QUEUE_MS = 20_000;
-/** Timeout for reporting to the leader why a migration in code failed. Short, since only other programs benefit. */
+/** Timeout for telling the leader why a code migration failed. It is short: this program already has the error. */
 const TELL_MS = 2_000;
 const HEX = 16;
 
@@ -126,7 +126,7 @@ async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim):
   }
 }
 
-/** Gives up on code that runs longer than writers may wait. Its later errors are ignored. */
+/** Throws MIGRATION_STALL if a code migration runs longer than its `stallMs`, and ignores its later errors. */
 async function withinLimit({ clock }: Applier, step: Step, running: Promise<void>): Promise<void> {
   const limitMs = stallLimit(step);
   const late = withResolvers<never>();

@@ -34,7 +34,7 @@ const POLICY: OptionRules<SchemaPolicy> = {
   undeclaredSessions: oneWord('allow', 'read-only', 'refuse'),
 };
 const OPTIONS: OptionRules<SchemaOptions> = {
-  // `openSchema` checks this option itself, with a more helpful error message.
+  // `openSchema` checks `migrations` itself, with a more helpful error message.
   migrations: ANYTHING,
   mode: oneWord('coordinate', 'wait', 'require'),
   release: ['a text', (value) => typeof value === 'string'],

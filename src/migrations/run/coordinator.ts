@@ -34,7 +34,7 @@ export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> 
    * applied.
    */
   readonly mode: 'coordinate' | 'wait' | 'require';
-  /** Hooks, tasks and policies. */
+  /** Runs the program's hooks, tasks and policies before a migration and after each iteration of the loop. */
   readonly migrationHooks?: ProgramHooks | undefined;
   /** Finds out what the program waits for while it may not serve. */
   readonly outlook: Pick<CopyOutlook, 'look' | 'close'>;
@@ -53,7 +53,7 @@ const WATCH_MS = 150;
 /** Pause after a temporary error. */
 const RETRY_MS = 250;
 const CALL = { timeoutMs: 30_000 };
-/** Delay of the timer that keeps the process alive in `looked`. It is longer than any real wait. */
+/** Delay of a timer that never fires. It only keeps the process alive while a caller awaits `looked`. */
 const AWAKE_MS = 2 ** 31;
 /** Timeout of each of the two waits in `close`: for a running registration, and for the request to leave. */
 const LEAVE_MS = 2_000;
@@ -65,7 +65,7 @@ const FINAL = new Set([
   'SCHEMA_EPOCH_GAP',
   'BAD_MIGRATIONS',
   'PARTICIPANT_CONFLICT',
-  // At registration this code means that a migration was inserted into the middle of the list.
+  // Final only at registration, where it means that a new migration was inserted before an applied one.
   'MIGRATION_OUT_OF_ORDER',
 ]);
 /** Errors for a migration that is blocked for now, and may succeed later. */
@@ -74,7 +74,7 @@ const PASSING = new Set([
   'MIGRATION_HELD',
   'MIGRATION_OUT_OF_ORDER',
   'SCHEMA_UNREGISTERED',
-  // A C node is a member. An operator can replace it, or declare it harmless.
+  // A C dqlite node is a member and cannot keep older code out. An operator can replace the node, or override.
   'UNSAFE_MIGRATION',
 ]);
 
@@ -128,7 +128,7 @@ export class Coordinator {
    * iteration may predate that decision, so they are ignored.
    */
   #isOutdated = false;
-  /** Migrations that this program may apply although its mode leaves them to others, by `keyOf`. */
+  /** Migrations (by `keyOf`) that `schema.up()` asked for. They are applied even in mode 'wait' or 'require'. */
   readonly #granted = new Set<string>();
   /** Migrations that the loop's current iteration found blocked. */
   #blocked: MigrationError[] = [];
@@ -144,7 +144,7 @@ export class Coordinator {
   #mustRepeat: 'first' | 'again' | undefined = 'first';
   #closed = false;
   readonly #abandon = new AbortController();
-  /** Ends the present pause. */
+  /** Ends the loop's current sleep, so that the next iteration starts at once. */
   #wake: () => void = () => undefined;
   #running: Promise<void> | undefined;
 
@@ -163,7 +163,7 @@ export class Coordinator {
     };
   }
 
-  /** Last reports of the database. */
+  /** The state of each namespace, from the leader's latest response to a registration. */
   get reports(): readonly NamespaceReport[] {
     return this.#reports;
   }
@@ -203,7 +203,7 @@ export class Coordinator {
   forgive(namespace: string, name: string): void {
     this.#stuck.delete(keyOf(namespace, name));
     this.#isOutdated = true;
-    // Clear the refusal. If there is another reason for it, the loop's next iteration finds that.
+    // Stop refusing the program. If another error still applies, the loop's next iteration refuses it again.
     if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
   }
 
@@ -293,7 +293,7 @@ export class Coordinator {
 
   /** Returns the readiness of a program that cannot serve yet, for the reason `waiting`. Throws QuorateError. */
   async #outlook(waiting: QuorateError): Promise<Readiness> {
-    // The program can continue only once the node with the older release stops leading.
+    // The leader's release is too old to run the repeatable SQL, so the program waits for another leader.
     if (waiting === OLD_LEADER) return { state: 'waiting', reason: waiting.message };
     const { migrations, outlook } = this.#options;
     return this.#behind() ? await outlook.look(migrations) : notReady(waiting.message);
@@ -353,7 +353,7 @@ export class Coordinator {
         return obstacle.kind === 'waiting' ? WAITING_MS : SERVING_MS;
       }
     }
-    // A program that may serve does so now, without waiting for hooks and tasks.
+    // Let the program use the database now, without waiting for its hooks and tasks.
     if (serving) this.#settle({ kind: 'serving' });
     const applied = this.#applied.splice(0);
     const look = { reports: this.#reports, serving, blocked: this.#blocked, applied };
@@ -449,7 +449,7 @@ export class Coordinator {
 
   /** Decides whether waiting helps a program that may not serve. */
   #judge({ code, reason, namespace, pending, stuck }: NamespaceReport): Verdict {
-    // `stuck` comes from the database, so a program that applies no migrations itself also sees the failure.
+    // The leader reports `stuck`, so a program also learns of a migration that failed in another program.
     const failure =
       this.failure(namespace, pending) ?? (stuck && new QuorateError('MIGRATION_STUCK', stuck));
     if (failure && !this.#isOutdated) return { kind: 'refused', error: failure };
@@ -457,7 +457,7 @@ export class Coordinator {
     return { kind: this.#options.mode === 'require' ? 'refused' : 'waiting', error };
   }
 
-  /** Returns true if it applied a migration, because then more may be possible. */
+  /** Tries each pending migration once. Returns true if any was applied, since that may unblock further ones. */
   async #applySome(): Promise<boolean> {
     const { migrations, mode } = this.#options;
     this.#blocked = [];

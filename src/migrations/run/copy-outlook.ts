@@ -16,7 +16,7 @@ import { readTables } from '../inspect/status.ts';
 import { claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
 
-/** A trial's result expires, because data changes: after this time, or nine times its duration if that is longer. */
+/** Data changes, so a dry run is repeated after HOLDS_MS, or after HOLDS_TIMES its duration if that is longer. */
 const HOLDS_MS = 15_000;
 const HOLDS_TIMES = 9;
 const CALL = { timeoutMs: 10_000 };
@@ -29,7 +29,7 @@ const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
  */
 export class CopyOutlook {
   readonly #program: Program;
-  /** Results of trials by digest of the program, for leaders too old to record them. */
+  /** This process's dry-run results, by digest of the migration list, in case the leader is too old to store them. */
   readonly #trials = new Map<string, Trial>();
   readonly #abort = new AbortController();
   #isTrying = false;
@@ -125,8 +125,8 @@ function foundIn({ migrations }: DryRunReport): Found {
 }
 
 /**
- * Returns the outcome of a trial that could not run, for example because the data is too large or the trial too slow.
- * Temporary errors are rethrown instead, and the next call of `look` tries again.
+ * Turns an error of the dry run itself, such as too much data or a timeout, into the outcome 'unknown'. Temporary
+ * errors are rethrown instead, so that the next call of `look` tries again.
  */
 function notTried(error: unknown): Found {
   if (!(error instanceof QuorateError)) throw error;

@@ -7,13 +7,13 @@ import type { Step } from '../steps.ts';
 import type { Program, Reconciliation } from './reconciliation.ts';
 
 /**
- * Decides in an operator's place, according to the program's option `policy`. An operator's own decision always has
- * priority.
+ * Carries out the option `schema.policy`, which automates operator decisions such as excluding an outdated program. A
+ * decision that an operator has made always has priority.
  */
 export class Policies {
   readonly #program: Program;
   readonly #policy: SchemaPolicy;
-  /** Participants whose older code blocks a migration: since when, and which events were reported. */
+  /** For each participant whose older code blocks a migration: when that began, and the events emitted so far. */
   readonly #obstacles = new Map<string, Obstacle>();
   #isSet = false;
 

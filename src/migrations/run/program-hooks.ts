@@ -28,7 +28,7 @@ export class ProgramHooks {
     this.#policies = new Policies(program, policy);
   }
 
-  /** Returns whether a migration may start; false until its `before` hooks succeed. Throws for other obstacles. */
+  /** Starts a migration's `before` hooks, and returns true once they have succeeded. Throws if a policy delays it. */
   async prepare(migrations: Migrations, step: Step): Promise<boolean> {
     await this.#policies.set();
     await this.#policies.refuseWhileSoaking(migrations, step);
@@ -42,7 +42,7 @@ export class ProgramHooks {
     return this.#hasRun(key, step.hooks?.before, 'before', name);
   }
 
-  /** Runs due hooks, tasks and policies. Returns an error if a policy refuses the start of a waiting program. */
+  /** Runs due hooks, tasks and policies. Returns an error if the policy 'fail-start' makes the program give up. */
   async afterReconciliation(look: Reconciliation): Promise<QuorateError | undefined> {
     const { onReady, afterAll } = this.#hooks;
     if (look.serving) this.#hasRun('onReady', onReady, 'onReady');

@@ -10,7 +10,7 @@ export interface Program {
   readonly clock: Pick<Clock, 'now' | 'wallMs' | 'after'>;
   readonly participant: ParticipantClaim;
   readonly migrations: readonly Migrations[];
-  /** Handle of the program itself. It waits while the program may not use the database. */
+  /** The application's own database handle. Its calls wait until the needed migrations are applied. */
   readonly database: Database;
   /** Handle that may read the database even while `database` has to wait. */
   readonly observer: Database;

@@ -111,7 +111,7 @@ export function runningSchema(
   };
 }
 
-/** Returns the lists that contain the goal, at least one. Throws MIGRATION_UNKNOWN. */
+/** Returns the migration lists that match `namespace` and contain the migration `to`. Throws MIGRATION_UNKNOWN. */
 function listsWith(migrations: readonly Migrations[], { to, namespace }: SchemaGoal): Migrations[] {
   const found = migrations
     .filter((each) => namespace === undefined || each.namespace === namespace)

@@ -25,7 +25,7 @@ export function statusText(status: NamespaceStatus, waits: readonly Wait[], wher
   const names = new Map(participants.map((each) => [each.id, participantName(each)]));
   const parts = [
     phase === 'idle' ? headline : `${headline} (${phase})`,
-    // The Set removes a duplicate: the newest permission for a single migration is stored twice (`permissionKey`).
+    // The Set avoids a repeated line: an operator's newest permission is stored under two keys (`permissionKey`).
     ...new Set(
       Object.entries(controls).map(([key, value]) => printable(`  ${key} ${value}`.trimEnd())),
     ),

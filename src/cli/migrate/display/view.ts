@@ -11,7 +11,7 @@ export interface Screen {
 
 const COLUMNS = 80;
 
-/** Standard output, whether it is a terminal or not. */
+/** The `Screen` that writes to standard output. */
 export const standardScreen: Screen = {
   get columns() {
     // Some terminals do not know their width and say 0.
@@ -23,7 +23,7 @@ export const standardScreen: Screen = {
   now: () => performance.now(),
 };
 
-/** Time between two lines of progress where lines cannot be overwritten. */
+/** Minimum time between two progress lines when the output is a file or pipe, where each line stays. */
 const PROGRESS_MS = 5_000;
 
 /**
@@ -90,7 +90,7 @@ export class View {
     // A line that is wider than the terminal takes several rows. It is not cut, because people copy commands from here.
     const rows = this.#shown.map((line) => Math.max(1, Math.ceil(textWidth(line) / columns)));
     const up = rows.reduce((sum, count) => sum + count, 0);
-    // Moves up by this many rows and clears everything below.
+    // ANSI escapes: move the cursor up by `up` rows, and clear the screen below it.
     if (up > 0) this.#screen.write(`\x1b[${up}A\x1b[0J`);
     this.#lines([...above, ...board]);
     this.#shown = board;

@@ -14,12 +14,12 @@ import { ended } from './schema.ts';
 
 const USAGE = '[--data-only] [--nosys] [--preserve-rowids] [PATTERN…]';
 const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
-/** Lines are written in pieces of about this many characters. */
+/** The dump's output is buffered, and flushed after about this many characters. */
 const PIECE_LENGTH = 64 * 1024;
 /** Tables with the state of migrations, which only the engine may write. */
 const OWN = /^__quorate_/i;
 const VIRTUAL = /^\s*create\s+virtual\s/i;
-/** Aliases of the rowid. The first one that is not also a column's name is used. */
+/** SQLite's names for the rowid. A real column can hide each of them, so the dump uses the first one that is free. */
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid'] as const;
 
 interface SchemaObject {
@@ -111,7 +111,7 @@ class Dump {
     }
   }
 
-  /** Returns the name of the rowid. Tables WITHOUT ROWID have none. */
+  /** Returns a name under which the table's rowid can be selected; undefined for a WITHOUT ROWID table. */
   async #rowidName(table: string, columns: readonly string[]): Promise<string | undefined> {
     const found = await this.#connection.first<{ wr: number }>(
       "SELECT wr FROM pragma_table_list WHERE schema = 'main' AND name = ?",

@@ -21,7 +21,7 @@ const HEAD_ROWS = 20;
 interface ImportFlags extends CellRules {
   /** Number of rows to skip at the beginning; by default the title and header rows are detected and skipped. */
   skipped?: number;
-  /** Default: the encoding of the shell. */
+  /** Text encoding of the CSV file. Default: the shell's `.encoding`. */
   encoding?: string;
   hasPlainQuotes?: boolean;
   isTold?: boolean;
@@ -100,7 +100,7 @@ async function undoable<T>(connection: DatabaseConnection, run: () => Promise<T>
   }
 }
 
-/** Creates the table if it is missing, and stores the first rows. */
+/** Starts an import: creates the table if it is missing, and passes the file's first rows (`head`) to a new writer. */
 async function begin(
   connection: DatabaseConnection,
   options: ImportOptions,

@@ -103,7 +103,7 @@ export function headerOf(head: readonly CsvRow[], skipped = 0): Layout {
   const [first, ...rows] = head.slice(begin);
   const names = trimmed(first.cells);
   const widest = rows.reduce((width, { cells }) => Math.max(width, trimmed(cells).length), 0);
-  // A header that only leaves its last columns unnamed is not a title.
+  // A short first row is a title if it has one name or too few cells. Empty cells at its end are unnamed columns.
   const isTitle = names.length === 1 || first.cells.length < widest;
   if (names.length < widest && isTitle) {
     throw new QuorateError(

@@ -12,7 +12,7 @@ export interface CsvRow {
 
 const PLAIN_QUOTES = '--no-quotes reads all quotes of the file as part of the texts';
 const ENCLOSED = /^".*"\s*$/s;
-/** Matches a cell's closing quote. Skips doubled quotes, and a final quote that the next chunk may double. */
+/** Matches a cell's closing quote: not an escaped quote (`""`), nor the chunk's last character, which may begin one. */
 const CLOSING = /(?<!")"(?:"")*(?!"|$)/;
 
 export interface CsvOptions {
@@ -33,9 +33,9 @@ export class CsvReader {
   readonly #separator: string;
   readonly #hasBlanks: boolean;
   readonly #special: RegExp;
-  /** Whether quotes enclose cells or are data; undefined until a cell shows it. */
+  /** Whether this file uses quotes to enclose cells, or as plain data; undefined until a cell begins with a quote. */
   #quotes: 'enclose' | 'data' | undefined;
-  /** Line of the cell that decided `#quotes`; undefined if the caller decided. */
+  /** Line of the first cell that began with a quote, for error messages; undefined with `hasPlainQuotes`. */
   #quotesLine: number | undefined;
   #cells: string[] = [];
   #emptyTexts: number[] = [];
@@ -65,7 +65,7 @@ export class CsvReader {
     return this.#quotes === 'data';
   }
 
-  /** Returns the rows that end in this piece. Throws TEXT_UNREADABLE. */
+  /** Parses the next chunk of the file, and returns the rows that the chunk completes. Throws TEXT_UNREADABLE. */
   add(piece: string): CsvRow[] {
     // Parsing restarts at the cell's first character, so wait until a long quoted cell may be complete.
     const isOpen = this.#isOpen && !this.#mayClose(piece);
@@ -92,7 +92,7 @@ export class CsvReader {
 
   end(): CsvRow[] {
     if (this.#cells.length === 0 && this.#held.length === 0) return [];
-    // The last line break is often missing.
+    // Files often end without a line break, so add one to complete the last row.
     const rows = this.add('\n');
     if (!this.#isOpen) return rows;
     throw this.#wrong(

@@ -6,21 +6,21 @@ import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 
 /**
- * Size of one INSERT in characters. It starts at FIRST_LENGTH and doubles up to GROUP_LENGTH, because rows that refer
- * to later rows are slow until `#awaitsLaterRows` has detected them.
+ * Length of one multi-row INSERT in characters: it doubles from FIRST_LENGTH to GROUP_LENGTH. The first INSERTs are
+ * small because foreign keys to later rows of the file are slow to check until `#awaitsLaterRows` adds an index.
  */
 const FIRST_LENGTH = 4 * 1024;
 const GROUP_LENGTH = 128 * 1024;
-/** Also matches numbers that SQL rejects: with separators, a currency, a typographic minus, or in brackets. */
+/** Matches anything that looks like a number, even with separators, a currency, a typographic minus or brackets. */
 const OTHER_NUMBER =
   /^[\s+\-\u2212\u2013(\p{Sc}]*\p{Nd}[\p{Nd}.,' \u00a0\u202f\u2019\uff0e]*(?:[-\u2212)%\p{Sc}][\s)\p{Sc}]*)?$/u;
 const SQL_NUMBER = /^\s*[-+]?\d+(?:\.\d*)?\s*$/;
 /** Matches an ambiguous number such as 1.234, which means 1234 in German and other locales. */
 const THOUSANDS = /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/;
-/** Numbers such as 1.234,5. */
+/** Matches a number with a decimal comma and optional thousands separators, such as 1.234,5. */
 const DECIMAL_COMMA = /^\s*[-+]?(?:\d{1,3}(?:[. \u00a0\u202f']\d{3})+|\d+)(?:,\d+)?\s*$/;
 /**
- * For these types, and without a type, SQLite stores texts as they are:
+ * Matches column types (or no type) in which SQLite never converts a text to a number:
  * https://www.sqlite.org/datatype3.html#determination_of_column_affinity
  */
 const KEEPING_TYPE = /^$|char|clob|text|blob/i;
@@ -48,7 +48,7 @@ const INTEGER_DIGITS = 19;
 export interface CellRules {
   /** Cells with this text are NULL. */
   nullText?: string;
-  /** Whether 1.234,5 is a number. */
+  /** Whether numbers in the file use a decimal comma, as in 1.234,5 (--decimal-comma). */
   hasDecimalComma?: boolean;
 }
 
@@ -67,7 +67,7 @@ export class RowWriter {
   rows = 0;
   #emptyRows = 0;
   #shortRows = 0;
-  /** Number of rows with empty cells behind the last column, and the line of the first one. */
+  /** Number of rows that have more cells than columns (the extra ones empty), and the line of the first such row. */
   #longRows = 0;
   #firstLongRow: number | undefined;
   /** Number of non-numeric cells in numeric columns, and the line and content of the first one. */
@@ -121,7 +121,7 @@ export class RowWriter {
   /** Returns notes about what was not stored exactly as it is in the file. */
   notes(): string[] {
     const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.#layout;
-    // A trailing separator that only some rows have, or that the header lacks, may belong to the last value.
+    // Warn of trailing separators unless the header and all rows have one: the separator may be part of the last value.
     const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
     const notes = [
       this.rows === 0 && 'there are no rows in it',
@@ -212,7 +212,7 @@ export class RowWriter {
     }
   }
 
-  /** Stores the remaining rows. */
+  /** Inserts the rows that are still buffered, and drops the temporary indexes. */
   async end(): Promise<void> {
     await this.#flush();
     for (const sql of this.#atEnd) await this.#connection.execute(sql);
@@ -273,7 +273,7 @@ function isRounded(text: string, type: string): boolean {
   if (digits.length <= SAFE_DIGITS) return false;
   const isWhole = digits.length <= INTEGER_DIGITS && /^\s*[-+]?\d+\s*$/.test(text);
   if (isWhole && isInt64(BigInt(text))) return false;
-  // If the nearest float prints with the same digits, the text was written from a float and nothing is lost.
+  // No digit is lost if the nearest double, printed at the same precision, gives the same digits.
   return significant(Number(text).toPrecision(Math.min(100, digits.length))) !== digits;
 }
 

@@ -26,7 +26,7 @@ export function separatorOf(head: string, hasPlainQuotes = false): string {
   return best.separator;
 }
 
-/** Whether a blank follows each separator, as in lists typed by people. Quoted cells may lack it. */
+/** Whether the file has a space after each separator, as in `a, b, c`. Quoted cells may lack that space. */
 export function hasBlanks(head: string, separator: string, hasPlainQuotes = false): boolean {
   const rows = look(head, separator, hasPlainQuotes).rows.filter(({ isEmpty }) => !isEmpty);
   const isSpaced = (cell: string): boolean => cell.startsWith(' ');
@@ -47,7 +47,7 @@ function rowsCut(rows: readonly CsvRow[]): number {
   const [width = 0, count = 0] = [...counts].sort(([, a], [, b]) => b - a)[0] ?? [];
   const begin = rows.findIndex(({ cells }) => cells.length > 1);
   if (begin <= 0) return count;
-  // Rows of one cell may come first, as a title, if a table follows them.
+  // The file begins with single-cell rows. Treat them as a title only if most later rows form a table.
   const filled = rows.filter(({ cells }) => cells.length === width && cells[1].trim() !== '');
   return filled.length > 1 && 2 * count > rows.length - begin ? count : 0;
 }
@@ -65,7 +65,7 @@ function look(
     const all = rows.length > 0 ? rows : reader.end();
     return { rows: all.slice(0, LOOKED_AT_ROWS), isPlain: reader.hasPlainQuotes };
   } catch {
-    // Ignore quotes for now, which does not affect the separator. The import reports the bad quotes with their line.
+    // The quotes are malformed, so parse again with quotes as plain data. The import itself will report them.
     return look(head, separator, true);
   }
 }

@@ -17,7 +17,7 @@ export async function* linesOf(
   let newline = '\n';
   let ending: string | undefined;
   let first = 1;
-  /** Pieces of the current line. */
+  /** Chunks of the current line, whose line break has not arrived yet. */
   let begun: string[] = [];
   const finished = (line: string): string =>
     ending === '\r\n' && line.endsWith('\r') ? line.slice(0, -1) : line;
@@ -38,7 +38,7 @@ export async function* linesOf(
   if (begun.length > 0) yield { lines: [finished(begun.join(''))], first };
 }
 
-/** Whether lines end with a lone carriage return, as on classic Mac OS. One inside an SQL string is data. */
+/** Whether lines end with a lone CR, as on classic Mac OS. A CR inside an SQL string literal does not count. */
 function hasOldEnds(text: string): boolean {
   const at = text.indexOf('\r');
   return (

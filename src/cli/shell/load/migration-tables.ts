@@ -11,8 +11,8 @@ export function isOfMigrations(sql: string): boolean {
 }
 
 /**
- * Tracks the highest migration in a dump's history, one statement at a time; `before` is the result so far. Compares
- * the numbers in the names, because a contract migration may be applied after higher-numbered ones.
+ * Returns the name of the highest-numbered migration: `before`, or the one that this INSERT adds to the history table.
+ * The last row is not always the highest, because a contract migration may be applied after higher-numbered ones.
  */
 export function furthestApplied(before: string | undefined, sql: string): string | undefined {
   const insert = insertValues(sql);

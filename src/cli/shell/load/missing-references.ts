@@ -3,7 +3,7 @@ import { QuorateError } from '../../../common/base/index.ts';
 
 const TOLD_ROWS = 3;
 
-/** Whether a row was refused because it refers to a missing one. */
+/** Whether the error is a foreign key violation. */
 export function isMissingReference(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.extendedCode === 'SQLITE_CONSTRAINT_FOREIGNKEY';
 }

@@ -27,7 +27,7 @@ export class ScriptLoader {
   readonly #runner: StatementRunner;
   readonly #queue: StatementQueue;
   readonly #virtualTables: VirtualTables;
-  /** Postponed INSERTs by table. Once one refers to a row that is not loaded yet, the table's later ones wait too. */
+  /** Postponed INSERTs by table. After one INSERT violates a foreign key, all later ones into its table wait too. */
   readonly #waiting = new Map<string, FoundStatement[]>();
   #hasJustBegun = false;
   #isDump = false;
@@ -74,7 +74,7 @@ export class ScriptLoader {
     if (!INDIFFERENT.test(sql)) await this.#endWaiting();
     try {
       await (END.test(sql) ? this.#commit(statement) : this.#runner(statement));
-      // The dump ends with its transaction. Later INSERTs must not be postponed, as no more rows will come.
+      // Leave dump mode when the transaction ends: a later INSERT that violates a foreign key must fail at once.
       this.#isDump &&= (await this.#session.connection()).inTransaction;
     } catch (error) {
       if (table === undefined || !isReference(error)) throw error;

@@ -2,7 +2,7 @@ import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues } from '../../../common/sql/index.ts';
 import type { ShellSession } from '../session.ts';
 
-/** Rows of about this many characters are sent together. Longer statements are no faster. */
+/** INSERTs are merged until they total about this many characters. Larger groups are no faster. */
 const GROUP_LENGTH = 128 * 1024;
 const STATEMENT_LENGTH = 16 * 1024;
 /** Matches the error of a C dqlite node that cannot run a batch inside a transaction. Grouping then stops. */
@@ -67,8 +67,8 @@ export class StatementQueue {
       return true;
     } catch (error) {
       const isRefused = error instanceof QuorateError && error.code.startsWith('SQLITE_');
-      // If the failure has also ended the transaction, as ON CONFLICT ROLLBACK does, the rows must not be repeated
-      // outside of it.
+      // Retry the rows one by one only if the transaction is still open. ON CONFLICT ROLLBACK ends it, and the retried
+      // rows would then be committed on their own.
       if (!isRefused || connection.closed || connection.inTransaction !== inTransaction)
         throw error;
       if (NO_GROUPS.test(error.message)) this.#runsGroups = false;

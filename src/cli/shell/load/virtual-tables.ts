@@ -40,9 +40,9 @@ interface ShadowedTable {
  */
 export class VirtualTables {
   readonly #tables = new Map<string, ShadowedTable>();
-  /** Shadow tables of `#tables`, by name. The prefix alone is not enough: ordinary tables may have it too. */
+  /** Shadow tables of the virtual tables, by name. Ordinary tables may have the prefix `NAME_` too. */
   readonly #shadows = new Map<string, { readonly owner: string; readonly suffix: string }>();
-  /** Virtual tables that the dump created through sqlite_schema and whose shadow tables it has not reached yet. */
+  /** Virtual tables whose shadow tables have not appeared in the dump yet. Any left at the end is an error. */
   readonly #bare = new Set<string>();
   readonly #connection: () => Promise<Executor>;
 
@@ -72,7 +72,7 @@ export class VirtualTables {
     const shadow = this.#shadows.get(plainName(table ?? insert?.table ?? ''));
     if (shadow === undefined) return undefined;
     if (insert !== undefined) return this.#tables.get(shadow.owner)?.insert(shadow.suffix, insert);
-    // Skip the CREATE: the virtual table made its shadow tables. DB Browser creates them all again before any rows.
+    // Skip the CREATE TABLE of a shadow table, since CREATE VIRTUAL TABLE has already created it.
     this.#bare.delete(shadow.owner);
     return [];
   }
@@ -115,7 +115,7 @@ export async function columnNames(connection: Executor, table: string): Promise<
   return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
 }
 
-/** Names are compared without regard to case. */
+/** Returns an identifier unquoted and in lower case, because SQLite's names are case-insensitive. */
 function plainName(written: string): string {
   return nameIn(written).toLowerCase();
 }
@@ -175,7 +175,7 @@ function searchTable(name: string, columns: readonly string[], create: string): 
   };
 }
 
-/** R*Tree: nodes of NAME_node hold cells, each with an id and coordinates; NAME_rowid says in which node a row is. */
+/** Recovers an R*Tree's rows from its shadow tables: NAME_node has ids and coordinates, NAME_rowid names the leaves. */
 function spaceTable(name: string, coordinates: number, isInteger: boolean): ShadowedTable {
   const table = quoteIdentifier(name);
   const nodes = new Map<string, string>();
