@@ -40,6 +40,8 @@ it('tells what it would do, does it once, and the next migration follows', async
     code: 0,
     said: lines('would count as applied'),
   });
+  const named = await migrate('baseline', '--at', names[0], '--dry-run');
+  expect(named.said).toContain(`app, up to ${names[0]} (--at):`);
   expect(await migrate(...baseline)).toEqual({ code: 0, said: lines('now counts as applied') });
   const again = await migrate('baseline', '--from', 'auto', '--json');
   expect(JSON.parse(again.said)).toEqual({

@@ -90,7 +90,7 @@ it('up applies what it may, names who is in the way, and ends when the command t
   expect((await answer('exclude', address, '--reason', 'gone')).code).toBe(0);
   expect(await waits.finish()).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/0003_drop is applied.*\n(.*\n)*reached\n$/),
+    stdout: expect.stringMatching(/0003_drop is applied.*\n(.*\n)*done: .* are applied\n$/),
   });
   await eventually('the old copy is fenced', async () => {
     const error = await old.query('select title from item').catch((e: unknown) => e);

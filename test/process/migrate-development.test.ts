@@ -59,7 +59,7 @@ it('the newest migration is changed and tried again; a branch is left by taking 
   const redone = await quorate(['migrate', 'redo', ...at]);
   expect(redone).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/0002_name is taken back\n(.*\n)*reached/),
+    stdout: expect.stringMatching(/0002_name is taken back\n(.*\n)*done: /),
   });
   expect(await application('select * from item')).toEqual([{ id: 1, title: 'a', name: null }]);
 

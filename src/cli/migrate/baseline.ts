@@ -59,7 +59,7 @@ const VERB = {
 
 function adoptionLines(adoption: Adoption): string[] {
   const { outcome, namespace, table, migrations, notes } = adoption;
-  const source = table === undefined ? 'as you say' : `by ${table}`;
+  const source = table === undefined ? `up to ${migrations.at(-1)} (--at)` : `by ${table}`;
   return [
     `${namespace}, ${source}:`,
     ...migrations.map((name) => `  ${name} ${VERB[outcome]}`),

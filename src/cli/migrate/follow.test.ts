@@ -53,6 +53,7 @@ test('exit codes', () => {
 test('it ends when the event says so, and gives the reason', async () => {
   const reached = await followed([NOTHING, NOTHING, { ...NOTHING, end: 'reached' }]);
   expect(reached).toMatchObject({ end: 'reached', looks: 3 });
+  expect(reached.lines).toEqual(['done: the requested migrations are applied']);
   const failed = await followed([{ ...NOTHING, end: 'failed', text: 'MIGRATION_FAILED: no' }]);
   expect(failed.end).toBe('failed');
   expect(failed.lines.at(-1)).toBe('failed: MIGRATION_FAILED: no');

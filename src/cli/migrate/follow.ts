@@ -19,7 +19,7 @@ export const EXIT: Readonly<Record<End, number>> = {
 };
 
 export const EXIT_TEXT =
-  'Exit codes: 0 reached, 2 time is over, 3 somebody or something is waited for, 4 failed or refused; 1 and 2 also as for every command.';
+  'Exit codes: 0 the migrations are applied, 2 --timeout has passed, 3 a migration is still blocked, 4 one failed or was refused; 1 and 2 also as for every command.';
 
 /** Result of one poll of the migration state. `end` is set if polling should stop. */
 export interface Step extends Look {
@@ -96,7 +96,7 @@ async function lookOnce(
 }
 
 const TEXTS: Readonly<Record<End, string>> = {
-  reached: 'reached',
+  reached: 'done: the requested migrations are applied',
   timeout: 'the time is over',
   blocked: 'the time is over, and somebody is waited for',
   failed: 'failed',
