@@ -14,6 +14,7 @@ export {
   type FolderMigration,
 } from './import/types.ts';
 export { migrateLine, type Where, withWhere } from './inspect/command-line.ts';
+export { lookWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';
 export { type ClusterDatabase, type Look, lookAt, schemaStatus } from './inspect/status.ts';
 export { verifySchema } from './inspect/verify.ts';

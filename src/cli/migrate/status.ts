@@ -1,6 +1,6 @@
 import type { CallOptions } from '../../client/index.ts';
 import { printable } from '../../common/base/index.ts';
-import { type Look, lookAt, type Where } from '../../migrations/index.ts';
+import { type Look, lookWithFailures, type Where } from '../../migrations/index.ts';
 import type { Command, CommandInput } from '../command.ts';
 import { missingDatabase } from '../databases.ts';
 import { untilStopped } from '../interrupt.ts';
@@ -17,7 +17,7 @@ export const statusCommand: Command = {
   summary: 'show what is applied, what comes next, and what it waits for',
   usage: 'quorate migrate status -s HOST:PORT,… -d DATABASE [options]',
   description:
-    'Shows every namespace, or one: who takes part, what comes next and what it waits for, with the command that would end the wait.',
+    'Shows every namespace, or one: who takes part, what has failed, what comes next and what it waits for, with the command that would end the wait.',
   options: {
     ...COMMON_OPTIONS,
     '--local': 'use the data of the first server, even without a leader',
@@ -39,7 +39,7 @@ async function runStatus(input: CommandInput): Promise<number> {
       ? { consistency: 'local', readFrom: servers[0] }
       : {};
     const look = (options: CallOptions): Promise<Look> =>
-      lookAt(database, namespace, { ...local, ...options });
+      lookWithFailures(database, namespace, { ...local, ...options });
     if (input.has('watch')) {
       const view = new View(standardScreen, input.has('json'));
       const show = (found: Look): void => {
@@ -57,19 +57,20 @@ async function runStatus(input: CommandInput): Promise<number> {
   });
 }
 
-function text({ statuses, waits }: Look, where: Where, namespace?: string): string {
+function text({ statuses, waits, failures }: Look, where: Where, namespace?: string): string {
   if (statuses.length === 0) {
     const which = namespace === undefined ? '' : ` of the namespace ${namespace}`;
     return printable(`no program has registered migrations${which} here`);
   }
-  return statuses.map((status) => statusText(status, waits, where)).join('\n');
+  return statuses.map((status) => statusText(status, waits, where, failures)).join('\n');
 }
 
-function statusJson({ statuses, waits }: Look, where: Where): readonly object[] {
+function statusJson({ statuses, waits, failures = [] }: Look, where: Where): readonly object[] {
   return statuses.map((status) => ({
     ...status,
     waits: waits
       .filter(({ namespace }) => namespace === status.namespace)
       .map((wait) => waitJson(wait, where)),
+    failures: failures.filter(({ namespace }) => namespace === status.namespace),
   }));
 }

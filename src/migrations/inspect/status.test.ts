@@ -1,15 +1,17 @@
 import { expect, test } from 'vitest';
 import { schemaAccess } from '../../client/index.ts';
 import { defineMigrations } from '../define.ts';
-import { batchMigration, preflight, sqlMigration } from '../index.ts';
+import { batchMigration, operate, preflight, type Step, sqlMigration } from '../index.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { Copy, story, until } from '../testing/copies.ts';
+import { lookWithFailures } from './failures.ts';
 import { schemaStatus } from './status.ts';
 
 const TABLE = sqlMigration('0001_a', 'create table a (id integer primary key, x, y)', {
   kind: 'expand',
 });
 const OFF = sqlMigration('0002_off', 'alter table a drop column y', { kind: 'contract' });
+const BY_OPERATOR = { namespace: 'app', by: 'operator', reason: '' };
 const OLD = defineMigrations({ entries: [TABLE] });
 const NEW = defineMigrations({ entries: [TABLE, OFF] });
 
@@ -54,6 +56,37 @@ test('a backfill whose release was ended in the middle is not forgotten', () =>
       phase: 'idle',
       pending: [{ name: '0002_fill', done: expect.any(Number), leftBehind: true }],
     });
+  }));
+
+test('a failed migration is shown after its program has ended, until another one takes its place', () =>
+  story(84, async (world) => {
+    const operator = world.client('operator').database('app');
+    const failed = async (namespace?: string): Promise<string[]> => {
+      const { failures = [] } = await lookWithFailures(operator, namespace);
+      return failures.map(({ name, error }) => `${name} ${/no such table/.test(error)}`);
+    };
+    const run = async (...entries: Step[]): Promise<Copy> => {
+      const copy = new Copy(world, entries.at(-1)?.name ?? '', defineMigrations({ entries }));
+      await copy.schema.ready().catch(() => undefined);
+      return copy;
+    };
+    const bad = (name: string): Step => sqlMigration(name, 'delete from absent');
+    expect(await failed()).toEqual([]);
+
+    // The first migration fails, so the namespace has neither a history nor a participant afterwards.
+    const first = await run(bad('0001_bad'));
+    expect(await failed()).toEqual([]);
+    await first.schema.close();
+    expect(await failed()).toEqual(['0001_bad true']);
+    expect(await failed('other')).toEqual([]);
+
+    await (await run(TABLE)).schema.close();
+    expect(await failed()).toEqual([]);
+
+    await (await run(TABLE, bad('0002_bad'))).schema.close();
+    expect(await failed()).toEqual(['0002_bad true']);
+    await operate(operator, { ...BY_OPERATOR, action: 'repair', value: '0002_bad' });
+    expect(await failed()).toEqual([]);
   }));
 
 test('a running backfill is shown with its rows and with the copies that wait for it', () =>

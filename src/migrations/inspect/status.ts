@@ -44,7 +44,12 @@ export type ClusterDatabase = Database & { readonly cluster: Cluster };
 export interface Look {
   readonly statuses: readonly NamespaceStatus[];
   readonly waits: readonly Wait[];
+  /** Set only by `lookWithFailures`. */
+  readonly failures?: readonly Failure[];
 }
+
+/** A migration whose last attempt failed, and which no running program tries again. */
+export type Failure = Pick<PendingStatus, 'name' | 'attempts' | 'error'> & { namespace: string };
 
 /** The tables of migrations and the presence of participants, according to one node. */
 export interface Sight {
@@ -84,12 +89,14 @@ export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promi
 
 /**
  * Returns the status of all namespaces or of one, and what the next migrations wait for. Works on any node, and with
- * the consistency 'local' also without a leader. Throws QuorateError.
+ * the consistency 'local' also without a leader. Namespaces without history and participants are omitted, except those
+ * in `evenIfEmpty`. Throws QuorateError.
  */
 export async function lookAt(
   database: AnyDatabase,
   namespace?: string,
   options: CallOptions = {},
+  evenIfEmpty: readonly string[] = [],
 ): Promise<Look> {
   const sight = await readTables(database, options);
   if (sight === undefined) return { statuses: [], waits: [] };
@@ -97,7 +104,7 @@ export async function lookAt(
   const history = await database.query<AppliedRow>(HISTORY, [], options);
   const statuses: NamespaceStatus[] = [];
   const waits: Wait[] = [];
-  for (const each of tables.namespaces) {
+  for (const each of new Set([...tables.namespaces, ...evenIfEmpty])) {
     if (namespace !== undefined && each !== namespace) continue;
     const situation = tables.of(each);
     const next = nextOf(situation);

@@ -2,6 +2,7 @@ import { printable } from '../../../common/base/index.ts';
 import { formatTable } from '../../../common/sql/index.ts';
 import {
   isSilent,
+  type Look,
   type NamespaceStatus,
   type ParticipantStatus,
   type Wait,
@@ -14,7 +15,12 @@ import { heardText, participantName, timeText } from './wait.ts';
  * Formats the state of one namespace as text: a line per running copy of the application, the pending migrations, and
  * for each waiting migration the copies that block it and the command that would unblock it.
  */
-export function statusText(status: NamespaceStatus, waits: readonly Wait[], where: Where): string {
+export function statusText(
+  status: NamespaceStatus,
+  waits: readonly Wait[],
+  where: Where,
+  failures: Look['failures'] = [],
+): string {
   const { namespace, phase, participants, applied, controls } = status;
   const own = waits.filter((wait) => wait.namespace === namespace);
   const board = boardOf({ statuses: [status], waits: own }, where);
@@ -33,6 +39,9 @@ export function statusText(status: NamespaceStatus, waits: readonly Wait[], wher
     copies.length === 0 ? 'no copy takes part now' : copyTable(copies),
     ...board.progress,
     ...lines,
+    ...failures
+      .filter((failure) => failure.namespace === namespace)
+      .map(({ name, error }) => printable(`${name} FAILED and is not applied: ${error}`)),
   ];
   const rows = applied.map(({ name, kind, by, release, finishedMs, pages }) => [
     name,

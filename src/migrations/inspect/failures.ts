@@ -1,0 +1,35 @@
+import type { AnyDatabase, CallOptions } from '../../client/public.ts';
+import { TABLES_EXIST } from '../../common/migration-rules/index.ts';
+import { type Failure, type Look, lookAt } from './status.ts';
+
+/**
+ * A failure stays recorded if its migration is later renamed or deleted. So it counts only while a registered list has
+ * both the migration and everything that is applied (beyond the list's squashed history, `base`).
+ */
+const FAILURES = `select ns as namespace, name, attempts, error from __quorate_schema_job j
+  where error <> '' and ns = coalesce(?1, ns) and exists (
+    select 1 from __quorate_schema_manifest m, json_tree(m.body) e
+    where m.ns = j.ns and e.key = 'name' and e.value = j.name and not exists (
+      select 1 from __quorate_schema_history h
+      where h.ns = j.ns and h.version > coalesce(m.body ->> '$.base.version', 0)
+        and h.name not in (select value ->> 'name' from json_each(m.body, '$.entries'))))`;
+
+/** Returns the same as `lookAt`, and the failed migrations that are not among the pending ones. Throws QuorateError. */
+export async function lookWithFailures(
+  database: AnyDatabase,
+  namespace: string | undefined,
+  options?: CallOptions,
+): Promise<Look> {
+  // Read the failures first. A running attempt is recorded like a failure, and is pending or applied in the later read.
+  const hasTables = (await database.first(TABLES_EXIST, [], options)) !== undefined;
+  const all = hasTables
+    ? await database.query<Failure>(FAILURES, [namespace ?? null], options)
+    : [];
+  const failedIn = all.map((each) => each.namespace);
+  const look = await lookAt(database, namespace, options, failedIn);
+  const failures = look.statuses.flatMap((status) => {
+    const shown = new Set([...status.pending, ...status.applied].map(({ name }) => name));
+    return all.filter((each) => each.namespace === status.namespace && !shown.has(each.name));
+  });
+  return { ...look, failures };
+}
