@@ -4,25 +4,23 @@ import {
   formatLiteral,
   type InsertValues,
   insertValues,
+  isAt,
+  nameAt,
   nameIn,
   quoteIdentifier,
   unquoted,
+  wordsOf,
 } from '../../../common/sql/index.ts';
 
-const NAME = `"(?:[^"]|"")*"|'(?:[^']|'')*'|\`(?:[^\`]|\`\`)*\`|\\[[^\\]]*\\]|[^\\s('"\`[]+`;
 const WRITABLE = /^pragma\s+writable_schema\s*=\s*"?(\w+)"?\s*;?$/i;
 /** Matches the INSERT into sqlite_schema with which a dump creates a virtual table. */
 const SCHEMA_ROW =
   /^insert\s+into\s+"?sqlite_(?:schema|master)"?\s*\([\w\s,]*\)\s*values\s*\(\s*'table'\s*,\s*'(?:[^']|'')*'\s*,\s*'(?:[^']|'')*'\s*,\s*0\s*,\s*('create virtual table (?:[^']|'')*')\s*\)\s*;?$/i;
-const VIRTUAL = new RegExp(
-  `^create\\s+virtual\\s+table\\s+(?:if\\s+not\\s+exists\\s+)?(?:main\\s*\\.\\s*)?(${NAME})\\s*using\\s+(\\w+)`,
-  'i',
-);
-const TABLE = new RegExp(`^create\\s+table\\s+(?:if\\s+not\\s+exists\\s+)?(${NAME})`, 'i');
+const CREATE = /^create\s+(?:virtual\s+)?table\b/i;
 const END = /^(?:commit|end)\b/i;
+const SHADOWS = "SELECT name FROM pragma_table_list WHERE type = 'shadow'";
 /** Matches the two rows of NAME_data that even an empty FTS5 table has: averages and structure. */
 const FTS5_OWN_ROWS = /^\((?:1|10),/;
-const ROW_OF_TWO = /^\(\s*('(?:[^']|'')*'|-?\d+)\s*,\s*([\s\S]*)\)$/;
 const LEAF_ROW = /^\(\s*(-?\d+)\s*,\s*(-?\d+)\s*(?:,\s*([\s\S]*))?\)$/;
 const NODE_ROW = /^\(\s*(-?\d+)\s*,\s*x'([0-9a-f]*)'\s*\)$/i;
 
@@ -40,8 +38,8 @@ interface ShadowedTable {
  */
 export class VirtualTables {
   readonly #tables = new Map<string, ShadowedTable>();
-  /** Shadow tables of the virtual tables, by name. Ordinary tables may have the prefix `NAME_` too. */
-  readonly #shadows = new Map<string, { readonly owner: string; readonly suffix: string }>();
+  /** Names that SQLite lists as shadow tables. Ordinary tables may have the prefix `NAME_` too. */
+  readonly #shadows = new Set<string>();
   /** Virtual tables whose shadow tables have not appeared in the dump yet. Any left at the end is an error. */
   readonly #bare = new Set<string>();
   readonly #connection: () => Promise<Executor>;
@@ -59,21 +57,23 @@ export class VirtualTables {
     if (END.test(sql)) return [...this.#finish(), sql];
     const row = SCHEMA_ROW.exec(sql)?.[1];
     const create = row === undefined ? sql : unquoted(row);
-    const [, name, module] = VIRTUAL.exec(create) ?? [];
-    if (name !== undefined) {
-      await (await this.#connection()).execute(create);
-      await this.#add(plainName(name), module.toLowerCase(), create);
-      if (row !== undefined && this.#tables.has(plainName(name))) this.#bare.add(plainName(name));
+    const words = CREATE.test(create) ? wordsOf(create) : [];
+    const isVirtual = isAt(words, 1, 'virtual');
+    const { end } = nameAt(words, isVirtual ? 3 : 2);
+    const insert = this.#tables.size === 0 ? undefined : insertValues(sql);
+    // The table that the statement creates or fills; '' for any other statement.
+    const name = (words[end - 1]?.written ?? nameIn(insert?.table ?? '')).toLowerCase();
+    if (isVirtual) {
+      await this.#create(name, words[end + 1]?.text ?? '', create);
+      if (row !== undefined && this.#tables.has(name)) this.#bare.add(name);
       return [];
     }
-    if (this.#tables.size === 0) return undefined;
-    const table = TABLE.exec(sql)?.[1];
-    const insert = table === undefined ? insertValues(sql) : undefined;
-    const shadow = this.#shadows.get(plainName(table ?? insert?.table ?? ''));
-    if (shadow === undefined) return undefined;
-    if (insert !== undefined) return this.#tables.get(shadow.owner)?.insert(shadow.suffix, insert);
+    const [, owner = '', suffix = ''] = /^(.*)_(.*)$/s.exec(name) ?? [];
+    const table = this.#tables.get(owner);
+    if (table === undefined || !this.#shadows.has(name)) return undefined;
+    if (insert !== undefined) return table.insert(suffix, insert);
     // Skip the CREATE TABLE of a shadow table, since CREATE VIRTUAL TABLE has already created it.
-    this.#bare.delete(shadow.owner);
+    this.#bare.delete(owner);
     return [];
   }
 
@@ -88,36 +88,25 @@ export class VirtualTables {
     );
   }
 
-  async #add(name: string, module: string, create: string): Promise<void> {
-    if (module !== 'fts5' && !module.startsWith('rtree')) return;
+  async #create(name: string, module: string, create: string): Promise<void> {
     const connection = await this.#connection();
+    await connection.execute(create);
+    if (module !== 'fts5' && !module.startsWith('rtree')) return;
     const columns = await columnNames(connection, name);
-    const coordinates = columns.length - 1 - (create.match(/[(,]\s*\+/g)?.length ?? 0);
-    const table =
-      module === 'fts5'
-        ? searchTable(name, columns, create)
-        : spaceTable(name, coordinates, module === 'rtree_i32');
-    this.#tables.set(name, table);
-    const shadows = await connection.query<{ name: string }>(
-      "select name from pragma_table_list where type = 'shadow'",
-    );
-    for (const shadow of shadows) {
-      const own = shadow.name.toLowerCase();
-      const at = own.lastIndexOf('_');
-      if (own.slice(0, at) !== name) continue;
-      this.#shadows.set(own, { owner: name, suffix: own.slice(at + 1) });
+    if (module === 'fts5') this.#tables.set(name, searchTable(name, columns, create));
+    else {
+      // NAME_rowid has the id, a node number and the auxiliary columns. All other columns are coordinates.
+      const others = (await columnNames(connection, `${name}_rowid`)).length - 1;
+      this.#tables.set(name, spaceTable(name, columns.length - others, module === 'rtree_i32'));
     }
+    const shadows = await connection.query<{ name: string }>(SHADOWS);
+    for (const shadow of shadows) this.#shadows.add(shadow.name.toLowerCase());
   }
 }
 
 export async function columnNames(connection: Executor, table: string): Promise<string[]> {
   const sql = 'SELECT name FROM pragma_table_info(?)';
   return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
-}
-
-/** Returns an identifier unquoted and in lower case, because SQLite's names are case-insensitive. */
-function plainName(written: string): string {
-  return nameIn(written).toLowerCase();
 }
 
 /** Clears a virtual table, because DB Browser dumps rows twice: for the table, then for its shadow tables. */
@@ -139,7 +128,7 @@ function searchTable(name: string, columns: readonly string[], create: string): 
   let hasOwnRows = false;
   /** The columns of NAME_content are id, c0, c1, … */
   const columnOf = (written: string): string => {
-    const own = plainName(written.trim());
+    const own = nameIn(written.trim()).toLowerCase();
     if (own === 'id') return 'rowid';
     const column = columns[Number(own.slice(1))];
     return column === undefined ? written : quoteIdentifier(column);
@@ -157,11 +146,8 @@ function searchTable(name: string, columns: readonly string[], create: string): 
         return [emptied(table), insert];
       }
       if (suffix === 'config') {
-        return rows.flatMap((row) => {
-          const [, key, value] = ROW_OF_TWO.exec(row) ?? [];
-          if (key === undefined || key === "'version'") return [];
-          return [`INSERT INTO ${table}(${table}, rank) VALUES(${key},${value})`];
-        });
+        const settings = `SELECT * FROM (VALUES${rows.join(',')}) WHERE column1 <> 'version'`;
+        return [`INSERT INTO ${table}(${table}, rank) ${settings}`];
       }
       if (suffix === 'data' && content === 'none' && !rows.every((r) => FTS5_OWN_ROWS.test(r))) {
         throw new QuorateError(
