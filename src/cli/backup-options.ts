@@ -40,7 +40,7 @@ export function backupOf(input: CommandInput): NodeOptions['backup'] {
     everyMs: timeOf(every),
     to,
     keep: input.number('keep', 1, 1_000_000),
-    log: switchOf(input.text('backup-log')),
+    log: input.choice('backup-log', ['on', 'off']) !== 'off',
     encryptionKey: keyFileOf(input, 'backup-key-file'),
     s3: s3Of(input),
   };
@@ -49,11 +49,6 @@ export function backupOf(input: CommandInput): NodeOptions['backup'] {
 /** Returns the settings in `S3_OPTIONS`. */
 export function s3Of(input: CommandInput): S3Options {
   return { endpoint: input.text('s3-endpoint'), region: input.text('s3-region') };
-}
-
-function switchOf(text = 'on'): boolean {
-  if (text === 'on' || text === 'off') return text === 'on';
-  throw new UsageError(`--backup-log must be on or off, not "${text}"`);
 }
 
 function timeOf(text: string): number {

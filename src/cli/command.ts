@@ -129,7 +129,7 @@ export class CommandInput {
     return this.parsed(name, (text) => {
       const found = allowed.find((candidate) => candidate === text);
       if (found !== undefined) return found;
-      throw new UsageError(`--${name} must be one of ${allowed.join(', ')}`);
+      throw new UsageError(`--${name} must be one of ${allowed.join(', ')}, not "${text}"`);
     });
   }
 

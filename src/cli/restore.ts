@@ -5,7 +5,7 @@ import { formatTable } from '../common/sql/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
 import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
 import { BACKUP_KEY_OPTION, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
-import { writeData } from './output.ts';
+import { printResult } from './output.ts';
 import { copyPages, megabytes } from './page-progress.ts';
 
 /** With more databases than this, only their count and total size are printed. */
@@ -112,30 +112,24 @@ function isPlace(positional: string): boolean {
 async function showBackups(input: CommandInput, from: string | undefined): Promise<number> {
   if (from === undefined) throw new UsageError('--list needs a directory or s3://BUCKET/PREFIX');
   const backups = await listBackups(await openSource(from, s3Of(input)));
-  if (input.has('json')) {
-    const plain = backups.map(({ name, problem, manifest, loggedTo }) => ({
-      name,
-      time: isoOf(manifest?.time),
-      loggedTo: isoOf(loggedTo),
-      problem,
-      node: manifest?.node,
-      databases: manifest?.databases,
-    }));
-    writeData(`${JSON.stringify(plain, undefined, 2)}\n`);
-    return 0;
-  }
-  const rows = backups.map(({ name, problem, manifest, loggedTo }) => {
-    const bytes = manifest?.databases.reduce((sum, database) => sum + database.bytes, 0);
+  const plain = backups.map(({ name, problem, manifest, loggedTo }) => ({
+    name,
+    time: isoOf(manifest?.time),
+    loggedTo: isoOf(loggedTo),
+    problem,
+    node: manifest?.node,
+    databases: manifest?.databases,
+  }));
+  const rows = plain.map(({ name, time, loggedTo, problem, databases }) => {
+    const bytes = databases?.reduce((sum, database) => sum + database.bytes, 0);
     const size = bytes === undefined ? '' : megabytes(bytes / PAGE_SIZE_BYTES);
-    const names = manifest && namesText(manifest.databases.map((database) => database.name));
-    const [time, until] = [manifest?.time, loggedTo].map((each) =>
-      (isoOf(each) ?? '').replace(/\.\d+Z$/, 'Z'),
-    );
-    return [time, until, size, problem ?? names ?? '', name];
+    const names = databases && namesText(databases.map((database) => database.name));
+    const times = [time, loggedTo].map((each = '') => each.replace(/\.\d+Z$/, 'Z'));
+    return [...times, size, problem ?? names ?? '', name];
   });
   const headers = ['time', 'log until', 'MB', 'databases', 'backup'];
   const table = formatTable(headers, rows, { mode: 'column' });
-  writeData(rows.length === 0 ? `no backups in ${printable(from)}\n` : `${table}\n`);
+  printResult(input, plain, () => (rows.length === 0 ? `no backups in ${printable(from)}` : table));
   return 0;
 }
 
