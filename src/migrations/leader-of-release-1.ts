@@ -1,8 +1,7 @@
 import type { AnyDatabase, CallOptions } from '../client/index.ts';
-import { QuorateError } from '../common/base/index.ts';
+import { ignore, QuorateError } from '../common/base/index.ts';
 import { TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations } from './define.ts';
-import { ignoring } from './ignoring.ts';
 import type { SchemaClient } from './schema-client.ts';
 
 const BEGUN =
@@ -46,7 +45,7 @@ export async function refuseToGoOnInTheMiddle(
 
 /** Detects a leader of release 1, which does not support the request `presence`. */
 async function isOfRelease1(client: SchemaClient, options?: CallOptions): Promise<boolean> {
-  return !(await client.presence(options).catch(ignoring('SCHEMA_BAD_REQUEST')));
+  return !(await client.presence(options).catch(ignore('SCHEMA_BAD_REQUEST')));
 }
 
 function blocked(why: string): QuorateError {

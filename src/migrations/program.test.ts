@@ -4,7 +4,7 @@ import { QuorateError } from '../common/base/index.ts';
 import { batchMigration, defineMigrations, operate, sqlMigration } from './index.ts';
 import { EventHub } from './run/event-hub.ts';
 import { SchemaClient } from './schema-client.ts';
-import { schemaMetrics } from './schema-metrics.ts';
+import { SchemaMeter } from './schema-metrics.ts';
 import { Copy, story, until } from './testing/copies.ts';
 
 const ONE = sqlMigration('0001', 'create table a (x, y)', { kind: 'expand' });
@@ -450,8 +450,7 @@ test('metrics report the remaining rows of a backfill as long as there is one', 
 test('names in metrics cannot end a line', () => {
   const status = { namespace: 'a"\n\\', version: 1, floor: 0, phase: 'idle', participants: [] };
   const nothing = { pending: [], applied: [], controls: {} };
-  const counts = { blockedSeconds: 0, migrations: 0, migrationSeconds: 0, failed: 0, fenced: 0 };
-  const text = schemaMetrics([{ ...status, ...nothing }], { ...counts, serving: true });
+  const text = new SchemaMeter({ now: () => 0 }).text([{ ...status, ...nothing }], []);
   expect(text).toContain('quorate_schema_version{namespace="a\\"\\n\\\\"} 1\n');
   expect(text).toContain(
     '# TYPE quorate_schema_fenced_total counter\nquorate_schema_fenced_total 0\n',

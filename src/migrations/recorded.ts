@@ -1,7 +1,7 @@
 import type { AnyDatabase, CallOptions, PlainRow } from '../client/index.ts';
+import { ignoreFailure } from '../common/base/index.ts';
 import { MIGRATION_KINDS, TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations, RecordedMigration } from './define.ts';
-import { ignoring } from './ignoring.ts';
 
 /** Columns that `recordedMigration` reads. */
 export const RECORDED = `name, kind, version, checksum, json_extract(x, '$.bare."' || checksum || '"') as bare`;
@@ -28,20 +28,24 @@ export class RecordedHistory {
    */
   async token(): Promise<string | undefined> {
     const near = { consistency: 'local', timeoutMs: TOKEN_MS } as const;
-    const row = await this.#database.first<{ token: string }>(TOKEN, [], near).catch(ignoring());
+    const row = await this.#database.first<{ token: string }>(TOKEN, [], near).catch(ignoreFailure);
     return row?.token;
   }
 
   /**
-   * Returns the migrations as the database has recorded them. `anew`: read the whole history again, because rows that
-   * were read before may have changed. Throws QuorateError.
+   * Replaces each of the `lists` by its form in the database (`asRecorded`), and returns whether any differed. `anew`:
+   * read the whole history again, because rows that were read before may have changed. Throws QuorateError.
    */
-  async agree(migrations: Migrations, anew: boolean, call?: CallOptions): Promise<Migrations> {
-    const { namespace } = migrations;
-    const after = anew ? 0 : (this.#read.get(namespace) ?? 0);
-    const rows = await historyOf(this.#database, namespace, after, call);
-    this.#read.set(namespace, rows.at(-1)?.seq ?? after);
-    return migrations.asRecorded(rows);
+  async agree(lists: Migrations[], anew: boolean, call?: CallOptions): Promise<boolean> {
+    let changed = false;
+    for (const [i, each] of lists.entries()) {
+      const after = anew ? 0 : (this.#read.get(each.namespace) ?? 0);
+      const rows = await historyOf(this.#database, each.namespace, after, call);
+      this.#read.set(each.namespace, rows.at(-1)?.seq ?? after);
+      lists[i] = each.asRecorded(rows);
+      changed ||= lists[i] !== each;
+    }
+    return changed;
   }
 }
 

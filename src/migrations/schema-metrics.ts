@@ -3,20 +3,9 @@ import type { Clock } from '../common/base/index.ts';
 import { exposition, type MetricFamily, type Sample } from '../common/metrics/index.ts';
 
 /** Migration metrics of one program, counted since the program started. */
-export interface SchemaCounts {
-  /** How long migrations were delayed by older code, operators' holds and ordering rules, in seconds. */
-  readonly blockedSeconds: number;
-  readonly migrations: number;
-  /** How long migrations of this program took, in seconds. */
-  readonly migrationSeconds: number;
-  readonly failed: number;
-  readonly fenced: number;
-  readonly serving: boolean;
-}
-
 export class SchemaMeter {
   readonly #clock: Pick<Clock, 'now'>;
-  /** Waiting migrations, and since when they wait. */
+  /** Migrations that are delayed by older code, operators' holds or ordering rules, and since when. */
   readonly #blocked = new Map<string, number>();
   #blockedMs = 0;
   readonly #counts = { migrations: 0, migrationSeconds: 0, failed: 0, fenced: 0, serving: false };
@@ -61,46 +50,40 @@ export class SchemaMeter {
     this.#blocked.delete(key);
   }
 
-  /** Returns the metrics. First stops the blocked time of migrations that are no longer pending in `statuses`. */
-  counts(statuses: readonly NamespaceStatus[]): SchemaCounts {
+  /** Returns the metrics as text for Prometheus. `remaining`: the rows that each backfill has left. */
+  text(statuses: readonly NamespaceStatus[], remaining: Sample[]): string {
+    // A migration that is no longer pending stops counting as blocked, even if another program applied it.
     const keys = statuses.flatMap((each) =>
       each.pending.map(({ name }) => `${each.namespace} ${name}`),
     );
     for (const key of this.#blocked.keys()) if (!keys.includes(key)) this.#over(key);
     const now = this.#clock.now();
     const open = [...this.#blocked.values()].reduce((sum, since) => sum + now - since, 0);
-    return { ...this.#counts, blockedSeconds: (this.#blockedMs + open) / 1000 };
+    const blockedSeconds = (this.#blockedMs + open) / 1000;
+    const counts = this.#counts;
+    const of = (value: (status: NamespaceStatus) => number): Sample[] =>
+      statuses.map((status) => ({ labels: { namespace: status.namespace }, value: value(status) }));
+    const total = (value: number): Sample[] => [{ value }];
+    const samples: readonly (readonly [name: string, help: string, samples: Sample[]])[] = [
+      ['version', 'Applied migrations.', of(({ version }) => version)],
+      ['floor', 'Number of the newest breaking migration.', of(({ floor }) => floor)],
+      ['pending', 'Migrations that come next.', of(({ pending }) => pending.length)],
+      ['participants', 'Programs that take part, by state.', statuses.flatMap(participantsOf)],
+      ['backfill_rows', 'Rows that current backfills have changed.', statuses.flatMap(backfillsOf)],
+      ['backfill_remaining', 'Rows that current backfills have before them.', remaining],
+      ['serving', 'Whether this program may use the database.', total(counts.serving ? 1 : 0)],
+      ['blocked_seconds_total', 'Time that migrations have waited.', total(blockedSeconds)],
+      ['migrations_total', 'Migrations of this program.', total(counts.migrations)],
+      ['migration_seconds_total', 'Time that they took.', total(counts.migrationSeconds)],
+      ['migrations_failed_total', 'Those that failed.', total(counts.failed)],
+      ['fenced_total', 'How often this program was fenced.', total(counts.fenced)],
+    ];
+    const families = samples.map(([name, help, own]): MetricFamily => {
+      const type = name.endsWith('_total') ? 'counter' : 'gauge';
+      return { name: `quorate_schema_${name}`, type, help, samples: own };
+    });
+    return exposition(families, 'prometheus');
   }
-}
-
-/** Returns state and counts as text for Prometheus. */
-export function schemaMetrics(
-  statuses: readonly NamespaceStatus[],
-  counts: SchemaCounts,
-  remaining: Sample[] = [],
-): string {
-  const of = (value: (status: NamespaceStatus) => number): Sample[] =>
-    statuses.map((status) => ({ labels: { namespace: status.namespace }, value: value(status) }));
-  const total = (value: number): Sample[] => [{ value }];
-  const samples: readonly (readonly [name: string, help: string, samples: Sample[]])[] = [
-    ['version', 'Applied migrations.', of(({ version }) => version)],
-    ['floor', 'Number of the newest breaking migration.', of(({ floor }) => floor)],
-    ['pending', 'Migrations that come next.', of(({ pending }) => pending.length)],
-    ['participants', 'Programs that take part, by state.', statuses.flatMap(participantsOf)],
-    ['backfill_rows', 'Rows that current backfills have changed.', statuses.flatMap(backfillsOf)],
-    ['backfill_remaining', 'Rows that current backfills have before them.', remaining],
-    ['serving', 'Whether this program may use the database.', total(counts.serving ? 1 : 0)],
-    ['blocked_seconds_total', 'Time that migrations have waited.', total(counts.blockedSeconds)],
-    ['migrations_total', 'Migrations of this program.', total(counts.migrations)],
-    ['migration_seconds_total', 'Time that they took.', total(counts.migrationSeconds)],
-    ['migrations_failed_total', 'Those that failed.', total(counts.failed)],
-    ['fenced_total', 'How often this program was fenced.', total(counts.fenced)],
-  ];
-  const families = samples.map(([name, help, own]): MetricFamily => {
-    const type = name.endsWith('_total') ? 'counter' : 'gauge';
-    return { name: `quorate_schema_${name}`, type, help, samples: own };
-  });
-  return exposition(families, 'prometheus');
 }
 
 function participantsOf({ namespace, participants }: NamespaceStatus): Sample[] {

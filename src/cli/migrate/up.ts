@@ -166,9 +166,7 @@ class Up {
 
   async #look(reports: readonly NamespaceReport[], options: CallOptions): Promise<Step> {
     const { database, goal } = this.#run;
-    for (const [i, each] of this.#wanted.entries()) {
-      this.#wanted[i] = await this.#history.agree(each, false, options);
-    }
+    await this.#history.agree(this.#wanted, false, options);
     const states = this.#wanted.map((each) => {
       const report = reports.find(({ namespace }) => namespace === each.namespace);
       return report && goalState(each, goal, report);

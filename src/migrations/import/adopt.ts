@@ -5,7 +5,7 @@ import { OPERATOR } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { historyOf } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
-import { type HistoryTool, readHistory } from './foreign-history.ts';
+import { type ForeignHistory, type HistoryTool, readHistory } from './foreign-history.ts';
 import { matchHistory } from './match-history.ts';
 
 export interface AdoptOptions {
@@ -57,7 +57,9 @@ export async function adoptHistory(
   const { namespace } = migrations;
   try {
     const found =
-      at === undefined ? await fromTool(observer, migrations, from, table) : upTo(migrations, at);
+      at === undefined
+        ? matched(migrations, await readHistory(observer, from, table))
+        : upTo(migrations, at);
     const recorded = new Set((await historyOf(observer, namespace)).map(({ name }) => name));
     if (recorded.size > 0) {
       if (found.migrations.every((name) => recorded.has(name))) {
@@ -92,13 +94,7 @@ async function hasSeen(news: AsyncIterable<SchemaEvent>, namespace: string): Pro
 
 type Found = Omit<Adoption, 'outcome' | 'namespace'>;
 
-async function fromTool(
-  database: AnyDatabase,
-  migrations: Migrations,
-  from: HistoryTool | 'auto',
-  table: string | undefined,
-): Promise<Found> {
-  const history = await readHistory(database, from, table);
+function matched(migrations: Migrations, history: ForeignHistory): Found {
   const { names, notes } = matchHistory(history, migrations);
   return { tool: history.tool, table: history.table, migrations: names, notes };
 }

@@ -12,6 +12,8 @@ export interface HistoryMatch {
   readonly notes: readonly string[];
 }
 
+const VERSION = /^\d+(?:[._]\d+)*$/;
+
 interface Known {
   readonly name: string;
   readonly origin: StepOrigin;
@@ -30,7 +32,7 @@ export function matchHistory(history: ForeignHistory, migrations: Migrations): H
   let highest = -1;
   for (const each of history.applied) {
     if (each.isBaseline === true) {
-      const count = known.filter((entry) => isUpTo(each, entry)).length;
+      const count = known.filter((entry) => compareVersions(entry, each.version) <= 0).length;
       for (let i = 0; i < count; i++) places.add(i);
       highest = Math.max(highest, count - 1);
       continue;
@@ -68,10 +70,11 @@ function placeOf(history: ForeignHistory, each: ForeignMigration, known: readonl
   throw mismatch(history, why);
 }
 
-function isSame({ name, version, when }: ForeignMigration, { name: own, origin }: Known): boolean {
-  if (name !== undefined && (own === name || own === withoutEnding(name))) return true;
-  if (when !== undefined) return origin.when === when;
-  return version !== undefined && plain(version) === plain(origin.version ?? leading(own));
+function isSame({ name, version, when }: ForeignMigration, known: Known): boolean {
+  const withoutEnding = name?.replace(/\.(?:[cm]?[jt]s|sql)$/, '');
+  if (known.name === name || known.name === withoutEnding) return true;
+  if (when !== undefined) return known.origin.when === when;
+  return compareVersions(known, version) === 0;
 }
 
 /** Whether a file has this digest, ignoring line ends, which a checkout on another system may have changed. */
@@ -80,10 +83,11 @@ function hasDigest(digest: string | undefined, origin: StepOrigin): boolean {
   return digest !== undefined && (fileDigest === digest || lineEndDigests.includes(digest));
 }
 
-function isUpTo({ version = '' }: ForeignMigration, { name, origin }: Known): boolean {
-  const own = origin.version ?? leading(name);
-  if (own === '' || !/^\d+(?:[._]\d+)*$/.test(version)) return false;
-  return compareNumbers(flywayVersion(own), flywayVersion(version)) <= 0;
+/** Compares a migration's version with a tool's; '001.2' equals '1_2'. NaN if either has no numeric version. */
+function compareVersions({ name, origin }: Known, version = ''): number {
+  const own = origin.version ?? /^V?(\d+(?:[._]\d+)*)/.exec(name)?.[1];
+  if (own === undefined || ![own, version].every((each) => VERSION.test(each))) return Number.NaN;
+  return compareNumbers(flywayVersion(own), flywayVersion(version));
 }
 
 function refuseEdited(
@@ -98,21 +102,6 @@ function refuseEdited(
   const [theirs, ours] = bySha ? [digest, fileDigest] : [crc32, flywayChecksum];
   const why = `the file of ${name} was edited after it was applied (checksum ${ours}, recorded ${theirs}); restore it, and make a new migration of the change`;
   throw mismatch(history, why);
-}
-
-function withoutEnding(name: string): string {
-  return name.replace(/\.(?:[cm]?[jt]s|sql)$/, '');
-}
-
-function leading(name: string): string {
-  return /^V?(\d+(?:[._]\d+)*)/.exec(name)?.[1] ?? '';
-}
-
-/** Versions such as '001.2' and '1_2' are equal. */
-function plain(version: string): string {
-  const parts = version.split(/[._]/).map((part) => part.replace(/^0+(?=\d)/, ''));
-  while (parts.length > 1 && parts.at(-1) === '0') parts.pop();
-  return parts.join('.');
 }
 
 function mismatch({ table }: ForeignHistory, what: string): QuorateError {

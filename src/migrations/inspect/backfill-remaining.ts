@@ -1,9 +1,8 @@
 import type { AnyDatabase, NamespaceStatus } from '../../client/index.ts';
-import type { Value } from '../../common/base/index.ts';
+import { ignore, type Value } from '../../common/base/index.ts';
 import type { Sample } from '../../common/metrics/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
-import { ignoring } from '../ignoring.ts';
 
 /** Maximum number of rows to count, so that counting takes only milliseconds for a table of any size. */
 const REMAINING_MAX = 100_000;
@@ -30,7 +29,7 @@ export async function backfillRemaining(
         after === null ? ['', []] : [` where ${quoteIdentifier(step.key)} > ?1`, [after]];
       const query = `select count(*) as n from (select 1 from ${quoteIdentifier(step.table)}${where} limit ${REMAINING_MAX})`;
       // An earlier migration may still have to create the table.
-      const row = await database.first(query, args).catch(ignoring('SQLITE_ERROR'));
+      const row = await database.first(query, args).catch(ignore('SQLITE_ERROR'));
       if (row !== undefined)
         found.push({ labels: { namespace, migration: name }, value: Number(row.n) });
     }

@@ -10,6 +10,7 @@ import type {
   PlainRow,
   Wait,
 } from '../../client/public.ts';
+import { ignoreFailure } from '../../common/base/index.ts';
 import {
   blockers,
   type ManifestEntry,
@@ -26,7 +27,6 @@ import {
   trialOf,
   waitsOf,
 } from '../../common/migration-rules/index.ts';
-import { ignoring } from '../ignoring.ts';
 import { SchemaClient } from '../schema-client.ts';
 
 const APPLIED_SHOWN = 20;
@@ -72,7 +72,8 @@ export async function readTables(
   const { signal, timeoutMs = PRESENCE_MS } = options;
   const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
   // Errors are ignored: there may be no leader, or its release may not support this request.
-  const presence = await new SchemaClient(schemaAccess(database)).presence(call).catch(ignoring());
+  const client = new SchemaClient(schemaAccess(database));
+  const presence = await client.presence(call).catch(ignoreFailure);
   const read = { ...options, mode: 'read' } as const;
   const tables = await database.transaction((tx) => tablesOf((sql) => tx.query(sql)), read);
   return { tables, presence: presence ?? UNKNOWN_PRESENCE };

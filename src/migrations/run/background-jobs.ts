@@ -9,7 +9,6 @@ export type JobEvent = Extract<SchemaEvent, { readonly kind: 'hook' | 'task' }>;
 export class BackgroundJobs {
   /** State of each background function, by key: running, done, or the error of its last attempt. */
   readonly #states = new Map<string, 'running' | 'done' | QuorateError>();
-  readonly #abort = new AbortController();
   readonly #program: Program;
 
   constructor(program: Program) {
@@ -31,10 +30,11 @@ export class BackgroundJobs {
    */
   async start(key: string, run: SchemaHook, event: JobEvent, isAwaited: boolean): Promise<void> {
     const before = this.#states.get(key);
-    if (before === 'running' || before === 'done' || this.#abort.signal.aborted) return;
+    const { signal } = this.#program.closing;
+    if (before === 'running' || before === 'done' || signal.aborted) return;
     this.#states.set(key, 'running');
     try {
-      await run({ signal: this.#abort.signal });
+      await run({ signal });
       this.#states.set(key, 'done');
       this.#program.onEvent(event);
       if (isAwaited) this.#program.poke();
@@ -43,11 +43,6 @@ export class BackgroundJobs {
       this.#states.set(key, error);
       if (error.message !== before?.message) this.#program.onEvent({ ...event, error });
     }
-  }
-
-  /** Signals running functions to end, and starts no new ones. */
-  close(): void {
-    this.#abort.abort();
   }
 }
 

@@ -37,7 +37,7 @@ export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> 
   /** Runs the program's hooks, tasks and policies before a migration and after each iteration of the loop. */
   readonly migrationHooks?: ProgramHooks | undefined;
   /** Finds out what the program waits for while it may not serve. */
-  readonly outlook: Pick<CopyOutlook, 'look' | 'close'>;
+  readonly outlook: Pick<CopyOutlook, 'look'>;
   /** Called when `readiness` has changed. */
   onReadiness(): void;
 }
@@ -254,8 +254,6 @@ export class Coordinator {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    this.#options.migrationHooks?.close();
-    this.#options.outlook.close();
     this.poke();
     for (const wake of this.#waiters) wake();
     const { client, participant, clock } = this.#options;
@@ -418,7 +416,7 @@ export class Coordinator {
   }
 
   async #register(): Promise<Registered> {
-    const { client, participant, migrations } = this.#options;
+    const { client, participant, migrations, history } = this.#options;
     const call = { ...CALL, signal: this.#abandon.signal };
     for (let agreed = false; ; agreed = true) {
       try {
@@ -426,25 +424,12 @@ export class Coordinator {
         const hasNews = answer.namespaces.some(({ generation }, i) => {
           return generation > 0 && this.#reports[i]?.generation !== generation;
         });
-        if (agreed || !hasNews || !(await this.#agree(false))) return answer;
+        if (agreed || !hasNews || !(await history.agree(migrations, false, call))) return answer;
       } catch (error) {
         const may = error instanceof QuorateError && OTHERWISE.has(error.code);
-        if (agreed || !may || !(await this.#agree(true))) throw error;
+        if (agreed || !may || !(await history.agree(migrations, true, call))) throw error;
       }
     }
-  }
-
-  /** Adopts the applied migrations as the database has recorded them. Returns false if nothing differed. */
-  async #agree(anew: boolean): Promise<boolean> {
-    const { migrations, history } = this.#options;
-    const call = { ...CALL, signal: this.#abandon.signal };
-    let changed = false;
-    for (const [i, each] of migrations.entries()) {
-      const recorded = await history.agree(each, anew, call);
-      changed ||= recorded !== each;
-      migrations[i] = recorded;
-    }
-    return changed;
   }
 
   /** Decides whether waiting helps a program that may not serve. */

@@ -31,7 +31,6 @@ export class CopyOutlook {
   readonly #program: Program;
   /** This process's dry-run results, by digest of the migration list, in case the leader is too old to store them. */
   readonly #trials = new Map<string, Trial>();
-  readonly #abort = new AbortController();
   #isTrying = false;
 
   constructor(program: Program) {
@@ -40,8 +39,8 @@ export class CopyOutlook {
 
   /** Returns the readiness of this copy of the program, and starts a trial if one is due. Throws QuorateError. */
   async look(migrations: readonly Migrations[]): Promise<Readiness> {
-    const { observer, clock } = this.#program;
-    const sight = await readTables(observer, { ...CALL, signal: this.#abort.signal });
+    const { observer, clock, closing } = this.#program;
+    const sight = await readTables(observer, { ...CALL, signal: closing.signal });
     if (sight === undefined) return notReady('its migrations are not registered yet');
     const { tables, presence } = sight;
     const nowMs = presence.nowMs ?? clock.wallMs();
@@ -61,7 +60,7 @@ export class CopyOutlook {
     const { observer, client, participant, clock, poke } = this.#program;
     if (this.#isTrying) return;
     this.#isTrying = true;
-    const { signal } = this.#abort;
+    const { signal } = this.#program.closing;
     const startedAt = clock.now();
     try {
       const found = await dryRunOf(observer, migrations, { timeoutMs: TRIAL_MS, signal }).then(
@@ -81,10 +80,6 @@ export class CopyOutlook {
     } finally {
       this.#isTrying = false;
     }
-  }
-
-  close(): void {
-    this.#abort.abort();
   }
 }
 

@@ -72,6 +72,7 @@ export function openSchema(
     participant,
     database,
     observer,
+    closing: new AbortController(),
     onEvent: (event: SchemaEvent) => hub.tell(event),
     poke: () => coordinator.poke(),
   };

@@ -64,8 +64,4 @@ export class ProgramHooks {
     void this.#jobs.start(key, run, { kind: 'hook', hook, name }, hook.startsWith('before'));
     return false;
   }
-
-  close(): void {
-    this.#jobs.close();
-  }
 }

@@ -14,6 +14,8 @@ export interface Program {
   readonly database: Database;
   /** Handle that may read the database even while `database` has to wait. */
   readonly observer: Database;
+  /** Aborted when the program closes. This ends its hooks, tasks and dry runs. */
+  readonly closing: AbortController;
   onEvent(event: SchemaEvent): void;
   /** Wakes the coordinator. Call this after finishing work that a migration may be waiting for. */
   poke(): void;

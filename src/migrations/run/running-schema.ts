@@ -7,7 +7,7 @@ import { allowedNames, goalState, hasApplied } from '../inspect/goal.ts';
 import { lookAt, schemaStatus } from '../inspect/status.ts';
 import { verifySchema } from '../inspect/verify.ts';
 import { operate } from '../operate.ts';
-import { type SchemaMeter, schemaMetrics } from '../schema-metrics.ts';
+import type { SchemaMeter } from '../schema-metrics.ts';
 import type { Coordinator } from './coordinator.ts';
 import type { EventHub } from './event-hub.ts';
 import type { Program } from './reconciliation.ts';
@@ -19,7 +19,7 @@ export interface RunningSchema extends Schema {
 }
 
 export function runningSchema(
-  { client, migrations, observer, participant }: Program,
+  { client, migrations, observer, participant, closing }: Program,
   coordinator: Coordinator,
   hub: EventHub,
   meter: SchemaMeter,
@@ -42,6 +42,7 @@ export function runningSchema(
   }
 
   async function close(): Promise<void> {
+    closing.abort();
     await coordinator.close();
     hub.close();
     await observer.close();
@@ -105,8 +106,7 @@ export function runningSchema(
 
     async metrics() {
       const statuses = await schemaStatus(observer);
-      const remaining = await backfillRemaining(observer, migrations, statuses);
-      return schemaMetrics(statuses, meter.counts(statuses), remaining);
+      return meter.text(statuses, await backfillRemaining(observer, migrations, statuses));
     },
   };
 }
