@@ -18,7 +18,7 @@ test.each<[string, number | undefined]>([
   ['much', undefined],
   ['-64MiB', undefined],
   ['', undefined],
-])('a size: %s', (text, bytes) => {
+])('a size with a unit is parsed into bytes, or refused: %s', (text, bytes) => {
   const size = () => new CommandInput({ memory: text }).size('memory', 2 ** 25);
   if (bytes === undefined) expect(size).toThrow('--memory must be a size of 32MiB or more');
   else expect(size()).toBe(bytes);

@@ -36,7 +36,7 @@ describe('help and version', () => {
     });
   });
 
-  test('--help lists every command, and each command explains itself in both ways', async () => {
+  test('--help lists every command, and both "COMMAND --help" and "help COMMAND" explain one', async () => {
     const program = await quorate(['--help']);
     expect(program.code).toBe(0);
     for (const name of ['start', 'shell', 'cluster', 'migrate']) {

@@ -162,14 +162,14 @@ test('a column is not changed again before the first change is complete', async 
   });
 });
 
-test('the texts stay as databases have recorded them', () => {
+test('the generated SQL stays the same, because databases have recorded its checksums', () => {
   const digests = Object.values(STORIES).map((told) =>
     releases(told)[1].program.digest.slice(0, 8),
   );
   expect(digests).toEqual(['48756d86', '9d248c5b', '1300b9ed', '4e5e8e51', '6b8a98b7', 'c4d7b862']);
 });
 
-test('impossible changes are refused with the right form', () => {
+test('an invalid column change is refused with advice on how to write it', () => {
   const refusal = (change: string): string => {
     try {
       changeColumns('0002_x', change);
@@ -188,7 +188,7 @@ test('impossible changes are refused with the right form', () => {
   expect(refusal('user.age to age integer')).toContain('say what age is');
 });
 
-test('a column that differs from the line is refused before anything changes', async () => {
+test('a rename that states another type than the column has is refused before anything changes', async () => {
   await story(42, async (world) => {
     const table = 'create table user (id integer primary key, full_name varchar(20) not null)';
     const told = { table, change: 'user.full_name to name text' };
@@ -199,7 +199,7 @@ test('a column that differs from the line is refused before anything changes', a
   });
 });
 
-test('lint accepts it', () => {
+test('lint finds nothing in the generated migrations', () => {
   for (const told of Object.values(STORIES)) {
     expect(lintMigrations(releases(told)[1])).toEqual([]);
   }

@@ -30,7 +30,7 @@ test('with a pending expand migration, the first new copy applies it and serves 
     expect(old.slice(1).map((copy) => copy.count('fenced'))).toEqual([0, 0]);
   }));
 
-test('if all are breaking, new copies wait for the serving old ones, and the last restart upgrades once', () =>
+test('with a breaking migration, restarted copies wait for the old ones, and it is applied once after the last restart', () =>
   story(32, async (world) => {
     const copies = ['a', 'b', 'c'].map((id) => new Copy(world, id, OLD));
     await Promise.all(copies.map(({ schema }) => schema.ready()));

@@ -151,7 +151,7 @@ test('the error of a migration ends the wait for it, even for a contract beside 
     expect(status).toMatchObject({ phase: 'idle' });
   }));
 
-test('a program that may not serve sees who blocks it, holds, excludes and releases', () =>
+test('a waiting program can see who blocks it, and can hold, exclude and release', () =>
   story(53, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();
@@ -447,7 +447,7 @@ test('metrics report the remaining rows of a backfill as long as there is one', 
     expect(await remaining()).toEqual([]);
   }));
 
-test('names in metrics cannot end a line', () => {
+test('a line break or quote in a namespace is escaped in metrics', () => {
   const status = { namespace: 'a"\n\\', version: 1, floor: 0, phase: 'idle', participants: [] };
   const nothing = { pending: [], applied: [], controls: {} };
   const text = new SchemaMeter({ now: () => 0 }).text([{ ...status, ...nothing }], []);

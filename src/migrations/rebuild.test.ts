@@ -50,7 +50,7 @@ const OBJECTS =
   "select type, name from sqlite_schema where name not glob '*_schema_*' and name not glob 'sqlite_*' order by type, name";
 
 describe('rebuildTable', () => {
-  it('keeps rows that refer to the table, indexes, triggers, views and the numbers given so far', () => {
+  it('keeps referencing rows, indexes, triggers, views and the AUTOINCREMENT counter', () => {
     const { cluster, result } = rebuilt(REBUILD);
     expect([result.code, result.answer.message]).toEqual(['done', undefined]);
     const { world } = cluster;

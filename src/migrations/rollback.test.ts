@@ -14,7 +14,7 @@ function applied(database: Database): Promise<object[]> {
   return database.query('select name, chain from __quorate_schema_history order by seq');
 }
 
-test('a return to old programs before the contract: all old copies serve again, and the schema stays', () =>
+test('after a rollback to the old release before the contract, all old copies serve and the schema stays', () =>
   story(61, async (world) => {
     const operator = world.client('operator').database('app');
     const first = ['a', 'b'].map((id) => new Copy(world, id, R1));
@@ -36,7 +36,7 @@ test('a return to old programs before the contract: all old copies serve again, 
     expect(await applied(operator)).toEqual(before);
   }));
 
-test('a return to old programs after the contract: all are refused with a visible solution that works', () =>
+test('after the contract, the old release is refused, and the release that the error names can serve', () =>
   story(62, async (world) => {
     const operator = world.client('operator').database('app');
     asOperator(operator);

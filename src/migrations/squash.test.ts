@@ -37,7 +37,7 @@ test('an upgrade that skips a release over a squashed base is refused, and conti
     expect(full.schema.reports[0]).toMatchObject({ version: 3, pending: [] });
   }));
 
-test('a build that knows a contract only as done is refused until it is applied', () =>
+test('a build whose squashed history includes a contract is refused until that contract is applied', () =>
   story(32, async (world) => {
     const blocking = new Copy(world, 'a', defineMigrations({ entries: [EXTRA, TWO] }));
     await blocking.schema.ready();

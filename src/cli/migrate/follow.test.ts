@@ -50,7 +50,7 @@ test('exit codes', () => {
   expect(EXIT).toEqual({ reached: 0, timeout: 2, blocked: 3, failed: 4, interrupted: 130 });
 });
 
-test('it ends when the event says so, and gives the reason', async () => {
+test('polling stops when a poll reports the end, and prints the reason', async () => {
   const reached = await followed([NOTHING, NOTHING, { ...NOTHING, end: 'reached' }]);
   expect(reached).toMatchObject({ end: 'reached', looks: 3 });
   expect(reached.lines).toEqual(['done: the requested migrations are applied']);
@@ -82,7 +82,7 @@ test('an interruption is not a timeout, and a database that does not answer is a
   await expect(followed([new TypeError('a defect')])).rejects.toThrow('a defect');
 });
 
-test('a name that no database can have ends the wait at once', async () => {
+test('an invalid database name stops the polling at once', async () => {
   const impossible = new QuorateError('DATABASE_NAME', '"customer-%" cannot be a name');
   await expect(followed([impossible], { timeoutMs: 1_000 })).rejects.toBe(impossible);
 });

@@ -22,7 +22,7 @@ async function namespaces(migrations: string, namespace?: string): Promise<strin
   return found.map((each) => each.namespace);
 }
 
-test('a module exports one list or several, and a directory is one', async () => {
+test('a module may export several namespaces of migrations, and a directory holds one', async () => {
   const one = file('one.mjs', 'export const migrations = defineMigrations({ entries: [] });');
   expect(await namespaces(one)).toEqual(['app']);
   const both = `['a', 'b'].map((namespace) => defineMigrations({ namespace, entries: [] }))`;

@@ -70,7 +70,7 @@ test('plain files: order by number, kinds by name and header, line ends and byte
   });
 });
 
-test('line ends are those of a text in a program; the digest covers the bytes', async () => {
+test('CR LF becomes LF in the SQL, but the file digest covers the original bytes', async () => {
   const { migrations } = await fold({ 'm/1_a.sql': 'select 1;\r\nselect 2;' });
   expect(migrations[0]?.sql).toBe('select 1;\nselect 2;');
   expect(migrations[0]?.fileDigest).toBe(digestOf('select 1;\r\nselect 2;'));
@@ -342,7 +342,7 @@ test.each<[string, readonly [string, string]]>([
   ['micrate', ['-- +micrate Up', '-- +micrate Down']],
   ['Atlas', ['-- atlas:txtar\n-- migration.sql --', '-- down.sql --']],
   ['upper case', ['--UP', '--ROLLBACK']],
-])('the way back in the same file is not run: %s', async (_, [up, down]) => {
+])('the down section of a file is not run: %s', async (_, [up, down]) => {
   const text = `${up}\n${UP}\n\n${down}\n${DOWN}\n`;
   for (const written of [text, text.replaceAll('\n', '\r\n'), `\ufeff${text}`]) {
     const { migrations } = await fold({ 'm/1_a.sql': written });
@@ -351,7 +351,7 @@ test.each<[string, readonly [string, string]]>([
   }
 });
 
-test('each upward part of a file is run, in order', async () => {
+test('all up sections of a file are run, in order', async () => {
   const parts = [
     '-- rambler up',
     UP,
@@ -371,7 +371,7 @@ test.each([
   `insert into a values ('\n-- migrate:up\n-- migrate:down\n'); ${DOWN}`,
   `--liquibase formatted sql\n--changeset a:1\n${UP}\n--rollback ${DOWN}\n--changeset a:2\nselect 1;`,
   `/*\n-- Down\n*/ ${UP}`,
-])('a text without a downward part stays exactly the same: %j', async (text) => {
+])('a file without a down section stays exactly the same: %j', async (text) => {
   expect((await fold({ 'm/1_a.sql': text })).migrations[0]).toMatchObject({ sql: text });
 });
 
@@ -379,7 +379,7 @@ test.each([
   ['-- Down', `${UP}\n-- Down\n${DOWN}`],
   ['-- undo', `${UP}\n-- undo\ncreate table undo (x);`],
   ['-- down we go', `-- up\n${UP}\n-- down we go\n${DOWN}`],
-])('a possible downward part is refused with its line: %s', async (said, text) => {
+])('a comment that may begin a down section is refused with its line: %s', async (said, text) => {
   const line = text.split('\n').indexOf(said) + 1;
   const start = `MIGRATION_FOLDER: m/1_a.sql: line ${line} says '${said}'`;
   expect((await failure({ 'm/1_a.sql': text })).slice(0, start.length)).toBe(start);
@@ -435,9 +435,12 @@ test.each<[string, Tree, readonly string[]]>([
     },
     ['1_a'],
   ],
-])('files as people have them: %s', async (_, tree, names) => {
-  expect((await fold(tree)).migrations.map(({ name }) => name)).toEqual(names);
-});
+])(
+  'folders with the file names of other tools, or with unrelated files, are read: %s',
+  async (_, tree, names) => {
+    expect((await fold(tree)).migrations.map(({ name }) => name)).toEqual(names);
+  },
+);
 
 test.each<[string, Tree, string]>([
   [
@@ -529,7 +532,7 @@ test.each<[string, Tree, string]>([
     { 'm/001.undo.a.sql': '' },
     'm/001.undo.a.sql: the file with the way up is missing',
   ],
-])('refused by name: %s', async (_, tree, start) => {
+])('an unusable file is refused, and the error names it: %s', async (_, tree, start) => {
   const text = (await failure(tree)).replace(/^\w+: /, '');
   expect(text.slice(0, start.length)).toBe(start);
 });

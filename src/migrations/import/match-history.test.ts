@@ -61,7 +61,7 @@ test('a baseline that is not a version includes nothing', () => {
   expect(() => match('flyway', { version: '1; 2', isBaseline: true })).toThrow(/nothing to take/);
 });
 
-test('another order is reported and is no error, as long as nothing is missing', () => {
+test('migrations that the tool applied out of order yield a note, as long as none is missing', () => {
   expect(match('kysely', { name: 'V2__note' }, { name: 'V1__user.ts' })).toEqual({
     names: NAMES.slice(0, 2),
     notes: ['V1__user was applied after V2__note; the list says before'],

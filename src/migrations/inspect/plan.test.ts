@@ -69,7 +69,7 @@ test('an error that depends on the data is found before any copy has tried', () 
     expect(plan?.rehearsal?.migrations.at(-1)).toMatchObject({ code: 'MIGRATION_FAILED' });
   }));
 
-test('a contract that needs a fixed place is told to name what it follows; an edited migration is O2', () =>
+test('the plan reports a contract whose order matters (O4), an edited migration (O2) and an inserted one (O1)', () =>
   story(83, async (world) => {
     const outside = world.client('operator').database('app');
     const old = new Copy(world, 'a', R1);

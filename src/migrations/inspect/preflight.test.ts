@@ -58,7 +58,7 @@ test('before its deployment a build learns what it would apply and for whom it w
     expect(held?.waits[0]).toMatchObject({ migration: '0002_b', commands: [['release']] });
   }));
 
-test('a migration that failed three times blocks others, even if no running copy knows it', () =>
+test('preflight reports that a migration needs repair after three failures, even if no running copy knows it', () =>
   story(74, async (world) => {
     const outside = world.client('operator').database('app');
     const good = new Copy(world, 'a', R1);
@@ -77,7 +77,7 @@ test('a migration that failed three times blocks others, even if no running copy
     ]);
   }));
 
-test('a build that would be refused learns which migration is the reason, when, by whom, and what to deploy', () =>
+test('preflight tells a refused build which migration is the reason, who applied it when, and what to deploy', () =>
   story(72, async (world) => {
     const outside = world.client('operator').database('app');
     const copy = new Copy(world, 'a', R2, { release: '2.0.0' });
@@ -129,7 +129,7 @@ test('verify finds changes made without a migration, and edited migrations', () 
     expect(await wrong(R2)).toEqual(['drift']);
   }));
 
-test('a build learns of doubtful texts, and of checks that its data would fail; nothing is written', () =>
+test('preflight reports lint findings, and checks that the data would fail; nothing is written', () =>
   story(74, async (world) => {
     const outside = world.client('operator').database('app');
     const copy = new Copy(world, 'a', R1);

@@ -41,7 +41,7 @@ test('of three copies, only the dead one is suggested for exclusion', () =>
     expect(waits.map(({ commands }) => commands)).toEqual([[['exclude', three]]]);
   }));
 
-test('a backfill whose release was ended in the middle is not forgotten', () =>
+test('the status still lists a backfill whose program stopped midway', () =>
   story(83, async (world) => {
     const old = new Copy(world, 'old', OLD);
     await old.schema.ready();

@@ -16,7 +16,7 @@ function codes(sql: string, kind: StepOptions['kind'] = 'expand'): string[] {
   return lintMigrations(migrations).map(({ code, level }) => `${code} ${level}`);
 }
 
-describe('what destroys data', () => {
+describe('statements that destroy data', () => {
   it.each([
     ['D1', 'drop table if exists main."T"'],
     ['D2', 'alter table t drop column a'],
@@ -49,7 +49,7 @@ describe('what destroys data', () => {
   });
 });
 
-describe('what breaks older code', () => {
+describe('statements that break older code', () => {
   it.each([
     ['C1', 'error', 'alter table t rename to u'],
     ['C1', 'error', 'alter table t rename column a to b'],
@@ -68,7 +68,7 @@ describe('what breaks older code', () => {
   });
 });
 
-describe('what cannot run, or has another meaning than it seems', () => {
+describe('statements that cannot run, or that mean something else than they seem to', () => {
   it.each([
     ['S5 error', 'vacuum'],
     ['T2 error', 'savepoint s'],
@@ -143,7 +143,7 @@ describe('harmless texts have no findings', () => {
     'alter table t add column "not" text; alter table t add column n int not null default (1)',
   ])('%s', (sql) => expect(codes(sql)).toEqual([]));
 
-  it('nor have rebuilds, backfills and code', () => {
+  it('rebuilds, backfills and code migrations have no findings', () => {
     const entries = [
       rebuildTable('0000_r', {
         table: 't',
@@ -309,7 +309,7 @@ it('O3: one finding for all migrations without a kind', () => {
 it.each([
   ['rename column fullName to shownName', 'user.fullName to shownName TYPE'],
   ['alter column email set not null', 'user.email to email TYPE not null set email = VALUE'],
-])('O3: names the line that does without a pause what %s does', (clause, change) => {
+])('O3: suggests the change= header that replaces %s without downtime', (clause, change) => {
   const origin = { doubt: 'older code may use it' };
   const entries = [sqlMigration('1', `alter table user ${clause}`, { origin })];
   const [found] = lintMigrations(defineMigrations({ entries }));

@@ -28,7 +28,7 @@ test('the last created object is removed first, and rows stay', () => {
   expect(lost).toEqual([]);
 });
 
-test('deleted data cannot be restored', () => {
+test('DROP TABLE and DROP COLUMN are listed as impossible to undo', () => {
   const { undoing, lost } = undoingOf(
     'drop table a; alter table b drop column c; create table d(x)',
   );

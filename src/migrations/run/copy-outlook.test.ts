@@ -40,7 +40,7 @@ test('a waiting copy reports that its migration will fail, before the last older
     await until(world, 'the end of the old copy', () => states() === 'serving,serving');
   }));
 
-test('neither a running backfill nor an edited migration gives the signal to end older copies', () =>
+test('a new copy is not ready to replace older ones while a backfill runs or a migration was edited', () =>
   story(42, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();
@@ -59,7 +59,7 @@ test('neither a running backfill nor an edited migration gives the signal to end
     });
   }));
 
-test('nor does a failing migration', () =>
+test('a new copy is not ready to replace older ones while its migration fails', () =>
   story(43, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();

@@ -76,7 +76,7 @@ test('a new leader learns what older copies run before it decides', async () => 
   });
 });
 
-test('an operator can let it run although older code breaks', async () => {
+test('an operator can allow a migration although it breaks older code', async () => {
   await story(34, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();

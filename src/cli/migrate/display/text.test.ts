@@ -77,11 +77,11 @@ test.each([
     'bring it: quorate migrate rerecord 1.2_x=0af AT',
   ],
   ['(quorate migrate wait)', '(quorate migrate wait AT)'],
-])('commands in texts of the server become complete: %s', (text, expected) => {
+])("commands in the server's messages get the user's connection options: %s", (text, expected) => {
   expect(withWhere(text, 'app', WHERE)).toBe(expected.replaceAll('AT', '-s a:1,b:2 -d app'));
 });
 
-test('a wait names whom it waits for, and the command that would end it', () => {
+test('a blocked migration names the copies that block it, and the command that would unblock it', () => {
   expect(waitLines(WAIT, WHERE)).toEqual([
     '0005_drop waits: their code would break',
     '  for node 3 (release 1.0.0)',
@@ -103,7 +103,7 @@ test('a wait names whom it waits for, and the command that would end it', () => 
   expect(waitLines(hostile, WHERE).join('\n')).not.toContain('\x1b');
 });
 
-test('the board and the status show for each wait how to end it', () => {
+test('the live display and the status show how to unblock each waiting migration', () => {
   const refusals = new Map([
     ['0005_drop', 'told already'],
     ['0006_x', 'a client of which the tables know nothing'],

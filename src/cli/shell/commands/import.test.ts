@@ -287,7 +287,7 @@ test('--skip 0 reads a row with the names of the columns as data', async () => {
   expect(await world.run(`i${++databases}`, script)).toEqual({ text: 'a|b\nb|a\n', error: '' });
 });
 
-test('a list of words may contain the name of its column', async () => {
+test("in a one-column file, a later row that equals the column's name is data, not a header", async () => {
   writeFileSync(path, 'apple\nword\nzebra\n');
   const script = `create table t(word);\n.import "${path}" t\nselect * from t;`;
   const wanted = { text: 'apple\nword\nzebra\n', error: '' };

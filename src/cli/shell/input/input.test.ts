@@ -73,7 +73,7 @@ test('a given encoding is used', async () => {
   expect(await lines(Buffer.from('\ufeffZoë'), 2, 'windows-1252')).toEqual(['Zoë']);
 });
 
-test('a statement means the same on one line', () => {
+test('joining a statement into one line keeps its meaning', () => {
   const typed = "delete from t -- old ones\n/* all\nof them */where a = '--'; -- done";
   expect(onOneLine(typed)).toBe("delete from t   where a = '--'; -- done");
   expect(onOneLine('.read a--b.sql')).toBe('.read a--b.sql');

@@ -84,7 +84,7 @@ COMMIT;`;
   expect((await world.run('alone', `${alone}\nSELECT * FROM sqlite_sequence;`)).error).toBe('');
 });
 
-test('the schema alone, in the form of .schema', async () => {
+test("the output of sqlite3's .schema can be loaded, including internal and shadow tables", async () => {
   const schema = `CREATE TABLE item(id INTEGER PRIMARY KEY AUTOINCREMENT);
 CREATE TABLE sqlite_sequence(name,seq);
 CREATE TABLE sqlite_stat1(tbl,idx,stat);
@@ -155,7 +155,7 @@ test('rows with missing references are named at the end, and nothing is stored',
   expect((await world.run('lost', 'select * from item')).error).toContain('no such table');
 });
 
-test('a table in the different order of DB Browser, with columns and several rows', async () => {
+test('a dump by DB Browser loads, despite its statement order and multi-row INSERTs with column lists', async () => {
   const dump = `BEGIN TRANSACTION;
 DROP TABLE IF EXISTS "child";
 CREATE TABLE IF NOT EXISTS "child" ("id" INTEGER, "p" INTEGER, FOREIGN KEY("p") REFERENCES "parent"("id"));
@@ -204,7 +204,7 @@ test('a dump that says that it is incomplete is an error', async () => {
   );
 });
 
-describe('rows that are sent together', () => {
+describe('INSERTs that are merged into one request', () => {
   const rows = (from: number, to: number): string =>
     Array.from({ length: to - from }, (_, i) => `INSERT INTO t VALUES(${from + i});\n`).join('');
 
@@ -216,7 +216,7 @@ describe('rows that are sent together', () => {
     expect(await world.run('groups', script)).toEqual({ text: '1|500\n500|500\n', error: '' });
   });
 
-  test('fail at the wrong line, and those before it are stored', async () => {
+  test('report the line of the bad row, and the rows before it are stored', async () => {
     const failed = await world.run('groups', `\n${rows(500, 600)}${rows(7, 8)}${rows(600, 700)}`);
     expect(failed.error).toMatch(/^SQLITE_CONSTRAINT: UNIQUE .*\[line 102\]$/);
     expect((await world.run('groups', 'SELECT max(x) FROM t')).text).toBe('599\n');
@@ -258,13 +258,16 @@ SELECT text FROM note; SELECT count(*) FROM sqlite_schema;`;
 test.each<[string, string, RegExp]>([
   ['orphan', 'insert into leaf values(1, 99);', /FOREIGN KEY .*\[line 3\]/],
   ['misspelt', 'insert into laef values(1, 1);', /no such table: .*\[line 3\]/],
-])('an INSERT fails after a transaction like a dump: %s', async (name, insert, why) => {
-  const tables =
-    'create table root(id integer primary key); create table leaf(id, root references root);';
-  expect((await world.run(name, `begin; ${tables}\ncommit;\n${insert}`)).error).toMatch(why);
-});
+])(
+  'a bad INSERT fails at once after a transaction that looked like a dump: %s',
+  async (name, insert, why) => {
+    const tables =
+      'create table root(id integer primary key); create table leaf(id, root references root);';
+    expect((await world.run(name, `begin; ${tables}\ncommit;\n${insert}`)).error).toMatch(why);
+  },
+);
 
-test('counters of AUTOINCREMENT can be deleted after a transaction like a dump', async () => {
+test('AUTOINCREMENT counters can be deleted after a transaction that looked like a dump', async () => {
   const script = `begin; create table t(id integer primary key autoincrement); commit;
     insert into t values(7); delete from t; delete from sqlite_sequence;
     insert into t default values; select id from t;`;
