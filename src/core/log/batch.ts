@@ -15,15 +15,15 @@ import {
   writeBatchHeader,
 } from '../../common/wire/index.ts';
 
-/** Two checksums before the batch header (disk-format.md §4.2). */
+/** Size of the two checksums that precede the batch header (disk-format.md §4.2). */
 const CHECKSUM_BYTES = 8;
-/** Offset in a batch of the three unused bytes of its first entry header. */
+/** Offset of a batch's mark (see `groupMark`): three unused bytes in the header of the first entry. */
 const MARK_OFFSET = CHECKSUM_BYTES + 8 + 9;
 /** Offset of the length of the data in an entry header. */
 const LENGTH_OFFSET = 12;
 const BAD_DATA = 'the data of a batch is damaged';
 
-/** Consecutive entries. They become one batch on disk, or several if there are very many. */
+/** Consecutive log entries to append. They are written as one batch, or several above `BATCH_ENTRIES_MAX`. */
 export interface AppendBatch {
   readonly first: number;
   readonly entries: readonly Entry[];
@@ -84,12 +84,12 @@ export type FoundBatch =
       readonly mark: number;
       readonly end: number;
     }
-  /** The header is whole but the data is not: the next batch, if any, begins at `end`. */
+  /** The batch's header is intact but its data is damaged. The next batch, if any, begins at `end`. */
   | { readonly kind: 'bad-data'; readonly what: string; readonly end: number }
   | { readonly kind: 'bad-header'; readonly what: string }
   /** The batch is longer than the rest of the file. */
   | { readonly kind: 'past-end'; readonly what: string }
-  /** The checksums are right, but the entries are of an unknown kind: a newer version wrote them. */
+  /** The batch's checksums are right, but it has entries of an unknown type, written by a newer release. */
   | { readonly kind: 'unknown'; readonly what: string };
 
 const PAST_END: FoundBatch = { kind: 'past-end', what: 'a batch runs past the end of the file' };

@@ -38,7 +38,7 @@ const HEAD = struct({
 
 /** Describes a state of all databases in the page file, plus what startup needs to know about the earlier log. */
 export interface Checkpoint {
-  /** As in the header of a snapshot: the last entry that the state contains, and the members at that entry. */
+  /** Index and term of the last entry applied to the stored pages, and the cluster's configuration at that entry. */
   readonly state: SnapshotInfo;
   /** A committed entry at or after `state`. The checkpoint is valid only for a log that contains this entry. */
   readonly committed: CommittedPosition;

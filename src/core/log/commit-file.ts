@@ -17,7 +17,7 @@ export interface CommittedEntry {
   readonly entry: Entry;
 }
 
-/** Position of a committed entry, as the file has it. */
+/** Index, term and data checksum of a committed entry, as stored in the commit file. */
 export type CommittedPosition = Values<typeof POSITION_FIELDS>;
 
 export function positionOf({ index, entry }: CommittedEntry): CommittedPosition {

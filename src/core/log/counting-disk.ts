@@ -2,7 +2,7 @@ import { type DiskFile, DiskLayer, type OpenMode } from '../../common/base/index
 import { neverFull } from './errors.ts';
 
 export interface DiskCounters {
-  /** Calls that wait for the medium: durable writes, file syncs, directory syncs. */
+  /** Number of calls that wait for the storage device: durable writes, file syncs and directory syncs. */
   syncs: number;
   writtenBytes: number;
 }
@@ -39,7 +39,7 @@ export class CountingDisk extends DiskLayer {
 
   override syncDirectory(): Promise<void> {
     this.counters.syncs++;
-    // Never report a full disk, which is recoverable: after a failed sync, a new file name may or may not exist.
+    // Report a full disk as a fatal error here: after a failed directory sync, a new file name may or may not exist.
     return neverFull(this.disk.syncDirectory());
   }
 }

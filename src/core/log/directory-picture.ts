@@ -16,7 +16,7 @@ const SMALL =
   /^(metadata[12]|quorate-(floor|commit|start|members|cluster|fresh|recovery)|info\.yaml|cluster\.yaml|join)$|^snapshot-.*\.meta$/;
 const SMALL_BYTES = 2 * 1024 * 1024;
 const PIECE_BYTES = 256 * 1024;
-/** Attempts to get a stable view. One takes milliseconds; a node renames files at most every few seconds. */
+/** Maximum number of attempts to capture a directory. Each takes milliseconds, and renames are seconds apart. */
 const ATTEMPTS = 50;
 
 function refuse(): Promise<never> {
@@ -41,7 +41,7 @@ export class DirectoryPicture implements Disk {
   #files: readonly FileInfo[] = [];
   readonly #contents = new Map<string, Uint8Array>();
   readonly #open = new Map<string, DiskFile>();
-  /** Receives the number of bytes of segments and snapshots that were read. */
+  /** Progress callback, called with the byte count of each read from a segment or snapshot. */
   onRead: (bytes: number) => void = () => undefined;
 
   private constructor(path: string) {
@@ -105,7 +105,7 @@ export class DirectoryPicture implements Disk {
   readonly syncDirectory = refuse;
   readonly lock = refuse;
 
-  /** Never throws. */
+  /** Closes the files that were kept open. Never throws. */
   async close(): Promise<void> {
     for (const file of this.#open.values()) await file.close().catch(() => undefined);
   }
@@ -121,8 +121,8 @@ function inMemory(content: Uint8Array): DiskFile {
 }
 
 /**
- * Returns the files that a node writes in place, in an order that is safe to read. The floor file comes before term,
- * vote and log, since it is checked against them and must not be newer. Open segments come newest first, to avoid gaps.
+ * Returns the files that a node writes in place, in a safe reading order. `quorate-floor` is read first, since it must
+ * not be newer than the metadata and log that it checks. Open segments are read newest first, to avoid gaps.
  */
 function inPlace(files: readonly FileInfo[], listing: DirectoryListing): FileInfo[] {
   const small = files.filter(({ name, sizeBytes }) => SMALL.test(name) && sizeBytes <= SMALL_BYTES);

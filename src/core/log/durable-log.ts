@@ -43,9 +43,9 @@ export interface LogStatistics extends Readonly<DiskCounters> {
 }
 
 export interface SnapshotWriter {
-  /** Resolves when the bytes have been handed to the disk. Callers must await this for back-pressure. */
+  /** Appends a chunk to the snapshot, without a sync. Callers must await each write, for back-pressure. */
   write(chunk: Uint8Array): Promise<void>;
-  /** When this resolves, the snapshot is durable and in force. Throws DISK_FULL, DISK_FAILED. */
+  /** Makes the snapshot durable, as the newest one of the directory. Throws DISK_FULL, DISK_FAILED. */
   finish(): Promise<void>;
   abort(): Promise<void>;
 }
@@ -76,7 +76,7 @@ export class DurableLog {
   /** The newest entry that is certainly committed. The caller sets it, and it is stored from time to time. */
   committed: CommittedEntry | undefined;
   #committedOnDisk = 0;
-  /** The unsaved committed entry at the last call of `noteCommitted`, and for how many calls it has not changed. */
+  /** For detecting a pause in commits: the entry that `noteCommitted` saw last, and how many times in a row. */
   #idleAt: CommittedEntry | undefined;
   #idleCalls = 0;
   /** Index up to which the databases have applied the log; set by the caller. `makeRoom` keeps later entries. */
@@ -107,7 +107,7 @@ export class DurableLog {
     this.persist = this.#queue.persist;
   }
 
-  /** Index of the last durable entry, or of the snapshot if there are no entries after it. */
+  /** Index of the last durable log entry. If the log is empty, the index of the newest snapshot. */
   get lastIndex(): number {
     return this.#segments.lastIndex;
   }
@@ -170,8 +170,8 @@ export class DurableLog {
   }
 
   /**
-   * Starts a snapshot at `info.index`, which must be durable (S19). `contentBytes` must be exact. Finishing it keeps
-   * the newest two snapshots and removes closed segments that end at or before `info.index` − `trailing` (L5).
+   * Starts writing a snapshot of exactly `contentBytes`. Entry `info.index` must be durable (S19). `finish` removes all
+   * but two snapshots, and the closed segments that end at or before `info.index` − `trailing` (L5).
    */
   async beginSnapshot(
     info: SnapshotInfo,
@@ -259,7 +259,7 @@ export class DurableLog {
     return this.#closed;
   }
 
-  /** Starts background work. Only `openLog` calls this. */
+  /** Starts preallocating segments in the background. Only `openLog` calls this. */
   start(): void {
     this.#segments.pool.resume();
   }
@@ -298,7 +298,7 @@ export class DurableLog {
       this.#snapshotWriter = undefined;
       if (this.#queue.broken === undefined) this.#segments.pool.resume();
     };
-    /** Discards the snapshot if `writing` fails, and throws that error rather than one from the cleanup. */
+    /** Awaits a step of writing the snapshot. On failure, discards the snapshot and throws the step's error. */
     const orEnd = async <T>(writing: Promise<T>): Promise<T> => {
       try {
         return await writing;
@@ -332,9 +332,9 @@ export class DurableLog {
   async #prepareToReplace(): Promise<void> {
     await this.#segments.rotate();
     this.#queue.extrasAt = 0;
-    // Keep the floor of a quarantined log, so that a crash cannot lift the quarantine. The new log will satisfy it.
+    // A quarantined log keeps its floor file, which proves that entries are missing, in case the node crashes now.
     if (this.#isDoubted) return;
-    // Lower the floor to a position that both the old and the new log have, since a crash may leave either one.
+    // A crash may leave the old log or the new one, so the floor file must name a position that both have reached.
     const { index, term: common } = this.#snapshots.newest ?? { index: 0, term: 0 };
     await this.#floor.lower({ index, term: common, metadata: this.#metadata });
   }
@@ -347,7 +347,7 @@ export class DurableLog {
     this.#queue.full = false;
   }
 
-  /** Writes the metadata, or truncates the log after lowering the floor to the new end of the log (L7). */
+  /** Writes term and vote, or truncates the log. A truncation first records the new end in the floor file (L7). */
   async #runAlone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void> {
     if (operation.kind === 'metadata') {
       await this.#writeMetadata(operation.term, operation.vote);
@@ -421,12 +421,12 @@ export class DurableLog {
 
   async #writeFloor(): Promise<void> {
     const { lastIndex, terms } = this.#segments;
-    // Keep the floor beyond the end of a quarantined log, so that the next startup sees that entries are missing.
+    // A quarantined log records a position beyond its end, so that the next startup sees that entries are missing.
     const index = this.#isDoubted
       ? Math.max(lastIndex + 1, this.#floor.current?.index ?? 0)
       : lastIndex;
     if (this.#metadata.version === 0) return;
-    // If the write below finds the disk full, `extrasAt` stays 0, so it is retried whenever the log is idle.
+    // If the disk is full, `extrasAt` stays 0, so the write of the floor file is retried whenever the log is idle.
     this.#queue.extrasAt = 0;
     await this.#floor.write({ index, term: terms.at(lastIndex), metadata: this.#metadata });
     this.#queue.extrasAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;

@@ -29,7 +29,7 @@ export interface SnapshotFile extends FileInfo {
 export interface DirectoryListing {
   readonly closed: readonly ClosedSegment[];
   readonly open: readonly OpenSegmentFile[];
-  /** Newest last. */
+  /** The snapshots that have both of their files, newest last. */
   readonly snapshots: readonly SnapshotFile[];
   /** Files left by a crash: temporary ones, and snapshot data without metadata or the reverse. */
   readonly leftovers: readonly string[];

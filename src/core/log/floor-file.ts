@@ -7,8 +7,8 @@ const FIELDS = {
   index: INTEGER,
   term: INTEGER,
   /**
-   * A copy of the durable term and vote, whose own files have no checksum. The floor is valid only while the metadata
-   * has this version, because a C node that truncates the log raises the version.
+   * A copy of the durable term and vote, because the metadata files have no checksum. The record is ignored once those
+   * files have a newer version, since a C node may have truncated the log in the meantime.
    */
   metadata: struct(METADATA_FIELDS),
 };
@@ -18,8 +18,8 @@ export const FLOOR_FILE = new RecordFile('quorate-floor', struct(FIELDS));
 export type Floor = Values<typeof FIELDS>;
 
 /**
- * The durable floor: a recent position up to which the log was durable. It is written often enough to notice lost
- * entries, and too seldom to cost anything. C nodes ignore it.
+ * Maintains the floor: a recent log position that was durable. A log that ends below the floor at startup has lost
+ * entries. The file is written only now and then, so it costs little. C nodes ignore it.
  */
 export class DurableFloor {
   readonly #disk: Disk;
@@ -33,13 +33,13 @@ export class DurableFloor {
     this.#vouched = current?.metadata.version ?? -1;
   }
 
-  /** Whether the file certainly has this version of the metadata. */
+  /** Whether the floor file is known to hold a copy of this version of term and vote. */
   vouchesFor(version: number): boolean {
     return this.#vouched === version;
   }
 
   async write(floor: Floor): Promise<void> {
-    // During the write, either the old or the new floor may be on disk, so remember the higher one.
+    // Until the write ends, the file may hold the old log position or the new one, so assume the higher one.
     if ((this.current?.index ?? 0) < floor.index) this.current = floor;
     this.#vouched = -1;
     await FLOOR_FILE.store(this.#disk, floor);

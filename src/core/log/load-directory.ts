@@ -48,17 +48,17 @@ export interface Recovered {
   readonly term: Term;
   readonly vote: NodeId;
   readonly snapshot: SnapshotInfo | undefined;
-  /** State that the sink has received: the snapshot, or a later state from the page file. */
+  /** The state that was loaded into the `SnapshotSink`: the snapshot, or a newer checkpoint of the page file. */
   readonly state: SnapshotInfo | undefined;
   /** Log index of the first element of `entries`. It may be at or before the snapshot's index. */
   readonly firstIndex: LogIndex;
-  /** Index of the last entry, or of the snapshot, or 0. */
+  /** Index of the last log entry. If the log is empty, the snapshot's index, or 0 without a snapshot. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   readonly entries: readonly Entry[];
   /** Highest index that is known to be committed, at least the snapshot's; 0 = unknown. */
   readonly committed: LogIndex;
-  /** Commands before this index are committed and loaded without data. Entries within `state` have only terms. */
+  /** Commands before this index are committed, and their data stays on disk. Those in `state` have only a term. */
   readonly readFrom: LogIndex;
   /** Whether the node may have lost a vote or an acknowledged entry. It must then not vote or acknowledge (M15). */
   readonly quarantined: boolean;
@@ -67,7 +67,7 @@ export interface Recovered {
   readonly notes: readonly string[];
 }
 
-/** Content of a data directory, and what must be done before anything is written to it. Reading changes nothing. */
+/** The content of a data directory, with the cleanup that must run before the first write to it. */
 export interface LoadedDirectory extends Recovered {
   readonly snapshot: StoredSnapshot | undefined;
   readonly metadata: LoadedMetadata;
@@ -83,7 +83,7 @@ export interface LoadedDirectory extends Recovered {
   readonly cleanup: Cleanup;
 }
 
-/** File changes that make the directory match the loaded log. Each is due to a crash or a snapshot. */
+/** File changes that make the directory match the loaded log, such as removing what a crash left behind. */
 export interface Cleanup {
   readonly leftovers: string[];
   /** Segments to remove in this order, each durably before the next, so that a crash leaves a prefix of the log. */
@@ -258,7 +258,7 @@ class LogLoader {
   firstIndex = 1;
   lastTerm = 0;
   entries: Entry[] = [];
-  /** Highest index that is known to be committed and was found in the log. */
+  /** Highest index of a loaded entry that the commit file or the checkpoint shows to be committed. */
   committed = 0;
   closed: readonly ClosedSegment[] = [];
   /** Whether the log has the entry that was committed when the checkpoint was made. */
@@ -360,8 +360,8 @@ class LogLoader {
   }
 
   /**
-   * Whether the data of these entries may be left on disk: they must be committed (L13). Commands from a newer release
-   * are kept in memory, so that startup can refuse them.
+   * Whether a segment's command data need not be kept in memory, which requires that it is committed (L13). Commands
+   * from a newer release are always kept, so that startup can refuse them.
    */
   #mayBeLeft({ last }: ClosedSegment, entries: readonly Entry[]): boolean {
     if (!this.#mayLeave || last >= (this.#noted?.index ?? 0)) return false;
@@ -411,7 +411,7 @@ class LogLoader {
     for (const entry of found) this.entries.push(isLeft ? withoutBulk(entry) : entry);
   }
 
-  /** Whether `found` contains the committed entry `noted`. If so, raises `committed` to its index (L12). */
+  /** Whether the entries `found` include the committed entry at position `noted`. If so, raises `committed` (L12). */
   #look(noted: CommittedPosition | undefined, first: number, found: readonly Entry[]): boolean {
     const entry = noted && found[noted.index - first];
     if (noted === undefined || entry === undefined || !isCommitted(entry, noted)) return false;

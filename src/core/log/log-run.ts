@@ -10,7 +10,7 @@ const HEADER = struct({
 });
 const HEADER_BYTES = 32;
 
-/** Committed entries in the form in which they are kept beside a backup (disk-format.md §15). */
+/** Consecutive committed entries, as stored in the log files that accompany a backup (disk-format.md §15). */
 export interface LogRun {
   readonly first: number;
   /** Term of the entry before the first one; 0 = unknown. */

@@ -15,7 +15,7 @@ interface LogOptions {
   readonly segmentBytes?: number;
   /** The result of `findLog`, if the caller has already read the directory while holding its lock. */
   readonly found?: LoadedDirectory | undefined;
-  /** Without `found`: receives the content of the newest snapshot while the directory is read. */
+  /** Receives the content of the newest snapshot while the directory is read. Unused if `found` is given. */
   readonly sink?: SnapshotSink | undefined;
   /** Receives startup warnings, such as discarded torn writes, unusable snapshots or a quarantine. */
   readonly log?: Logger;

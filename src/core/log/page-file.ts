@@ -40,7 +40,7 @@ export class PageFile {
   /** Whether the disk has a checkpoint that the next one can build on. False if a damaged page was found in it. */
   #hasCheckpoint: boolean;
   #index: number;
-  /** The file, while a checkpoint is being written. */
+  /** Handle of the page file. It is open only while a checkpoint is being written. */
   #file: DiskFile | undefined;
   #next = new Map<string, PlacedDatabase>();
   /** File positions written for the next checkpoint. The current checkpoint does not refer to them. */
@@ -60,7 +60,7 @@ export class PageFile {
   #isDoubtful = false;
 
   /**
-   * `isInUse`: the databases have their pages in this file. Otherwise the next checkpoint must write all pages again.
+   * `isInUse` is false if startup did not load the databases from this file. The next checkpoint then writes all pages.
    */
   constructor(disk: Disk, checkpoint: Checkpoint | undefined, isInUse = true) {
     this.#disk = disk;
@@ -72,7 +72,7 @@ export class PageFile {
     }
   }
 
-  /** False after the disk has failed. Then there are no checkpoints until the next start. */
+  /** False after a disk failure. No more checkpoints are written until the node restarts. */
   get isUsable(): boolean {
     return !this.#isDoubtful;
   }
@@ -155,15 +155,15 @@ export class PageFile {
   }
 
   /**
-   * Compacts the file if more than half of it is free, by moving pages of the databases `names` towards its beginning.
-   * Otherwise one page at the end would keep the file at its peak size. Call this after all changed pages are written.
-   * Yields the results of `write`, a few pages at a time. The caller may stop at any time. Throws DiskError.
+   * Compacts the page file if more than half of it is free, by moving pages of the databases `names` towards its
+   * beginning, so that it can be truncated. Call this after all changed pages are written. Yields the new positions, a
+   * few pages at a time. The caller may stop at any time. Throws DiskError.
    */
   async *move(names: readonly string[]): AsyncGenerator<StoredPages, void, undefined> {
     const from = this.#places.movedFrom;
     if (from === undefined) return;
     this.#places.rewind();
-    // A set would take 40 times as much memory.
+    // One byte per file position, because a `Set` would take 40 times as much memory.
     const isWritten = new Uint8Array(this.#places.end);
     for (const place of this.#written) isWritten[place] = 1;
     let left = MOVED_PAGES_MAX;
@@ -196,7 +196,7 @@ export class PageFile {
     return await this.write({ database: name, pages, isNew: false, numbers, images });
   }
 
-  /** A database's page positions in the checkpoint being written if it is there yet, else in the last one. */
+  /** Returns a database's newest page positions: from the checkpoint being written, or else from the last one. */
   #latest(name: string): PlacedDatabase | undefined {
     return this.#next.get(name) ?? this.#stored.get(name);
   }
@@ -247,7 +247,7 @@ export class PageFile {
     const isRetained = new Uint8Array(this.#places.end);
     for (const place of [...this.#retained, ...this.#moved]) isRetained[place] = 1;
     this.#unnamed = unnamed.filter((place) => isRetained[place] === 1);
-    // If this fails, the databases keep reading moved pages at their old positions, so the file stays unusable.
+    // If closing fails, the page file must stay unusable: the databases still read moved pages at their old positions.
     await this.#end(unnamed.filter((place) => isRetained[place] === 0));
     this.#isDoubtful = false;
   }
@@ -271,8 +271,8 @@ export class PageFile {
   }
 
   /**
-   * Ends writing without a checkpoint, for when the databases already use the pages written since `begin`. The next
-   * checkpoint builds on those pages. `names`: the databases that exist; by default those that were written.
+   * Closes the page file without publishing a checkpoint, but keeps the pages written since `begin`, because the
+   * databases already use them. `names` lists all databases; by default, those that were written.
    */
   async keep(names: readonly string[] = [...this.#next.keys()]): Promise<void> {
     if (this.#file === undefined) return;

@@ -8,7 +8,7 @@ import type { SegmentWriter } from './segment-writer.ts';
 /** Callbacks through which the queue does everything except appends. Calls never overlap. */
 export interface PersistWork {
   alone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void>;
-  /** Writes the floor and commit files. Called when the queue is idle and `writtenBytes` has reached `extrasAt`. */
+  /** Updates `quorate-floor` and `quorate-commit`. Called when the queue is idle and `extrasAt` bytes are written. */
   extras(): Promise<void>;
 }
 
@@ -18,7 +18,7 @@ interface PersistJob {
   reject(error: unknown): void;
 }
 
-/** Work that runs alone. It reports its own failure, and never rejects. */
+/** A queued task other than a `persist` call. It reports failure to its own caller, and never rejects. */
 type ControlJob = () => Promise<void>;
 
 /**
@@ -33,7 +33,7 @@ export class PersistQueue {
   #working: Promise<void> | undefined;
   /** Whether an append failed for lack of space. Appends that would leave a gap after it are refused. */
   full = false;
-  /** `PersistWork.extras` is due when the total of written bytes reaches this value; 0 = at once. */
+  /** Total of written bytes at which the floor and commit files are next updated; 0 = as soon as the queue is idle. */
   extrasAt = 0;
   /** The fatal error with which every further call fails; undefined = the log works. */
   broken: unknown;
@@ -50,7 +50,7 @@ export class PersistQueue {
     this.broken ??= error;
   }
 
-  /** Accepts nothing more, and resolves when everything queued is done. */
+  /** Stops accepting jobs, and resolves when all queued jobs are done. */
   async end(): Promise<void> {
     this.#ended = true;
     await this.#working;
@@ -78,7 +78,7 @@ export class PersistQueue {
     this.#working ??= this.#runAll();
   }
 
-  /** Works until the queue is empty. Never rejects. */
+  /** Runs jobs until the queue is empty. Never rejects. */
   async #runAll(): Promise<void> {
     // Everything queued in this turn of the event loop shares the first write.
     await Promise.resolve();
@@ -131,7 +131,7 @@ export class PersistQueue {
     }
   }
 
-  /** After a full disk, entries must begin again where the log ends. */
+  /** Refuses an append that would leave a gap in the log, because an earlier append failed on a full disk. */
   #checkGap(first: number): void {
     const next = this.#segments.lastIndex + 1;
     if (first > next) throw new DiskError('ENOSPC', `entry ${next} could not be written`);

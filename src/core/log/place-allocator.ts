@@ -1,19 +1,17 @@
-/**
- * Pages that are written together get adjacent places, in runs of at least this many, unless most of the file is free.
- */
+/** Minimum number of adjacent file positions allocated at a time, unless most of the page file is free. */
 const RUN_PLACES = 16;
-/** Slack in the test for compaction: a file with only this many free positions is not worth shrinking. */
+/** Number of free positions that the page file may always have without being compacted. */
 const FREE_PLACES = 64;
 
 /** Tracks which places (page-sized positions) of the page file are free. Places are numbered from 1. */
 export class PlaceAllocator {
-  /** One byte for each place; 1 = taken. */
+  /** One byte for each position in the page file; 1 = in use. */
   #taken = new Uint8Array(1024);
   #count = 0;
-  /** Place at which the search continues. */
+  /** File position at which the search for free positions continues. */
   #at = 1;
   #end = 1;
-  /** Minimum run length. Fixed until `rewind`, or the search would skip small gaps that moved pages should fill. */
+  /** Smallest gap that is filled. It changes only in `rewind`, or a compaction would start skipping small gaps. */
   #runPlaces = RUN_PLACES;
 
   /** One more than the highest position in use. */
@@ -51,7 +49,7 @@ export class PlaceAllocator {
     while (this.#end > 1 && this.#taken[this.#end - 1] === 0) this.#end--;
   }
 
-  /** Lets the next search begin at the first place. */
+  /** Restarts the search for free positions at the beginning of the file. */
   rewind(): void {
     this.#at = 1;
     this.#runPlaces = this.movedFrom === undefined ? RUN_PLACES : 1;

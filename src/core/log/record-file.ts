@@ -4,7 +4,7 @@ import { readSmall, SECTOR_BYTES, writeInPlace } from './whole-file.ts';
 
 const SUM_BYTES = 8;
 
-/** Returns a record with its checksum at the end. */
+/** Encodes a record and appends its CRC-32. */
 export function encodeRecord<T>(fields: Field<T>, record: T): Uint8Array {
   const writer = new ByteWriter();
   fields.write(writer, record);

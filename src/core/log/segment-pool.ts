@@ -2,7 +2,7 @@ import { assert, type Disk, DiskError, type DiskFile } from '../../common/base/i
 import { diskFailure, isFull } from './errors.ts';
 import { openSegmentName } from './file-names.ts';
 
-/** Segments prepared beyond the one being written: the next one, and a spare for a full disk (S10). */
+/** Number of preallocated segments besides the one in use: the next one, and a spare for a full disk (S10). */
 const PREPARED = 2;
 
 /** The error that appends get while the preallocated segments are given up to make space for a snapshot. */
@@ -16,12 +16,12 @@ export interface PreparedSegment {
 
 export interface OpenSegment extends PreparedSegment {
   readonly first: number;
-  /** Offset after the durable bytes; at least SEGMENT_HEADER_BYTES. 0 = nothing was written. */
+  /** Number of durable bytes in the segment, including its header; 0 = nothing was written yet. */
   usedBytes: number;
   last: number;
-  /** Whether the file has its final length, so that closing it only needs a new name. */
+  /** Whether the segment file was already truncated to its used length, so that only the rename remains. */
   cut: boolean;
-  /** Whether the file has its final name, perhaps not durably. */
+  /** Whether the file was renamed to its name as a closed segment. The rename may not be durable yet. */
   renamed: boolean;
 }
 
@@ -33,7 +33,7 @@ export class SegmentPool {
   readonly #segmentBytes: number;
   readonly #ready: PreparedSegment[] = [];
   #counter = 0;
-  /** The current preparation, which never rejects. */
+  /** The preallocation of a segment that is in progress, if any. The promise never rejects. */
   #preparing: Promise<void> | undefined;
   #failure: unknown;
   #closed = false;
@@ -113,7 +113,7 @@ export class SegmentPool {
 
   /** Like `release`, but prepares no new segments until `resume`, so that the freed space stays available. */
   async hold(): Promise<boolean> {
-    // This needs its own flag, because a preparation in progress would clear `#failure` when it succeeds.
+    // `#failure` cannot serve as this flag, because a preallocation in progress would clear it on success.
     this.#held = true;
     return await this.release();
   }

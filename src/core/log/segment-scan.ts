@@ -86,7 +86,7 @@ export function scanOpenSegment(
     checkIsLast(bytes, { ...place, offset: 0 }, true, affected);
     return { ...UNUSED, torn: true };
   }
-  // No batch begins with two zero words.
+  // Sixteen zero bytes mean the end of the data, because no batch begins like that.
   const isAtEnd = (at: number): boolean => isZero(bytes.subarray(at, at + 16));
   const { entries, offset, bad, misplaced } = readBatches(bytes, place, affected, isAtEnd);
   const rest = `entries from ${first + entries.length}`;
@@ -95,7 +95,7 @@ export function scanOpenSegment(
   }
   if (misplaced !== undefined) throw misplaced;
   const torn = !isZero(bytes.subarray(offset));
-  // A first mark shows that Quorate wrote the segment. It shares the format word's sector, so it survives a crash.
+  // Only Quorate marks the first batch. The mark is in the same sector as the format word, so no crash loses it.
   const ours = markAt(bytes, SEGMENT_HEADER_BYTES) === groupMark(SEGMENT_HEADER_BYTES);
   if (torn) checkIsLast(bytes, { ...place, offset }, ours, rest);
   return { entries, usedBytes: entries.length === 0 ? 0 : offset, torn };

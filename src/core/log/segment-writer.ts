@@ -15,16 +15,16 @@ interface WriteGroup {
   readonly startIndex: number;
   readonly startSegment: OpenSegment | undefined;
   readonly startUsedBytes: number;
-  /** Index of the last entry collected or written. */
+  /** Index of the last entry that was added to this write group, whether written yet or not. */
   lastIndex: number;
-  /** Bytes to be written, and the offset after them. */
+  /** Encoded batches that wait to be written, and the segment offset at which they will end. */
   chunks: Uint8Array[];
   end: number;
   /** Whether a write was tried, so that parts of the group may be on disk. */
   written: boolean;
 }
 
-/** A segment under its current name on disk. */
+/** A segment, open or closed, with the file name that it has on disk right now. */
 export interface HeldSegment extends ClosedSegment {
   readonly isClosed: boolean;
 }
@@ -38,12 +38,12 @@ export class SegmentWriter {
   readonly #disk: Disk;
   readonly pool: SegmentPool;
   readonly #segmentBytes: number;
-  /** Oldest first. Only this class changes the list. */
+  /** The closed segments, oldest first. Only this class changes the list. */
   readonly closed: ClosedSegment[];
   readonly terms: TermHistory;
   #current: OpenSegment | undefined;
   #lastIndex: number;
-  /** Segments are closed in the background, one after another. Rejects if one failed. */
+  /** Resolves when the background closing of full segments is done. Rejects if a segment could not be closed. */
   #closing: Promise<void> = Promise.resolve();
   #closingFailure: unknown;
   /** The batches that `append` is writing. Readers see them only once durable, since a full disk undoes them. */
@@ -60,7 +60,7 @@ export class SegmentWriter {
     this.pool = new SegmentPool(disk, segmentBytes);
     this.closed = [...loaded.closed];
     this.#lastIndex = loaded.lastIndex;
-    // If a snapshot has replaced the entry before the first one, its term is unknown. Use the first entry's term.
+    // The term before the first entry is unknown if a snapshot has replaced that entry, so use the first entry's term.
     const termBefore = firstIndex === 1 ? 0 : (entries[0]?.term ?? loaded.lastTerm);
     this.terms = new TermHistory(firstIndex - 1, termBefore);
     this.terms.append(firstIndex, entries);
@@ -243,7 +243,7 @@ export class SegmentWriter {
     this.#lastIndex = group.lastIndex;
   }
 
-  /** Continues in a new open segment, which gets its first byte only after everything before it is durable (L4). */
+  /** Switches to a new open segment. All entries in earlier segments must already be durable (L4). */
   async #switchSegment(bytes: number, critical: boolean): Promise<void> {
     const prepared = await this.pool.take(critical);
     const needed = SEGMENT_HEADER_BYTES + bytes;
@@ -351,7 +351,7 @@ export class SegmentWriter {
       () => this.pool.release(),
     );
     await neverFull(publish(this.#disk, shorter.name));
-    // Now both names exist. After a crash here the long segment stays in force, as if nothing had been truncated.
+    // The long and the short segment both exist now. After a crash, startup uses the long one, undoing the truncation.
     this.closed.splice(-1, 1, shorter);
     await neverFull(removeDurably(this.#disk, [segment.name]));
   }

@@ -37,7 +37,8 @@ export interface StoredSnapshot extends SnapshotInfo {
 export interface SnapshotContent {
   readonly contentBytes: number;
   /**
-   * May be used once; leaving the loop closes the file. The receiver owns the chunks. Throws LOG_DAMAGED, DISK_FAILED.
+   * The uncompressed content, in chunks that the caller owns. It can be iterated once, and leaving the loop closes the
+   * file. Throws LOG_DAMAGED, DISK_FAILED.
    */
   readonly chunks: AsyncIterable<Uint8Array<ArrayBuffer>>;
   /** Closes the file. Needed if `chunks` is not read. Never throws. */
@@ -176,13 +177,13 @@ async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
 export interface SnapshotSink {
   /** Begins a snapshot, replacing any earlier content. Pages that do not fit in memory may be written to `pages`. */
   begin(info: SnapshotInfo, contentBytes: number, pages?: PageFile): void;
-  /** The sink owns the memory of the chunk. The next chunk comes when this resolves. */
+  /** Receives the next chunk of the snapshot, and may keep its memory. Reading waits for the returned promise. */
   chunk(bytes: Uint8Array<ArrayBuffer>): Promise<void>;
   /** Replaces `begin` and `chunk` when starting from the page file. Resolves to false if its pages are unusable. */
   placed?(state: SnapshotInfo, databases: readonly PlacedDatabase[]): Promise<boolean>;
   /** Called before the log is read, with the snapshot that precedes it. undefined = discard any content received. */
   logBegins?(snapshot: StoredSnapshot | undefined): void;
-  /** `bytes` further bytes of the log have been read, of `totalBytes` in all. */
+  /** Reports progress: another `bytes` of the log were read. `totalBytes` is the size of all segments to read. */
   logRead?(bytes: number, totalBytes: number): void;
   /**
    * Receives all entries, segment by segment. `name` is the file's current name. Entry data shares memory with `bytes`.

@@ -79,7 +79,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Starts writing a snapshot, which is invisible before `store`. `makeRoom` is called on a full disk. */
+  /** Starts writing a snapshot under a temporary name, until `store`. `makeRoom` is called on a full disk. */
   async begin(
     info: SnapshotInfo,
     contentBytes: number,
@@ -149,7 +149,7 @@ export class SnapshotFileWriter {
   #syncedBytes = 0;
   #state: 'writing' | 'finished' | 'ended' = 'writing';
 
-  /** `makeRoom` is called on a full disk; false = there is nothing more to remove. */
+  /** `makeRoom` is called to free space on a full disk. It returns false if there is nothing left to remove. */
   constructor(
     disk: Disk,
     snapshot: StoredSnapshot,
@@ -171,7 +171,7 @@ export class SnapshotFileWriter {
     }
   }
 
-  /** When this resolves, both files are complete and durable under their temporary names. */
+  /** Completes the snapshot's data and metadata files, and makes them durable under their temporary names. */
   async finish(): Promise<void> {
     assert(this.#state === 'writing', 'the snapshot is no longer being written');
     await this.#put(this.#encoder.finish());

@@ -12,7 +12,7 @@ import {
 import { ignoreFull, reported } from './errors.ts';
 import { RecordFile } from './record-file.ts';
 
-/** Each start of the node stores a random value, its mark. This many of the newest marks are kept. */
+/** Number of marks that are kept. A mark is a random value that identifies one start of the node. */
 const MARKS_MAX = 32;
 const MARKS: Field<readonly bigint[]> = {
   write: (writer, all) => {
@@ -58,7 +58,7 @@ export function loadAnyStarts(disk: Disk): Promise<StoredStarts | undefined> {
   return reported(START_FILE.load(disk), 'reading how often the node was started');
 }
 
-/** Makes the starts durable. Returns false if the disk is full. Throws DISK_FAILED. */
+/** Stores the node's start history durably. Returns false if the disk is full. Throws DISK_FAILED. */
 export async function storeStarts(disk: Disk, id: NodeId, starts: StartHistory): Promise<boolean> {
   const writing = START_FILE.store(disk, { ...starts, owner: id }).then(() => true, ignoreFull);
   return (await reported(writing, 'writing how often the node was started')) ?? false;

@@ -7,7 +7,7 @@ export interface TermChange {
 }
 
 export class TermHistory {
-  /** The first element is the position before the first entry. */
+  /** Indexes at which the term changes, ascending. The first element is the position just before the log. */
   changes: TermChange[];
 
   /** `index`, `term`: the position before the first entry (a snapshot, or 0 and 0). */

@@ -24,7 +24,7 @@ export async function withFile<T>(
   }
 }
 
-/** Bytes read at a time where a whole file would take much memory. */
+/** Size of the pieces in which large files are read and compared, to limit memory use. */
 const PIECE_BYTES = 512 * 1024;
 const ZEROES = new Uint8Array(PIECE_BYTES);
 
@@ -140,7 +140,7 @@ export async function removeDurably(disk: Disk, names: readonly string[]): Promi
   await disk.syncDirectory();
 }
 
-/** A crash leaves either the old or the new content of a sector. */
+/** Size of a disk sector. A write within one sector is atomic: a crash leaves the old content or the new. */
 export const SECTOR_BYTES = 512;
 
 /** Overwrites a small file in place, or creates it, durably. The content must fit into one sector. */

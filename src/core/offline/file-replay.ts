@@ -17,7 +17,7 @@ interface Replayed {
   pages: number;
 }
 
-/** A page image in the entry itself, or its position in the `WAITING` file. */
+/** A page's content, or its position in the temporary file for unfinished transactions (`WAITING`). */
 type Image = Uint8Array | number;
 
 /**
@@ -104,7 +104,7 @@ export class FileReplay {
       if (number > size.pages) continue;
       await database.file.write((number - 1) * PAGE_SIZE_BYTES, [await this.#read(image)]);
     }
-    // Pages may be missing at the end of the file. They are empty then.
+    // Set the file's length explicitly, because the last pages of a database may be empty and never written.
     if (size.pages !== database.pages) await database.file.truncate(size.pages * PAGE_SIZE_BYTES);
     database.pages = size.pages;
   }

@@ -6,7 +6,7 @@ import { Replay } from './replay.ts';
 export interface DirectoryContent {
   readonly loaded: LoadedDirectory;
   readonly replay: Replay;
-  /** The last entry that a majority certainly had. */
+  /** Highest log index that is known to be committed. */
   readonly committed: number;
 }
 

@@ -22,7 +22,7 @@ export interface Refoundation {
   readonly lastIndex: number;
   /** Log index at which the new cluster starts. Raised to `lastIndex + 1` if it is lower. */
   readonly index: number;
-  /** Receives the number of written pages. If it throws, the work ends and nothing has changed. */
+  /** Called with the number of pages written so far. Throwing from it cancels the recovery without any change. */
   readonly progress: (donePages: number, totalPages: number) => void;
 }
 

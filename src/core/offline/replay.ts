@@ -10,7 +10,7 @@ import { decodeCommand, type FramesCommand, SnapshotDecoder } from '../../common
 import type { SnapshotSink, StoredSnapshot } from '../log/index.ts';
 import { headerPages, sizeAfterUpdate } from '../pages/index.ts';
 
-/** A file of the log by its number, and the offset in it. */
+/** A position in the log: the number of a segment in `Replay.files`, and a byte offset in that segment. */
 export interface LogPlace {
   readonly file: number;
   readonly offset: number;
@@ -26,7 +26,7 @@ const FILE_FACTOR = 2 ** 33;
 export class StoredDatabase {
   readonly name: string;
   pages = 0;
-  /** Pages up to this number are as in the snapshot, unless `place` has a newer image. */
+  /** Number of leading pages that come from the snapshot, except where the log has a newer image (see `place`). */
   snapshotPages = 0;
   readonly #places = new Map<number, number>();
   /** Pages in the WAL part of a snapshot from old C nodes, in any order. */
@@ -97,7 +97,7 @@ export class TransactionParts<Page> {
 
 /** Finds the databases of a directory and the places of their pages, as the state machine would (fsm.md §4, §5). */
 export class Replay implements SnapshotSink {
-  /** Files of the log with pages, by number. */
+  /** Names of the segment files that were read. `LogPlace.file` is an index into this list. */
   readonly files: string[] = [];
   /** Configurations in the snapshot and in the log after it, newest last. */
   readonly configurations: { readonly index: number; readonly members: readonly Member[] }[] = [];
@@ -116,7 +116,7 @@ export class Replay implements SnapshotSink {
     this.#end = end;
   }
 
-  /** In the order of the snapshot, then in the order of creation. */
+  /** The databases: first those of the snapshot in its order, then the others in the order of their creation. */
   get databases(): readonly StoredDatabase[] {
     return [...this.#databases.values()];
   }

@@ -17,7 +17,7 @@ import {
 } from '../log/index.ts';
 import { type DirectoryContent, readDirectory } from './read-directory.ts';
 
-/** What the other files of the directory say about the node. */
+/** The node that owns a data directory, as found in files other than the log. */
 export interface DirectoryOwner {
   readonly id: NodeId;
   readonly address: string;
@@ -37,11 +37,11 @@ export interface DirectoryReport {
   readonly term: number;
   /** 0n = no vote. */
   readonly vote: NodeId;
-  /** The first remaining entry, the last one, and its term. For a damaged log: as far as it can be read. */
+  /** The log's first index, last index and last term. For a damaged log, they describe the readable part. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** The last entry that a majority certainly had. */
+  /** Highest log index that is known to be committed. */
   readonly committed: number;
   /** Last entry in the page file, if a node would start from that file; 0 = it would load the snapshot. */
   readonly checkpointIndex: number;

@@ -1,7 +1,7 @@
 import { type NodeId, QuorateError } from '../../common/base/index.ts';
 import type { DirectoryReport } from './report.ts';
 
-/** What the report on a directory says of the log, and of the cluster. */
+/** The fields of a directory's report that are needed to choose the log for a recovery. */
 type LogReport = Pick<
   DirectoryReport,
   'cluster' | 'lastTerm' | 'lastIndex' | 'members' | 'ok' | 'isDamaged'
@@ -9,7 +9,7 @@ type LogReport = Pick<
 
 /** A surviving member: its directory on this computer, or a report about its directory on another one. */
 export interface Survivor extends LogReport {
-  /** Name that the operator has given. */
+  /** How the operator named this survivor on the command line, for use in messages. */
   readonly name: string;
   /** undefined = the directory is on another computer. */
   readonly dir: string | undefined;

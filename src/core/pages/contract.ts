@@ -24,7 +24,7 @@ export interface Version {
  */
 export interface Pin {
   readonly version: Version;
-  /** False if the store has taken the version away (S5). Then release the pin without reading. */
+  /** False if the store revoked the pin to free memory (S5). The holder must then release it without reading. */
   readonly usable: boolean;
   /** True if the holder has the write slot (the exclusive right to write). A revert revokes the write slot. */
   readonly writes: boolean;
@@ -41,7 +41,7 @@ export interface PageMemory {
   pageIn(root: number, pageNumber: number): Uint8Array | undefined;
 }
 
-/** A store as readers see it, on its own thread or another one. */
+/** Read access to the versions of one database, from the store's own thread or another one. */
 export interface PageSource {
   readonly memory: PageMemory;
   /** The newest committed version. Without a pin, only its numbers may be used. */
@@ -51,11 +51,11 @@ export interface PageSource {
   release(pin: Pin): void;
   /** Whether a pinned version is still the newest committed one of an open store. */
   isNewest(pin: Pin): boolean;
-  /** Whether there was no commit since this version, replicated or not. */
+  /** Whether the pinned version is still the newest one, counting commits that are not replicated yet. */
   isHead(pin: Pin): boolean;
 }
 
-/** A source that SQLite can also write to, one transaction at a time. */
+/** A `PageSource` that SQLite can also write to, one transaction at a time. */
 export interface WritableSource extends PageSource {
   /** The newest version. Each commit changes this object; pin the version to keep it. */
   readonly head: Version;
@@ -81,14 +81,14 @@ export interface PageUpdate {
 }
 
 /**
- * The difference between two sealed versions, which becomes one log entry. Its images are copied into the caller's
- * buffer once, so the entry owns its bytes and needs no pin (M14).
+ * The pages changed since the previous seal, which become one log entry. The caller copies their images into a buffer
+ * of its own, so the entry needs no pin (M14).
  */
 export interface Seal {
   readonly version: Version;
-  /** Ascending and never empty. Without the lock-byte page; with page 1 if the size changed (M10). */
+  /** The changed pages, ascending; at least one. Never the lock-byte page; always page 1 if the size changed (M10). */
   readonly pageNumbers: Int32Array;
-  /** Copies a page to the start of `target`. Not allowed after a revert, or after a later seal was published. */
+  /** Copies a changed page to the start of `target`. Invalid after a revert, or once a newer version is published. */
   copyPage(pageNumber: number, target: Uint8Array): void;
 }
 
@@ -102,7 +102,7 @@ export interface SharedStore {
 
 export interface StoreStatistics {
   readonly pages: number;
-  /** Slots that are kept only for pins and unpublished versions. */
+  /** Number of 4 KiB memory slots that are kept only for pinned or unpublished versions. */
   readonly retainedSlots: number;
   readonly liveVersions: number;
 }

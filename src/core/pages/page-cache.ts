@@ -1,14 +1,14 @@
 import { PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 
-/** Number of frames that may hold a given page. */
+/** Associativity of the cache: each page can be stored in one of this many frames (page-sized buffers). */
 const WAYS = 8;
-/** Number of frames in one part: 64 MiB. */
+/** Number of page frames in each shared buffer of the cache: 64 MiB. */
 const PART_FRAMES = 2 ** 14;
 const PART_SETS = PART_FRAMES / WAYS;
 
 /** Bytes per frame: the page, plus its values in `sequences`, `places` and `used`. */
 const FRAME_BYTES = PAGE_SIZE_BYTES + 9;
-/** Size of the two counters after a part's frames: frames in use, and total number of fills. */
+/** Size of the two counters at the end of each buffer: frames in use, and pages stored so far. */
 const COUNTS_BYTES = 8;
 
 interface Part {
@@ -85,7 +85,7 @@ export class PageCache {
     return false;
   }
 
-  /** Keeps a page, and replaces one that was not read recently. */
+  /** Adds a page to the cache. If necessary, evicts a page that was not read recently. */
   keep(place: number, image: Uint8Array, offset: number): void {
     const set = place % this.#sets;
     const part = this.#parts[Math.floor(set / PART_SETS)];
@@ -107,7 +107,7 @@ export class PageCache {
     Atomics.store(part.sequences, frame, sequence + 2);
   }
 
-  /** Picks the frame to evict: the least often filled among those not read since `used` was last cleared. */
+  /** Picks the frame to evict: among those not read recently, the one whose content was replaced least often. */
   #longestUnused({ used, sequences }: Part, first: number): number {
     if (used.subarray(first, first + WAYS).every((mark) => mark === 1)) {
       used.fill(0, first, first + WAYS);

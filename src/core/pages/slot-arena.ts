@@ -22,9 +22,9 @@ import {
 
 /** Content of a freed slot if poisoning is on. No valid page or table node looks like this. */
 const POISON = 0xdb;
-/** Value of `born` for a free slot. */
+/** The generation that is recorded for a slot while it is free. */
 const FREE = -1;
-/** 1 TiB of pages. */
+/** Maximum number of slots: 1 TiB of pages. */
 const SLOTS_MAX = 2 ** 28;
 /** Maximum cache size, because some systems count reserved memory as used. The system's file cache does the rest. */
 const CACHE_BYTES_MAX = 512 * 1024 * 1024;
@@ -61,7 +61,7 @@ export class SlotArena extends SlotMemory {
   readonly #poison: boolean;
   /** Number of slots that the configured memory has room for. */
   readonly #slotsMeant: number;
-  /** Number of slots that should be in use at most while no checkpoint is being written. */
+  /** Target for the number of slots in use between checkpoints. The rest is reserved for writes during one. */
   readonly #slotsWanted: number;
   /** Generation of each slot. */
   #born = new Generations();
@@ -143,7 +143,7 @@ export class SlotArena extends SlotMemory {
     return this.#usedBefore !== undefined && this.#slotsAbove > 0;
   }
 
-  /** Number of slots in use beyond `#slotsMeant`. */
+  /** Number of slots in use beyond the configured memory; negative while there is room. */
   get #slotsAbove(): number {
     return this.#slotsUsed - this.#slotsMeant;
   }
@@ -248,7 +248,7 @@ export class SlotArena extends SlotMemory {
   }
 }
 
-/** Initial length of the table, which counts as used memory for pages. */
+/** Initial length of a `Generations` table. It is small because the table counts against the memory for pages. */
 const GENERATIONS_MIN = 256;
 
 /** For each slot or place, the generation at which its page became part of a version. */

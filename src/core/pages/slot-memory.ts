@@ -33,7 +33,7 @@ export const STORED = 2 ** 30;
 /** `SLOTS_PER_SLAB` slots, in memory or in a temporary file. */
 interface Slab {
   readonly buffer: SharedArrayBuffer;
-  /** View of `buffer`: the slots' content, or only their checksums if the slots are in `file`. */
+  /** The slab as 32-bit words: the content of its slots, or only their checksums if the slots are in `file`. */
   readonly words: Int32Array<SharedArrayBuffer>;
   readonly file: SharedFile | undefined;
 }
@@ -63,8 +63,8 @@ export class SlotMemory {
   readonly parts: MemoryPart[] = [];
   readonly #slabs: Slab[] = [];
   /**
-   * Views of the slots in memory, created on first read. Views of all slots would cost each thread a thirtieth of the
-   * slots' own memory.
+   * A cached `Uint8Array` for each slot in memory, created on first read. Creating all of them up front would add about
+   * 3% to the memory use, in each thread.
    */
   readonly #pages: (Uint8Array<SharedArrayBuffer> | undefined)[] = [];
   /** Checksums of the pages in the page file, by place. */
@@ -110,7 +110,7 @@ export class SlotMemory {
     if (part.kind === 'checksums') this.#checksums.push(new Uint32Array(buffer));
     else {
       this.#slabs.push({ buffer, words: new Int32Array(buffer), file: part.file });
-      // Slots in a file have no views.
+      // Only slabs in memory need room in the list of cached page views.
       const slots = part.file === undefined ? this.#slabs.length * SLOTS_PER_SLAB : 0;
       while (this.#pages.length < slots) this.#pages.push(undefined);
     }
@@ -133,7 +133,7 @@ export class SlotMemory {
     return view;
   }
 
-  /** Returns undefined if the slot is in a file. */
+  /** Creates and caches the view of a slot's bytes. Returns undefined if the slot is in the temporary file. */
   #view(slot: number): Uint8Array<SharedArrayBuffer> | undefined {
     const { buffer, file } = this.slab(slot);
     if (file !== undefined) return undefined;
@@ -187,7 +187,7 @@ export class SlotMemory {
     return slab;
   }
 
-  /** Word `index` of a table node. */
+  /** Returns entry `index` of the page table node that is stored in `slot`. */
   word(slot: number, index: number): number {
     const slab = this.#slabs[slot >>> SLAB_SHIFT] ?? this.slab(slot);
     return slab.words[((slot & SLOT_MASK) << NODE_SHIFT) | index];

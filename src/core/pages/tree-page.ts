@@ -10,7 +10,7 @@ export const RESERVED_BYTES_AT = 20;
 
 /** A parsed b-tree page: the numbers of the child pages and overflow pages that it refers to. */
 export class TreePage {
-  /** Numbers of the pages below. */
+  /** Page numbers of the children of this b-tree page; empty for a leaf. */
   readonly children: number[] = [];
   /** For each row that does not fit on this page: its first overflow page, and the number of overflow bytes. */
   readonly overflows: [first: number, bytes: number][] = [];

@@ -31,12 +31,12 @@ export class Turn {
     return word >>> STATE_BITS;
   }
 
-  /** Ends the turn, whatever its holder is doing. */
+  /** Takes the right to write away from its holder, even if the holder is committing. */
   end(): void {
     Atomics.store(this.#words, TURN, this.#word() & ~STATE_MASK);
   }
 
-  /** Takes back an idle turn ('free') or marks a busy one as wanted ('waits'). 'busy' = wanted or committing. */
+  /** Requests the right to write. 'waits' = marked as wanted; 'busy' = it was wanted before, or a commit is running. */
   ask(): 'free' | 'waits' | 'busy' {
     for (;;) {
       const word = this.#word();
@@ -58,26 +58,26 @@ export class Turn {
     }
   }
 
-  /** A counter that grows while the holder of the turn is active. */
+  /** A counter that the writing transaction increments as it works, so that a stalled one can be detected. */
   get activity(): number {
     return Atomics.load(this.#words, TURN_ACTIVITY);
   }
 
   // — for the holder of the turn —
 
-  /** Begins a transaction with a turn that was kept. False = the turn is gone. */
+  /** Begins a transaction with the right to write kept from an earlier one. Returns false if it was taken back. */
   resume(number: number): boolean {
     const word = this.#word();
     return word === ((number << STATE_BITS) | STATE.idle) && this.#move(word, STATE.busy);
   }
 
-  /** Whether the holder still has the turn. Otherwise the lent version may be gone. */
+  /** Whether loan `number` of the right to write is still valid. If not, the lent version may have been freed. */
   holds(number: number): boolean {
     const word = this.#word();
     return word >>> STATE_BITS === number && (word & STATE_MASK) !== STATE.none;
   }
 
-  /** Keeps the turn after a transaction without changes. False = it is gone, or somebody waits for it. */
+  /** Keeps the right to write after a transaction without changes. Returns false if it is revoked or requested. */
   keep(number: number): boolean {
     const word = this.#word();
     return word === ((number << STATE_BITS) | STATE.busy) && this.#move(word, STATE.idle);
@@ -89,7 +89,7 @@ export class Turn {
 
   // — for the consensus thread —
 
-  /** Call this when a transaction's changes arrive, so the turn cannot be revoked. False = it was already revoked. */
+  /** Makes the right to write irrevocable once a transaction's changes arrive. Returns false if it was revoked. */
   claim(number: number): boolean {
     for (;;) {
       const word = this.#word();

@@ -13,7 +13,7 @@ export class VersionRecord implements Version {
   change: number;
   schema: number;
   index: number;
-  /** Reference count: one while the version is the published one, one for a seal, and one for each pin. */
+  /** Reference count: one for each pin, and one while the version is published or waits to be committed. */
   references = 0;
   /** True if the version was ever published. Other threads may then pin it without a reference. */
   shared = false;
@@ -35,7 +35,7 @@ export class VersionRecord implements Version {
     this.index = base.index;
   }
 
-  /** Number of slots that only this version keeps, except those moved to the page file, which are freed soon anyway. */
+  /** Number of memory slots that only this version uses. Slots whose page is in the page file do not count. */
   get heldSlots(): number {
     let count = 0;
     for (const one of this.held) if (one > 0 && one < STORED) count++;
@@ -81,8 +81,8 @@ export class LiveVersions {
   }
 
   /**
-   * Called when head no longer uses an entry. A negative value is a slot whose page the tables now locate in the page
-   * file. Current readers, and versions with their own tables, may still read that slot.
+   * Frees a page table entry that the newest version has dropped, or keeps it for an older version that uses it. A
+   * negative value is an entry whose page is now read from the page file. Running readers may still use that entry.
    */
   supersede(left: number): void {
     const last = this.list.at(-1);
@@ -144,14 +144,14 @@ export class LiveVersions {
     );
   }
 
-  /** Number of slots that are kept only for these versions. */
+  /** Number of memory slots that only older versions use. */
   get retained(): number {
     let count = 0;
     for (const version of this.list) count += version.heldSlots;
     return count;
   }
 
-  /** Places in the page file that are kept only for these versions (P10). */
+  /** Positions in the page file that only older versions use (P10). */
   *retainedPlaces(): Iterable<number> {
     for (const { held } of this.list)
       for (const one of held) {

@@ -18,8 +18,8 @@ export function hasQuorum(voters: readonly NodeId[], has: (id: NodeId) => boolea
 }
 
 /**
- * The configuration in force, those it may roll back to, and committed ones that a snapshot may need. A configuration
- * is in force as soon as its entry is in the log (thesis §4.1).
+ * Tracks the cluster's configurations: the current one, older ones that a truncation may restore, and committed ones
+ * that a snapshot may need. A configuration takes effect as soon as its entry is in the log (thesis §4.1).
  *
  * Invariant: indexes rise; all but the first are above the commit index.
  */
@@ -55,7 +55,7 @@ export class ConfigurationHistory {
     return this.#known[0].index;
   }
 
-  /** Returns the configuration that was in force at a committed index; undefined = that is too long ago. */
+  /** Returns the configuration that was in force at a committed index; undefined if it is no longer remembered. */
   at(index: LogIndex): Known | undefined {
     return [...this.#replaced, ...this.#known].findLast((known) => known.index <= index);
   }
@@ -111,7 +111,7 @@ export class ConfigurationHistory {
     return true;
   }
 
-  /** Everything up to `commit` is committed. Returns whether this has committed the configuration in force. */
+  /** Records a new commit index. Returns whether the current configuration is now committed. */
   commit(commit: LogIndex): boolean {
     const count = this.#known.findLastIndex(({ index }) => index <= commit);
     if (count > 0) this.#replaced.push(...this.#known.splice(0, count));

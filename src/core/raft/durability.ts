@@ -3,7 +3,7 @@ import { assert, type LogIndex } from '../../common/base/index.ts';
 /** A batch of `persist` operations that was issued and has not finished. */
 interface Batch {
   readonly ticket: number;
-  /** The log is durable up to here when this batch is finished; 0 = it appends nothing. A truncation lowers this. */
+  /** Last log index that the batch appends; 0 = it appends nothing. A truncation of the log lowers this index. */
   end: number;
 }
 
@@ -19,7 +19,7 @@ export class Durability {
   handedOut: LogIndex;
   #ticket = 0;
   #inFlight: Batch[] = [];
-  /** Ticket of the newest write of term and vote; 0 = it is durable or lost. */
+  /** Ticket of the newest write of term and vote that is still in flight; 0 = none. */
   #metadataTicket = 0;
   /** True if the term or vote has changed and no write has been issued for it yet. */
   metadataDirty = false;
@@ -51,7 +51,7 @@ export class Durability {
     return this.#ticket;
   }
 
-  /** Everything up to `ticket` is durable. Returns whether `stored` grew. */
+  /** Records that all writes up to `ticket` are durable. Returns whether the highest durable index grew. */
   completed(ticket: number): boolean {
     assert(ticket <= this.#ticket, () => `ticket ${ticket} was never given`);
     if (this.#metadataTicket <= ticket) this.#metadataTicket = 0;

@@ -26,7 +26,7 @@ export function onElectionTimeout(raft: RaftState): void {
   if (mayCampaign(raft)) campaign(raft, false);
 }
 
-/** Begins a candidacy. `disrupt`: the leader has ordered it, so there is no pre-vote. */
+/** Starts an election. `disrupt` means that the leader ordered it (TimeoutNow), so the pre-vote is skipped. */
 export function campaign(raft: RaftState, disrupt: boolean): void {
   const wasCandidate = raft.role === 'candidate';
   raft.role = 'candidate';
@@ -126,7 +126,7 @@ export function onGone(raft: RaftState, peer: NodeId): void {
 
 export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote): void {
   let granted = false;
-  // `disrupt` claims that the leader ordered a transfer. Only voters get that order, so ignore it from non-members.
+  // `disrupt` claims that the leader ordered this election. Leaders only ask voters, so ignore it from non-members.
   const ordered = request.disrupt && raft.configurations.isMember(from.id);
   if (!raft.quarantined && (ordered || !leaderIsAlive(raft))) {
     if (!request.preVote && request.term > raft.term) becomeFollower(raft, request.term);

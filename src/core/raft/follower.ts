@@ -14,7 +14,7 @@ import type { RaftState } from './state.ts';
 export const WRITES_LOST =
   'the cluster has gone on without writes that were committed, and this directory may hold the only copy of them';
 
-/** Terms from here on are rejected: a forged term near the largest safe integer could prevent all future elections. */
+/** Terms at or above this value are rejected: a forged term near the largest safe integer would block all elections. */
 export const TERM_END: number = Number.MAX_SAFE_INTEGER - 2 ** 32;
 
 /** Throws DecodeError for an oversized term, entry terms that fall or exceed the leader's, or a bad configuration. */
@@ -52,7 +52,7 @@ export function respond(
 
 /** Acknowledges the entries that are both durable here and known to match the leader's log (R4). */
 export function accept(raft: RaftState, to: Peer): void {
-  // Entries may have been on their way to the disk when the quarantine began.
+  // A write may finish after the node was quarantined, and a quarantined node must not acknowledge anything.
   if (!raft.quarantined) respond(raft, to, 0, Math.min(raft.durability.stored, raft.verified));
 }
 
@@ -96,9 +96,9 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
 }
 
 /**
- * Called when part of a long AppendEntries has arrived. Heartbeats queue behind that message, so the part counts as one
- * and is answered. The answer rejects index 1, which leaders know this node has and so ignore. It is not sent if the
- * arriving message's previous index is 1, since it would look like a rejection of that message.
+ * Called when part of a long AppendEntries has arrived. Heartbeats queue behind that message, so each part counts as a
+ * heartbeat. The follower answers by rejecting index 1, which shows that it is alive and is otherwise ignored. There is
+ * no answer if the message's previous index is 1, since the leader would take it as a real rejection.
  */
 export function onArriving(raft: RaftState, input: Extract<RaftEvent, { kind: 'arriving' }>): void {
   const { from, term, previousIndex } = input;

@@ -61,7 +61,7 @@ function adopt(raft: RaftState, snapshot: SnapshotInfo): void {
   raft.tellConfiguration();
 }
 
-/** Entries before the snapshot may leave memory, except for the last `trailing` ones. */
+/** Records a new local snapshot, and drops the entries that it covers from memory, except for the last `trailing`. */
 export function onSnapshotTaken(raft: RaftState, snapshot: SnapshotInfo, trailing: number): void {
   const { index } = snapshot;
   assert(index <= raft.commit && index <= raft.durability.stored, 'a snapshot too new');

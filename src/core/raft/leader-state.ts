@@ -6,9 +6,9 @@ export interface Leadership {
   readonly progress: Map<NodeId, Progress>;
   /** Members that receive the log: voters, stand-bys, and a spare that is being promoted. */
   followers: readonly Progress[];
-  /** Index of this term's barrier. Counting replicas commits nothing below it (thesis §3.6.2). */
+  /** Index of this leader's first entry. Older entries are committed only together with it (thesis §3.6.2). */
   readonly firstIndex: LogIndex;
-  /** Since when this leader has been listening without a break: its election, or the end of a process pause. */
+  /** Time since which this leader could have received answers: its election, or the end of a process pause. */
   listensSince: number;
   /** When this node last checked that it still reaches a majority, and when it does so again. */
   checkedAt: number;
@@ -16,12 +16,12 @@ export interface Leadership {
   /** Deadline for sending the commit index to idle followers. Infinity if they have it, or get it with entries. */
   noticeAt: number;
   readonly reads: ReadRounds;
-  /** Nobody else can lead before `until`, as long as the configuration stays the same. */
+  /** The leader lease: no other node can lead before `until`, as long as the configuration stays the same. */
   lease: { readonly until: number; readonly configurationIndex: LogIndex } | undefined;
-  /** Tag of the membership change whose configuration is not committed yet. */
+  /** The caller's id for the membership change that is in the log but not committed yet. */
   changeTag: number | undefined;
   promotion: Promotion | undefined;
-  /** For each target of a TimeoutNow that may be in flight: the last index with which it would campaign (M7). */
+  /** Targets of a TimeoutNow that may still arrive, with the last index that it names. They suspend the lease (M7). */
   readonly timeoutNow: Map<NodeId, LogIndex>;
 }
 
@@ -30,7 +30,7 @@ export interface Round {
   readonly number: number;
   /** The reads of this round must see this index or later. */
   readonly index: LogIndex;
-  /** End of the log when the round was sent. A match index above it proves leadership too. */
+  /** Last log index when the round was sent. A follower that acknowledges a later entry also confirms the round. */
   readonly lastIndex: LogIndex;
   readonly begunAt: number;
   readonly configurationIndex: LogIndex;

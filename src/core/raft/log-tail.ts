@@ -16,7 +16,7 @@ const NO_DATA = new Uint8Array(0);
  */
 export class LogTail {
   #entries: Entry[];
-  /** First known entry; lastIndex + 1 if there is none. Only this class changes this field and the next ones. */
+  /** Index of the oldest entry; lastIndex + 1 if there is none. This field and the next three are read-only outside. */
   firstIndex: LogIndex;
   /** Index of the first entry whose data is in memory; lastIndex + 1 if there is none. */
   hotIndex: LogIndex;
@@ -151,7 +151,7 @@ export class LogTail {
     this.#snapshotTerm = snapshotTerm;
   }
 
-  /** Highest index up to `from` whose term is at most `term`; 0 or an unknown index ends the search. */
+  /** Returns the highest index up to `from` whose term is at most `term`, or is no longer known. */
   lastIndexWithTerm(from: LogIndex, term: Term): LogIndex {
     let index: number = Math.min(from, this.lastIndex);
     while ((this.termOf(index as LogIndex) ?? 0) > term) index--;

@@ -110,7 +110,7 @@ function appendConfiguration(
   replicateToAll(raft, leadership);
 }
 
-/** The match index of a follower grew, which may end a round of its promotion. */
+/** Checks a member that is catching up to become a voter. Promotes it, or starts another catch-up round. */
 export function promotionProgressed(
   raft: RaftState,
   leadership: Leadership,
@@ -142,7 +142,7 @@ export function promotionDeadline({ promotion }: Leadership): number {
 function isPromotionSilent(raft: RaftState, { promotion, progress }: Leadership): boolean {
   if (promotion === undefined) return false;
   const promoted = progress.get(promotion.id);
-  // A C node may say nothing while it installs a snapshot.
+  // A C node may not answer while it installs a snapshot, so its silence then means nothing.
   if (promoted?.state === 'snapshot') return false;
   const heardAt = Math.max(promotion.since, promoted?.heardAt ?? 0);
   return raft.now - heardAt > SILENT_TIMEOUTS * raft.patienceMs;

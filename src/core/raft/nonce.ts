@@ -1,12 +1,12 @@
 import type { Term } from '../../common/base/index.ts';
 
 /**
- * A previous index from here on marks an AppendEntries as a ping, since no log is that long. A follower of any version
- * resets its election timeout and refuses the message, echoing this index as `rejected`, with no other effect (M6).
+ * An AppendEntries whose previous index is at least this value is a ping, since no log is that long. Followers of all
+ * versions reset their election timeout and refuse the message, echoing the index as `rejected` (M6).
  */
 export const NONCE_BASE = 2 ** 48;
 
-/** Previous index of messages that only ask whether a follower is alive, and keep it from campaigning. */
+/** The `previousIndex` of a keepalive: an AppendEntries that only tests a follower and resets its election timeout. */
 export const KEEPALIVE_INDEX = NONCE_BASE + 2 ** 47;
 
 /** Size of the range of read-round numbers for one process, so that a restarted node uses different numbers. */

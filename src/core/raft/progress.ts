@@ -19,7 +19,7 @@ export class Progress implements Follower {
   match = 0 as LogIndex;
   next: LogIndex;
   state: Follower['state'] = 'probe';
-  /** When the member was last heard in this leadership. */
+  /** Time of the member's last answer to this leader; undefined = it has not answered yet. */
   heardAt: number | undefined;
   /** When a message was last sent to the member. */
   sentAt = Number.NEGATIVE_INFINITY;
@@ -33,8 +33,8 @@ export class Progress implements Follower {
   /** True once the follower accepted a message reaching this term's first entry, so its log has no conflicts. */
   clean = false;
   /**
-   * While not `clean`: last indexes of the probes that may still be answered, ascending. None is dropped, or its answer
-   * would count for a later probe. The list grows slowly: one repeat per election timeout or connection.
+   * Last index of each unanswered probe, ascending, until `clean`. Dropping one would credit its answer to a later
+   * probe. The list grows slowly: by one repeat per election timeout or connection.
    */
   readonly #probes: number[] = [];
   /** Newest read round that the member has answered. */
@@ -45,7 +45,7 @@ export class Progress implements Follower {
   commitSent = 0 as LogIndex;
   /** First of the entries that are being read from the disk for the member. */
   fetching: LogIndex | undefined;
-  /** In the state `snapshot`: index that the member's answer must reach. */
+  /** Index of the snapshot that is being sent. The transfer is complete once the member acknowledges this index. */
   snapshotIndex = 0 as LogIndex;
   /** When the snapshot was sent completely; undefined while it is being sent. */
   snapshotHandedAt: number | undefined;
@@ -116,7 +116,7 @@ export class Progress implements Follower {
     this.next = (last + 1) as LogIndex;
   }
 
-  /** The follower has everything up to `index`. Returns whether that is new. */
+  /** Records that the follower's log matches up to `index`. Returns whether the match index grew. */
   matched(index: LogIndex): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -127,7 +127,7 @@ export class Progress implements Follower {
     return true;
   }
 
-  /** Sends from `next` on, one message at a time, until the follower answers. `next` must exceed `match` (R9). */
+  /** Switches to probing from `next`: one message at a time, each after an answer. `next` must exceed `match` (R9). */
   toProbe(next: LogIndex): void {
     assert(next > this.match, () => `next ${next} is not above match ${this.match}`);
     this.state = 'probe';

@@ -19,7 +19,7 @@ export function newReadRounds(raft: RaftState): ReadRounds {
     askedAt: Number.NEGATIVE_INFINITY,
     inFlight: [],
     sent: raft.roundsSent,
-    // This makes the first round begin at once, so the age of the new leader's data is known.
+    // −∞ makes the first leadership check begin at once, so the new leader soon knows how fresh its data is.
     sentAt: Number.NEGATIVE_INFINITY,
     sentToAll: 0,
     sentToAllAt: Number.NEGATIVE_INFINITY,
@@ -27,7 +27,7 @@ export function newReadRounds(raft: RaftState): ReadRounds {
   };
 }
 
-/** A read has arrived. A round that is sent after this moment answers it. */
+/** Queues a read until the next read round, in which a quorum confirms that this node still leads. */
 export function addRead(raft: RaftState, tag: number): void {
   const { leadership } = raft;
   if (leadership === undefined) raft.effect({ kind: 'read-failed', tag });
@@ -121,7 +121,7 @@ function hasAnswered(follower: Progress, round: Round): boolean {
   return follower.round >= round.number || follower.match > round.lastIndex;
 }
 
-/** Returns when the newest round must be asked again, or another one begins. */
+/** Returns the time at which an unanswered read round is resent, or else the next round begins. */
 export function nextRoundAt(raft: RaftState, leadership: Leadership): number {
   const { reads } = leadership;
   if (reads.inFlight.length === 0) {

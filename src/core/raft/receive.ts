@@ -91,7 +91,7 @@ function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntrie
   }
 }
 
-/** Does everything that may follow when a match index has grown or a change was appended. */
+/** Advances promotion, commit index, transfer and reads, after a match index grew or the configuration changed. */
 export function progressed(raft: RaftState, leadership: Leadership): void {
   const { promotion, reads, timeoutNow } = leadership;
   if (promotion !== undefined) promotionProgressed(raft, leadership, promotion);

@@ -28,7 +28,7 @@ import { roundsBefore } from './nonce.ts';
 
 export interface Candidacy {
   readonly phase: 'pre-vote' | 'vote';
-  /** Started by TimeoutNow: voters answer although they know a leader. */
+  /** True if the leader ordered this election (TimeoutNow). Voters then vote even though they know a leader. */
   readonly disrupt: boolean;
   readonly granted: Set<NodeId>;
   /** Voters that have answered the pre-vote of this candidacy. */
@@ -47,9 +47,9 @@ const NONE: readonly never[] = [];
 export const NOBODY: Peer = { id: 0n, address: '' };
 /** Data of a barrier entry without a cluster name, as C nodes write it. */
 export const PLAIN_BARRIER: Uint8Array = new Uint8Array(8);
-/** Minimum of `hurriedMs`, in heartbeats. */
+/** Lower bound of the shortened election timeout (`hurriedMs`), in heartbeat intervals. */
 const HURRIED_HEARTBEATS = 2;
-/** Minimum of `hurriedMs`, in leases. This is also the factor by which the rates of clocks may differ. */
+/** Lower bound of the shortened election timeout, in lease durations. Clock rates may differ by this factor. */
 const HURRIED_LEASES = 2;
 /** Maximum factor by which election timeouts grow while elections fail. */
 const PATIENCE_MAX = 8;
@@ -161,7 +161,7 @@ export class RaftState {
     this.forgoVote(this.debt.term);
   }
 
-  /** Uses up the vote in `term`, where this node may have voted and forgotten it. A vote already stored is kept. */
+  /** Votes for this node itself in `term`, unless a vote is stored: it may have voted there and lost the record. */
   forgoVote(term: Term): void {
     if (term > this.term || (term === this.term && term > 0 && this.vote === 0n)) {
       this.setTerm(term, this.id);
@@ -207,7 +207,7 @@ export class RaftState {
    * a commit, or slow nodes would never elect a leader. Without a majority no terms begin, so it does not grow.
    */
   get patienceMs(): number {
-    // The last term in which a leader committed something, as far as this process knows.
+    // `led` is the later of the start term and the term of the newest committed entry.
     const led = Math.max(this.#startTerm, this.log.termOf(this.commit) ?? 0);
     const factor = 2 ** Math.max(0, this.term - led - 1);
     return this.electionTimeoutMs * Math.min(PATIENCE_MAX, factor);
@@ -231,7 +231,7 @@ export class RaftState {
     if (!isFull) this.electionTimeout = this.#drawElectionTimeout();
   }
 
-  /** This node will stand for election soon, unless it hears a leader or grants a vote first. */
+  /** Shortens the election timeout. Hearing from a leader or granting a vote restores its full length. */
   hurryElection(): void {
     const from = Math.max(this.now, this.leaderHeardAt + this.leaderCountsMs, this.noVoteUntil);
     const timeout = from - this.electionClock + this.random.float() * this.hurriedMs;
