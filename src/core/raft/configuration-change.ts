@@ -12,10 +12,9 @@ import type { ChangeError, MembershipChange } from './contract.ts';
  * voters could never change again.
  */
 export function changeConfiguration(
-  configuration: Configuration,
+  { members }: Configuration,
   change: MembershipChange,
 ): Configuration | ChangeError {
-  const { members } = configuration;
   const { id } = change;
   if (change.kind === 'add') {
     if (id === 0n) return 'bad-id';
@@ -25,23 +24,17 @@ export function changeConfiguration(
     return refusal ?? { members: [...members, { id, address: change.address, role: 'spare' }] };
   }
   const member = members.find((known) => known.id === id);
-  if (change.kind === 'remove') {
-    if (member === undefined) return 'bad-id';
-    return withVoter(members.filter((known) => known.id !== id)) ?? 'last-voter';
-  }
-  if (member === undefined) return 'not-found';
+  if (member === undefined) return change.kind === 'remove' ? 'bad-id' : 'not-found';
+  const others = members.filter((known) => known.id !== id);
+  if (change.kind === 'remove') return withVoter(others);
   if (change.kind === 'move') {
     const { address } = change;
-    const others = members.filter((known) => known.id !== id);
     const moved = members.map((known) => (known.id === id ? { ...known, address } : known));
     return addressRefusal(others, address) ?? { members: moved };
   }
   const { role } = change;
   if (member.role === role) return 'bad-role';
-  return (
-    withVoter(members.map((known) => (known.id === id ? { ...known, role } : known))) ??
-    'last-voter'
-  );
+  return withVoter(members.map((known) => (known.id === id ? { ...known, role } : known)));
 }
 
 function addressRefusal(members: readonly Member[], address: string): ChangeError | undefined {
@@ -52,6 +45,6 @@ function addressRefusal(members: readonly Member[], address: string): ChangeErro
   return isTaken ? 'duplicate-address' : undefined;
 }
 
-function withVoter(members: readonly Member[]): Configuration | undefined {
-  return members.some((member) => member.role === 'voter') ? { members } : undefined;
+function withVoter(members: readonly Member[]): Configuration | 'last-voter' {
+  return members.some((member) => member.role === 'voter') ? { members } : 'last-voter';
 }

@@ -82,12 +82,8 @@ export class ConfigurationHistory {
    * may have the only log that can win an election (thesis §4.2.2).
    */
   mayStand(id: NodeId): boolean {
-    if (this.isVoter(id)) return true;
-    return this.#known
-      .slice(0, -1)
-      .some(({ configuration }) =>
-        configuration.members.some((member) => member.id === id && member.role === 'voter'),
-      );
+    const members = this.#known.flatMap(({ configuration }) => configuration.members);
+    return members.some((member) => member.id === id && member.role === 'voter');
   }
 
   isOnlyVoter(id: NodeId): boolean {

@@ -6,7 +6,7 @@ import {
   type LogIndex,
   mayFollow,
 } from '../../common/base/index.ts';
-import type { Peer, PlainMessage, RaftEvent } from './contract.ts';
+import type { EventOf, Peer, PlainMessage } from './contract.ts';
 import { NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
 import type { RaftState } from './state.ts';
 
@@ -100,7 +100,7 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
  * heartbeat. The follower answers by rejecting index 1, which shows that it is alive and is otherwise ignored. There is
  * no answer if the message's previous index is 1, since the leader would take it as a real rejection.
  */
-export function onArriving(raft: RaftState, input: Extract<RaftEvent, { kind: 'arriving' }>): void {
+export function onArriving(raft: RaftState, input: EventOf<'arriving'>): void {
   const { from, term, previousIndex } = input;
   if (raft.quarantined || raft.role !== 'follower') return;
   if (term !== raft.term || from.id !== raft.leader) return;
@@ -130,10 +130,7 @@ function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): 
 }
 
 /** Adopts a commit index that a client of this node got from the leader before this node did. */
-export function onTold(
-  raft: RaftState,
-  { term, commit }: Extract<RaftEvent, { kind: 'told' }>,
-): void {
+export function onTold(raft: RaftState, { term, commit }: EventOf<'told'>): void {
   if (raft.role !== 'follower' || term !== raft.term) return;
   if (commit > raft.leaderCommit) raft.leaderCommit = commit;
   followCommit(raft);

@@ -2,10 +2,11 @@ import type { LogIndex, NodeId } from '../../common/base/index.ts';
 import type { MembershipChange } from './contract.ts';
 import type { Progress } from './progress.ts';
 
-export interface Leadership {
-  readonly progress: Map<NodeId, Progress>;
+/** State that a node has only while it leads. */
+export class Leadership {
+  readonly progress = new Map<NodeId, Progress>();
   /** Members that receive the log: voters, stand-bys, and a spare that is being promoted. */
-  followers: readonly Progress[];
+  followers: readonly Progress[] = [];
   /** Index of this leader's first entry. Older entries are committed only together with it (thesis §3.6.2). */
   readonly firstIndex: LogIndex;
   /** Time since which this leader could have received answers: its election, or the end of a process pause. */
@@ -14,15 +15,22 @@ export interface Leadership {
   checkedAt: number;
   checkAt: number;
   /** Deadline for sending the commit index to idle followers. Infinity if they have it, or get it with entries. */
-  noticeAt: number;
-  readonly reads: ReadRounds;
+  noticeAt = Number.POSITIVE_INFINITY;
+  readonly reads = new ReadRounds();
   /** The leader lease: no other node can lead before `until`, as long as the configuration stays the same. */
   lease: { readonly until: number; readonly configurationIndex: LogIndex } | undefined;
   /** The caller's id for the membership change that is in the log but not committed yet. */
   changeTag: number | undefined;
   promotion: Promotion | undefined;
   /** Targets of a TimeoutNow that may still arrive, with the last index that it names. They suspend the lease (M7). */
-  readonly timeoutNow: Map<NodeId, LogIndex>;
+  readonly timeoutNow = new Map<NodeId, LogIndex>();
+
+  constructor(firstIndex: LogIndex, now: number, patienceMs: number) {
+    this.firstIndex = firstIndex;
+    this.listensSince = now;
+    this.checkedAt = now;
+    this.checkAt = now + patienceMs;
+  }
 }
 
 /** A read round: asks the voters whether this node still leads. It serves all reads waiting when it was sent. */
@@ -38,18 +46,17 @@ export interface Round {
 }
 
 /** Reads that wait for a proof that this node still leads (M6). */
-export interface ReadRounds {
-  waiting: number[];
-  askedAt: number;
-  inFlight: Round[];
-  /** Number of the newest round that was sent. */
-  sent: number;
-  sentAt: number;
+export class ReadRounds {
+  waiting: number[] = [];
+  askedAt = Number.NEGATIVE_INFINITY;
+  readonly inFlight: Round[] = [];
+  /** When a round was last sent. −∞ starts the first at once, so a new leader soon knows how fresh its data is. */
+  sentAt = Number.NEGATIVE_INFINITY;
   /** Number and time of the newest round that was sent to every voter. */
-  sentToAll: number;
-  sentToAllAt: number;
+  sentToAll = 0;
+  sentToAllAt = Number.NEGATIVE_INFINITY;
   /** The voters that answered round `sentToAll` first. Together with the leader they are a quorum. */
-  quick: ReadonlySet<NodeId>;
+  quick: ReadonlySet<NodeId> = new Set();
 }
 
 /** A member that is catching up with the log before it becomes a voter (thesis §4.2.1). */

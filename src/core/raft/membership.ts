@@ -21,35 +21,34 @@ function finish(raft: RaftState, tag: number, error: ChangeError | undefined): v
 }
 
 /**
- * There is one membership change at a time, and none before an entry of this term is committed. Otherwise two
- * configurations without a common majority could be in force.
+ * Starts a membership change, or returns why not. There is one change at a time, and none before an entry of this term
+ * is committed. Otherwise two configurations without a common majority could be in force.
  */
-export function startChange(raft: RaftState, change: MembershipChange, tag: number): void {
+export function startChange(
+  raft: RaftState,
+  change: MembershipChange,
+  tag: number,
+): ChangeError | undefined {
   const { leadership } = raft;
-  if (leadership === undefined || raft.transfer !== undefined) {
-    finish(raft, tag, 'not-leader');
-    return;
-  }
+  if (leadership === undefined || raft.transfer !== undefined) return 'not-leader';
   if (isPromotionSilent(raft, leadership)) abandonPromotion(raft, leadership);
   const busy =
     leadership.promotion !== undefined ||
     !raft.configurations.committed ||
     raft.commit < leadership.firstIndex;
-  if (busy) {
-    finish(raft, tag, 'cannot-change');
-    return;
-  }
+  if (busy) return 'cannot-change';
   const next = changeConfiguration(raft.configurations.current, change);
-  if (typeof next === 'string') finish(raft, tag, next);
-  else if (change.kind === 'assign' && change.role === 'voter' && mustCatchUp(raft, change.id)) {
+  if (typeof next === 'string') return next;
+  if (change.kind === 'assign' && change.role === 'voter' && mustCatchUp(raft, change.id)) {
     startPromotion(raft, leadership, change, tag);
   } else if (hasLivingMajority(raft, leadership, next)) {
     appendConfiguration(raft, leadership, next, tag);
   } else {
     // A new leader may not have heard from all live members yet, so return an error that callers retry.
     const isEarly = raft.now - leadership.listensSince <= raft.patienceMs;
-    finish(raft, tag, isEarly ? 'cannot-change' : 'no-majority');
+    return isEarly ? 'cannot-change' : 'no-majority';
   }
+  return undefined;
 }
 
 /**
@@ -70,9 +69,7 @@ export function hasLivingMajority(
 }
 
 function mustCatchUp(raft: RaftState, id: NodeId): boolean {
-  if (id === raft.id) return false;
-  const match = raft.leadership?.progress.get(id)?.match;
-  return match !== raft.log.lastIndex;
+  return id !== raft.id && raft.leadership?.progress.get(id)?.match !== raft.log.lastIndex;
 }
 
 function startPromotion(

@@ -128,7 +128,7 @@ export class Progress implements Follower {
   }
 
   /** Switches to probing from `next`: one message at a time, each after an answer. `next` must exceed `match` (R9). */
-  toProbe(next: LogIndex): void {
+  toProbe(next: LogIndex = (this.match + 1) as LogIndex): void {
     assert(next > this.match, () => `next ${next} is not above match ${this.match}`);
     this.state = 'probe';
     this.next = next;

@@ -12,21 +12,6 @@ const SOONER = 10;
 /** Maximum number of rounds in flight. A third one waits, so that more reads can share it. */
 const ROUNDS_IN_FLIGHT_MAX = 2;
 
-/** Round numbers continue across leaderships, so that an answer to an old round never confirms a new one. */
-export function newReadRounds(raft: RaftState): ReadRounds {
-  return {
-    waiting: [],
-    askedAt: Number.NEGATIVE_INFINITY,
-    inFlight: [],
-    sent: raft.roundsSent,
-    // −∞ makes the first leadership check begin at once, so the new leader soon knows how fresh its data is.
-    sentAt: Number.NEGATIVE_INFINITY,
-    sentToAll: 0,
-    sentToAllAt: Number.NEGATIVE_INFINITY,
-    quick: new Set(),
-  };
-}
-
 /** Queues a read until the next read round, in which a quorum confirms that this node still leads. */
 export function addRead(raft: RaftState, tag: number): void {
   const { leadership } = raft;
@@ -47,15 +32,15 @@ function ask(raft: RaftState, leadership: Leadership, again: boolean): void {
   reads.sentAt = raft.now;
   const all = again || raft.now - reads.sentToAllAt >= raft.heartbeatMs;
   if (all) {
-    reads.sentToAll = reads.sent;
+    reads.sentToAll = raft.roundsSent;
     reads.sentToAllAt = raft.now;
     reads.quick = new Set();
   }
   for (const progress of leadership.followers) {
-    if (progress.round >= reads.sent || !raft.configurations.isVoter(progress.id)) continue;
+    if (progress.round >= raft.roundsSent || !raft.configurations.isVoter(progress.id)) continue;
     if (!all && reads.quick.size > 0 && !reads.quick.has(progress.id)) continue;
-    progress.asks(reads.sent);
-    sendQuestion(raft, progress, NONCE_BASE + reads.sent);
+    progress.asks(raft.roundsSent);
+    sendQuestion(raft, progress, NONCE_BASE + raft.roundsSent);
   }
 }
 
@@ -71,12 +56,11 @@ export function startRounds(raft: RaftState, leadership: Leadership): void {
   if (reads.inFlight.length >= ROUNDS_IN_FLIGHT_MAX) return;
   const tags = reads.waiting;
   reads.waiting = [];
-  reads.sent++;
+  raft.roundsSent++;
   reads.sentAt = raft.now;
-  raft.roundsSent = reads.sent;
   const { lastIndex } = raft.log;
   reads.inFlight.push({
-    number: reads.sent,
+    number: raft.roundsSent,
     index: raft.commit,
     lastIndex,
     begunAt: raft.now,
@@ -98,8 +82,7 @@ export function finishRounds(raft: RaftState, leadership: Leadership): void {
     const answered = hasQuorum(voters, (id) => {
       if (id === raft.id) return true;
       const follower = progress.get(id);
-      if (follower === undefined) return false;
-      return hasAnswered(follower, round);
+      return follower !== undefined && hasAnswered(follower, round);
     });
     if (!answered) return;
     reads.inFlight.shift();
@@ -129,7 +112,7 @@ export function nextRoundAt(raft: RaftState, leadership: Leadership): number {
       ? Number.POSITIVE_INFINITY
       : reads.sentAt + raft.heartbeatMs;
   }
-  const toAll = reads.sentToAll === reads.sent;
+  const toAll = reads.sentToAll === raft.roundsSent;
   return reads.sentAt + (toAll ? raft.heartbeatMs : raft.heartbeatMs / SOONER);
 }
 

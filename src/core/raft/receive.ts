@@ -1,5 +1,5 @@
 import { type AppendEntriesResult, type NodeId, unreachable } from '../../common/base/index.ts';
-import type { RaftEvent } from './contract.ts';
+import type { EventOf } from './contract.ts';
 import { onRequestVote, onRequestVoteResult, onTimeoutNow } from './election.ts';
 import { onAppendEntries, TERM_END } from './follower.ts';
 import { considerInstall } from './installation.ts';
@@ -20,9 +20,7 @@ import {
 import type { RaftState } from './state.ts';
 import { forgetTimeoutNow, transferProgressed } from './transfer.ts';
 
-type Received<K> = Extract<RaftEvent, { readonly kind: K }>;
-
-export function onReceive(raft: RaftState, event: Received<'receive'>): void {
+export function onReceive(raft: RaftState, event: EventOf<'receive'>): void {
   const { from, message } = event;
   if (from.id === raft.id) return;
   switch (message.type) {
@@ -49,7 +47,7 @@ export function onReceive(raft: RaftState, event: Received<'receive'>): void {
   }
 }
 
-export function onInstallOffered(raft: RaftState, event: Received<'install-offered'>): void {
+export function onInstallOffered(raft: RaftState, event: EventOf<'install-offered'>): void {
   const { from, message } = event;
   const { term, lastIndex } = message;
   const isCredible = from.id !== raft.id && term < TERM_END;
@@ -77,7 +75,7 @@ function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntrie
       restartFollower(raft, leadership, from);
       return;
     }
-    if (round <= leadership.reads.sent && round > progress.round) {
+    if (round <= raft.roundsSent && round > progress.round) {
       progress.round = round;
       finishRounds(raft, leadership);
     }

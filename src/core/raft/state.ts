@@ -106,7 +106,7 @@ export class RaftState {
   verified = 0 as LogIndex;
   /** On a follower: highest commit index received from the leader of this term. */
   leaderCommit = 0 as LogIndex;
-  /** Number of the newest read round, counted over all leaderships of this process. */
+  /** Number of the newest read round. It continues across leaderships, so an old answer never confirms a new round. */
   roundsSent: number;
   /** After a failed write, nothing is written before this time. */
   persistRetryAt = Number.NEGATIVE_INFINITY;
@@ -180,9 +180,8 @@ export class RaftState {
       state?.configuration ?? { members: [] },
     );
     const from = Math.max(this.log.firstIndex, this.commit + 1);
-    for (const [i, { type, data }] of this.log
-      .known(from as LogIndex, this.log.lastIndex)
-      .entries()) {
+    const entries = this.log.known(from as LogIndex, this.log.lastIndex);
+    for (const [i, { type, data }] of entries.entries()) {
       if (type === 'configuration') {
         history.append((from + i) as LogIndex, decodeConfiguration(data));
       }
