@@ -99,10 +99,3 @@ export interface SharedStore {
   /** Number of this store in the buffer. */
   readonly number: number;
 }
-
-export interface StoreStatistics {
-  readonly pages: number;
-  /** Number of 4 KiB memory slots that are kept only for pinned or unpublished versions. */
-  readonly retainedSlots: number;
-  readonly liveVersions: number;
-}

@@ -7,14 +7,8 @@ export const LOCK_BYTE_PAGE = 2 ** 30 / PAGE_SIZE_BYTES + 1;
 const MAGIC = 'SQLite format 3\0';
 
 /** Returns a big-endian 32-bit number from the database header. */
-function header(image: Uint8Array, offset: number): number {
-  return (
-    ((image[offset] << 24) |
-      (image[offset + 1] << 16) |
-      (image[offset + 2] << 8) |
-      image[offset + 3]) >>>
-    0
-  );
+function header(image: Uint8Array, at: number): number {
+  return ((image[at] << 24) | (image[at + 1] << 16) | (image[at + 2] << 8) | image[at + 3]) >>> 0;
 }
 
 /** Returns the size of the database in pages, from page 1 (offset 28); 0 = deleted (fsm.md §9). */
@@ -76,9 +70,7 @@ export function sizeAfterUpdate(
 ): { readonly pages: number; readonly deleted: boolean } {
   for (let i = update.pageNumbers.length - 1; i >= 0; i--) {
     if (update.pageNumbers[i] !== 1) continue;
-    const pages = headerPages(
-      update.images.subarray(i * PAGE_SIZE_BYTES, (i + 1) * PAGE_SIZE_BYTES),
-    );
+    const pages = headerPages(update.images.subarray(i * PAGE_SIZE_BYTES));
     return { pages: Math.max(1, pages), deleted: pages === 0 };
   }
   return { pages: before, deleted: false };

@@ -132,7 +132,7 @@ export class SlotArena extends SlotMemory {
    */
   get isFull(): boolean {
     if (this.#usedBefore === undefined) return false;
-    return this.#slotsAbove > Math.max(0, this.#usedBefore - this.#slotsWanted);
+    return this.#slotsUsed - this.#slotsMeant > Math.max(0, this.#usedBefore - this.#slotsWanted);
   }
 
   /**
@@ -140,12 +140,7 @@ export class SlotArena extends SlotMemory {
    * for a follower to apply entries, so each checkpoint would otherwise begin with more slots than the last.
    */
   get isExceeded(): boolean {
-    return this.#usedBefore !== undefined && this.#slotsAbove > 0;
-  }
-
-  /** Number of slots in use beyond the configured memory; negative while there is room. */
-  get #slotsAbove(): number {
-    return this.#slotsUsed - this.#slotsMeant;
+    return this.#usedBefore !== undefined && this.#slotsUsed > this.#slotsMeant;
   }
 
   get #slotsUsed(): number {

@@ -16,12 +16,8 @@ export class TreePage {
   readonly overflows: [first: number, bytes: number][] = [];
   /** True if the tree belongs to a table with row ids. */
   readonly isOfTable: boolean;
-  readonly #view: DataView;
-  readonly #usableBytes: number;
 
-  private constructor(view: DataView, kind: number, usableBytes: number) {
-    this.#view = view;
-    this.#usableBytes = usableBytes;
+  private constructor(kind: number) {
     this.isOfTable = kind === TABLE_INTERIOR || kind === TABLE_LEAF;
   }
 
@@ -35,27 +31,25 @@ export class TreePage {
     const cells = view.getUint16(header + 3);
     const pointers = header + (isLeaf ? 8 : 12);
     if (pointers + 2 * cells > image.length) return undefined;
-    const page = new TreePage(view, kind, usableBytes);
+    const page = new TreePage(kind);
     if (!isLeaf) page.children.push(view.getUint32(header + 8));
     for (let i = 0; i < cells; i++) {
       const cell = view.getUint16(pointers + 2 * i);
       // A cell needs at least 4 bytes, for a child pointer. A longer cell that is truncated gives no overflow page.
       if (cell + 4 > image.length) return undefined;
       if (!isLeaf) page.children.push(view.getUint32(cell));
-      if (kind !== TABLE_INTERIOR) page.#addPayload(isLeaf ? cell : cell + 4);
+      if (kind !== TABLE_INTERIOR) page.#addPayload(view, isLeaf ? cell : cell + 4, usableBytes);
     }
     return page;
   }
 
   /** Parses a cell's payload (length, row id if any, local bytes) and records its overflow page, if it has one. */
-  #addPayload(start: number): void {
-    const view = this.#view;
+  #addPayload(view: DataView, start: number, usable: number): void {
     // Skip short rows, the common case: their length takes one or two bytes. Also skip a row that begins near the end
     // of the page, which a long row does only if the page is damaged.
     const first = view.getUint8(start);
     if (first < 128 || start + 18 > view.byteLength) return;
     if (first < 136 && view.getUint8(start + 1) < 128) return;
-    const usable = this.#usableBytes;
     const [length, id] = varint(view, start);
     const most = this.isOfTable ? usable - 35 : Math.floor(((usable - 12) * 64) / 255) - 23;
     if (length <= most) return;

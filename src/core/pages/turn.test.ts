@@ -1,12 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { PUBLISHED_WORDS } from './shared-words.ts';
 import { Turn } from './turn.ts';
 
 let count = 0;
 
 function turn(): Turn {
-  return new Turn(new Int32Array(PUBLISHED_WORDS));
+  return new Turn(new Int32Array(2));
 }
 
 type State = 'none' | 'idle' | 'busy' | 'wanted' | 'committing';

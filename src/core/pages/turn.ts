@@ -1,4 +1,5 @@
-import { TURN, TURN_ACTIVITY } from './shared-words.ts';
+const TURN = 0;
+const TURN_ACTIVITY = 1;
 
 /**
  * States of the turn (the right to write). `idle`: the holder keeps it for its next transaction. `busy`: a transaction

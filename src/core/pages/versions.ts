@@ -144,13 +144,6 @@ export class LiveVersions {
     );
   }
 
-  /** Number of memory slots that only older versions use. */
-  get retained(): number {
-    let count = 0;
-    for (const version of this.list) count += version.heldSlots;
-    return count;
-  }
-
   /** Positions in the page file that only older versions use (P10). */
   *retainedPlaces(): Iterable<number> {
     for (const { held } of this.list)
