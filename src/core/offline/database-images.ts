@@ -1,7 +1,7 @@
 import { must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { SnapshotDecoder } from '../../common/wire/index.ts';
 import { type DirectoryPicture, openSnapshotContent } from '../log/index.ts';
-import type { LogPlace, PagePlace, Replay, StoredDatabase } from './replay.ts';
+import { FILE_FACTOR, type Replay, type StoredDatabase } from './replay.ts';
 
 const CHUNK_PAGES = 64;
 
@@ -50,26 +50,23 @@ async function readChanged(
   { files }: Replay,
   { database, first, images }: PageChunk,
 ): Promise<void> {
+  const { places } = database;
   const pages = images.length / PAGE_SIZE_BYTES;
   for (let i = 0, run = 1; i < pages; i += run, run = 1) {
-    const place = database.place(first + i);
+    const place = places.get(first + i);
     if (place instanceof Uint8Array) images.set(place, i * PAGE_SIZE_BYTES);
     else if (place !== undefined) {
       // Pages that were written together are adjacent, so one call reads them all.
-      while (i + run < pages && follows(place, database.place(first + i + run), run)) run++;
+      while (i + run < pages && places.get(first + i + run) === place + run * PAGE_SIZE_BYTES) {
+        run++;
+      }
+      const name = must(files[Math.floor(place / FILE_FACTOR)], 'a file without a name');
       // `DirectoryPicture` keeps its files open, so opening one again costs nothing.
-      const file = await picture.open(must(files[place.file], 'a file without a name'), 'read');
-      await file.read(
-        place.offset,
-        images.subarray(i * PAGE_SIZE_BYTES, (i + run) * PAGE_SIZE_BYTES),
-      );
+      const file = await picture.open(name, 'read');
+      const target = images.subarray(i * PAGE_SIZE_BYTES, (i + run) * PAGE_SIZE_BYTES);
+      await file.read(place % FILE_FACTOR, target);
     }
   }
-}
-
-function follows(first: LogPlace, next: PagePlace | undefined, pages: number): boolean {
-  if (next === undefined || next instanceof Uint8Array) return false;
-  return next.file === first.file && next.offset === first.offset + pages * PAGE_SIZE_BYTES;
 }
 
 /**

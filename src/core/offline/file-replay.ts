@@ -2,7 +2,7 @@ import { DecodeError, type Disk, type DiskFile, PAGE_SIZE_BYTES } from '../../co
 import { decodeCommand, type FramesCommand, frameImage } from '../../common/wire/index.ts';
 import type { LogRun } from '../log/index.ts';
 import { sizeAfterUpdate } from '../pages/index.ts';
-import { TransactionParts } from './replay.ts';
+import { type PagePlace, TransactionParts } from './replay.ts';
 
 // Names of working files. They cannot clash with a backup's database files, which end in `.sqlite`.
 
@@ -17,9 +17,6 @@ interface Replayed {
   pages: number;
 }
 
-/** A page's content, or its position in the temporary file for unfinished transactions (`WAITING`). */
-type Image = Uint8Array | number;
-
 /**
  * Applies committed entries in place to database files (fsm.md §4). Reapplying entries that the files already contain
  * is safe: entries hold whole pages, so the last of them restores the newer state.
@@ -30,7 +27,7 @@ export class FileReplay {
   readonly #databases = new Map<string, Replayed>();
   /** Databases that the backup lacks because the log deletes them later. */
   readonly #untilDeleted = new Set<string>();
-  readonly #parts = new TransactionParts<{ readonly number: number; readonly image: Image }>();
+  readonly #parts = new TransactionParts();
   #waiting: DiskFile | undefined;
   #waitingPages = 0;
   #made = 0;
@@ -84,10 +81,7 @@ export class FileReplay {
       await this.#waiting.write(first * PAGE_SIZE_BYTES, [images]);
       this.#waitingPages += pageNumbers.length;
     }
-    const pages = Array.from(pageNumbers, (number, i) => {
-      return { number, image: isWhole ? frameImage(command, i) : first + i };
-    });
-    const all = this.#parts.add(command, pages);
+    const all = this.#parts.add(command, (i) => (isWhole ? frameImage(command, i) : first + i));
     if (all === undefined) return;
     const known = this.#databases.get(name);
     const size = sizeAfterUpdate(command, known?.pages ?? 0);
@@ -100,9 +94,9 @@ export class FileReplay {
     if (this.#untilDeleted.has(name)) return;
     if (size.pages === 0) throw new DecodeError(`the beginning of the database ${name} is missing`);
     const database = known ?? (await this.#create(name));
-    for (const { number, image } of all) {
+    for (const { number, place } of all) {
       if (number > size.pages) continue;
-      await database.file.write((number - 1) * PAGE_SIZE_BYTES, [await this.#read(image)]);
+      await database.file.write((number - 1) * PAGE_SIZE_BYTES, [await this.#read(place)]);
     }
     // Set the file's length explicitly, because the last pages of a database may be empty and never written.
     if (size.pages !== database.pages) await database.file.truncate(size.pages * PAGE_SIZE_BYTES);
@@ -116,10 +110,11 @@ export class FileReplay {
     return database;
   }
 
-  async #read(image: Image): Promise<Uint8Array> {
-    if (typeof image !== 'number') return image;
+  /** A number is a position in the `WAITING` file, in pages. */
+  async #read(place: PagePlace): Promise<Uint8Array> {
+    if (typeof place !== 'number') return place;
     const bytes = new Uint8Array(PAGE_SIZE_BYTES);
-    await this.#waiting?.read(image * PAGE_SIZE_BYTES, bytes);
+    await this.#waiting?.read(place * PAGE_SIZE_BYTES, bytes);
     return bytes;
   }
 }

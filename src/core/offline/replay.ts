@@ -10,64 +10,44 @@ import { decodeCommand, type FramesCommand, SnapshotDecoder } from '../../common
 import type { SnapshotSink, StoredSnapshot } from '../log/index.ts';
 import { headerPages, sizeAfterUpdate } from '../pages/index.ts';
 
-/** A position in the log: the number of a segment in `Replay.files`, and a byte offset in that segment. */
-export interface LogPlace {
-  readonly file: number;
-  readonly offset: number;
+/** A page's content, or a number that says where the content is. */
+export type PagePlace = Uint8Array | number;
+
+export interface WrittenPage {
+  readonly number: number;
+  readonly place: PagePlace;
 }
 
-/** Place of a page image in the log, or the image itself. */
-export type PagePlace = LogPlace | Uint8Array;
-
-/** Packs a file number and an offset into one number. Every offset in a segment is smaller than this. */
-const FILE_FACTOR = 2 ** 33;
+/** A place in the log is a segment's index in `Replay.files` times this factor, plus a smaller byte offset. */
+export const FILE_FACTOR = 2 ** 33;
 
 /** A database as snapshot and log define it: its size and where each changed page is. Log pages stay on disk. */
 export class StoredDatabase {
   readonly name: string;
   pages = 0;
-  /** Number of leading pages that come from the snapshot, except where the log has a newer image (see `place`). */
+  /** Number of leading pages that come from the snapshot, except where the log has a newer image (see `places`). */
   snapshotPages = 0;
-  readonly #places = new Map<number, number>();
-  /** Pages in the WAL part of a snapshot from old C nodes, in any order. */
-  readonly #images = new Map<number, Uint8Array>();
+  /** Newest image of each changed page: its place in the log, or its content from the WAL part of a C snapshot. */
+  readonly places = new Map<number, PagePlace>();
 
   constructor(name: string) {
     this.name = name;
-  }
-
-  /** Records a page from the snapshot's WAL part, which overrides the page in its main part. */
-  replace(pageNumber: number, image: Uint8Array): void {
-    this.#images.set(pageNumber, image);
-  }
-
-  written(pageNumber: number, { file, offset }: LogPlace): void {
-    this.#places.set(pageNumber, file * FILE_FACTOR + offset);
   }
 
   /** Sets the size. Pages beyond the new end are discarded, and do not come back if the database grows again. */
   resize(pages: number): void {
     if (pages < this.pages) {
       this.snapshotPages = Math.min(this.snapshotPages, pages);
-      for (const places of [this.#places, this.#images]) {
-        for (const number of [...places.keys()]) if (number > pages) places.delete(number);
-      }
+      for (const number of this.places.keys()) if (number > pages) this.places.delete(number);
     }
     this.pages = pages;
   }
-
-  /** Returns where a page's newest image is; undefined = in the snapshot, or empty if the snapshot lacks the page. */
-  place(pageNumber: number): PagePlace | undefined {
-    const place = this.#places.get(pageNumber);
-    if (place === undefined) return this.#images.get(pageNumber);
-    return { file: Math.floor(place / FILE_FACTOR), offset: place % FILE_FACTOR };
-  }
 }
 
-/** Collects the pages of transactions that span several entries (fsm.md §2.3). `Page` says where a page is. */
-export class TransactionParts<Page> {
+/** Collects the pages of transactions that span several entries (fsm.md §2.3). */
+export class TransactionParts {
   #database: string | undefined;
-  #pages: Page[] = [];
+  #pages: WrittenPage[] = [];
 
   /** A new leadership has begun, so the rest of an unfinished transaction will never come. */
   drop(): void {
@@ -76,8 +56,9 @@ export class TransactionParts<Page> {
   }
 
   /** Adds an entry. Returns the transaction's pages at its last entry. Throws DecodeError if an entry is missing. */
-  add(command: FramesCommand, pages: readonly Page[]): readonly Page[] | undefined {
-    const { database, before, isLast } = command;
+  add(command: FramesCommand, placeOf: (i: number) => PagePlace): WrittenPage[] | undefined {
+    const { database, before, isLast, pageNumbers } = command;
+    const pages = Array.from(pageNumbers, (number, i) => ({ number, place: placeOf(i) }));
     if (before === 0 && (!isLast || this.#database === database)) this.drop();
     const gathered = this.#database === database ? this.#pages : [];
     if (gathered.length !== before) {
@@ -97,7 +78,7 @@ export class TransactionParts<Page> {
 
 /** Finds the databases of a directory and the places of their pages, as the state machine would (fsm.md §4, §5). */
 export class Replay implements SnapshotSink {
-  /** Names of the segment files that were read. `LogPlace.file` is an index into this list. */
+  /** Names of the segment files that were read, in order. */
   readonly files: string[] = [];
   /** Configurations in the snapshot and in the log after it, newest last. */
   readonly configurations: { readonly index: number; readonly members: readonly Member[] }[] = [];
@@ -108,7 +89,7 @@ export class Replay implements SnapshotSink {
   #decoder: SnapshotDecoder | undefined;
   /** Index of the last entry that is reflected in `databases`. */
   applied = 0;
-  readonly #parts = new TransactionParts<LogPlace & { readonly number: number }>();
+  readonly #parts = new TransactionParts();
   /** True if the log conflicts with the snapshot and is ignored: an interrupted installation left it behind (S14). */
   #isReplaced = false;
 
@@ -172,13 +153,9 @@ export class Replay implements SnapshotSink {
   }
 
   #write(command: FramesCommand, bytes: Uint8Array): void {
-    const { database: name, images, pageNumbers } = command;
-    const file = this.files.length - 1;
-    const start = images.byteOffset - bytes.byteOffset;
-    const written = Array.from(pageNumbers, (number, i) => {
-      return { number, file, offset: start + i * PAGE_SIZE_BYTES };
-    });
-    const all = this.#parts.add(command, written);
+    const { database: name, images } = command;
+    const start = (this.files.length - 1) * FILE_FACTOR + images.byteOffset - bytes.byteOffset;
+    const all = this.#parts.add(command, (i) => start + i * PAGE_SIZE_BYTES);
     if (all === undefined) return;
     const database = this.#databases.get(name) ?? new StoredDatabase(name);
     const { pages, deleted } = sizeAfterUpdate(command, database.pages);
@@ -187,7 +164,7 @@ export class Replay implements SnapshotSink {
       return;
     }
     database.resize(pages);
-    for (const page of all) if (page.number <= pages) database.written(page.number, page);
+    for (const { number, place } of all) if (number <= pages) database.places.set(number, place);
     this.#databases.set(name, database);
   }
 }
@@ -202,7 +179,7 @@ function snapshotReader(complete: (database: StoredDatabase) => void): SnapshotD
     page(number, image) {
       if (number === 1) stated = headerPages(image);
       if (number === database.snapshotPages + 1) database.snapshotPages = number;
-      else database.replace(number, image.slice());
+      else database.places.set(number, image.slice());
     },
     end(pages) {
       if (stated > pages) throw new DecodeError(`${database.name} has ${pages} of ${stated} pages`);
