@@ -56,8 +56,8 @@ export class PageFile {
   #unnamed: number[] = [];
   /** Whether the databases use pages in this file that no checkpoint on disk refers to yet. */
   isUnnamed = false;
-  /** True after a disk failure that left it unknown which checkpoint is on disk or which positions are in use. */
-  #isDoubtful = false;
+  /** False after a disk failure that left the state of the files unknown. No checkpoint is written until a restart. */
+  isUsable = true;
 
   /**
    * `isInUse` is false if startup did not load the databases from this file. The next checkpoint then writes all pages.
@@ -70,11 +70,6 @@ export class PageFile {
     for (const { places } of this.#stored.values()) {
       for (const place of places) if (place !== 0) this.#places.take(place);
     }
-  }
-
-  /** False after a disk failure. No more checkpoints are written until the node restarts. */
-  get isUsable(): boolean {
-    return !this.#isDoubtful;
   }
 
   /**
@@ -237,7 +232,7 @@ export class PageFile {
     await this.#sync();
     await this.#checkStored();
     await writeCheckpoint(this.#disk, { ...checkpoint, databases: [...this.#next.values()] });
-    this.#isDoubtful = true;
+    this.isUsable = false;
     await publish(this.#disk, CHECKPOINT_NAME);
     this.#hasCheckpoint = true;
     this.#index = checkpoint.state.index;
@@ -249,7 +244,7 @@ export class PageFile {
     this.#unnamed = unnamed.filter((place) => isRetained[place] === 1);
     // If closing fails, the page file must stay unusable: the databases still read moved pages at their old positions.
     await this.#end(unnamed.filter((place) => isRetained[place] === 0));
-    this.#isDoubtful = false;
+    this.isUsable = true;
   }
 
   /** Carries unchanged databases over into the next checkpoint, and drops those that are not in `names`. */
@@ -266,7 +261,7 @@ export class PageFile {
   async #checkStored(): Promise<void> {
     const files = await this.#disk.list();
     if (!this.#hasCheckpoint || files.some(({ name }) => name === CHECKPOINT_NAME)) return;
-    this.#isDoubtful = true;
+    this.isUsable = false;
     throw new DiskError('ENOENT', `a page of ${PAGES_NAME} was damaged: start the node again`);
   }
 
@@ -281,9 +276,9 @@ export class PageFile {
     this.#unnamed = [...this.#unnamed, ...this.#superseded];
     this.#keep(this.#next);
     this.isUnnamed = true;
-    this.#isDoubtful = true;
+    this.isUsable = false;
     await this.#end([]);
-    this.#isDoubtful = false;
+    this.isUsable = true;
   }
 
   /** Drops the checkpoint that is being written, if there is one. The last one stays. */

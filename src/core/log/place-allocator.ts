@@ -5,31 +5,23 @@ const FREE_PLACES = 64;
 
 /** Tracks which places (page-sized positions) of the page file are free. Places are numbered from 1. */
 export class PlaceAllocator {
+  /** One more than the highest position in use. Only this class changes this field and the next one. */
+  end = 1;
+  count = 0;
   /** One byte for each position in the page file; 1 = in use. */
   #taken = new Uint8Array(1024);
-  #count = 0;
   /** File position at which the search for free positions continues. */
   #at = 1;
-  #end = 1;
   /** Smallest gap that is filled. It changes only in `rewind`, or a compaction would start skipping small gaps. */
   #runPlaces = RUN_PLACES;
-
-  /** One more than the highest position in use. */
-  get end(): number {
-    return this.#end;
-  }
-
-  get count(): number {
-    return this.#count;
-  }
 
   /**
    * Pages at or after this position should move towards the beginning, so that the file can be truncated. Undefined if
    * less than half of the file is free.
    */
   get movedFrom(): number | undefined {
-    const isMostlyFree = this.#end > 2 * this.#count + FREE_PLACES;
-    return isMostlyFree ? Math.ceil(1.5 * this.#count) + FREE_PLACES / 2 : undefined;
+    const isMostlyFree = this.end > 2 * this.count + FREE_PLACES;
+    return isMostlyFree ? Math.ceil(1.5 * this.count) + FREE_PLACES / 2 : undefined;
   }
 
   take(place: number): void {
@@ -39,14 +31,14 @@ export class PlaceAllocator {
       this.#taken = grown;
     }
     this.#taken[place] = 1;
-    this.#count++;
-    this.#end = Math.max(this.#end, place + 1);
+    this.count++;
+    this.end = Math.max(this.end, place + 1);
   }
 
   free(place: number): void {
     this.#taken[place] = 0;
-    this.#count--;
-    while (this.#end > 1 && this.#taken[this.#end - 1] === 0) this.#end--;
+    this.count--;
+    while (this.end > 1 && this.#taken[this.end - 1] === 0) this.end--;
   }
 
   /** Restarts the search for free positions at the beginning of the file. */

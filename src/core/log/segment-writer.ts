@@ -40,7 +40,7 @@ export class SegmentWriter {
   readonly #segmentBytes: number;
   /** The closed segments, oldest first. Only this class changes the list. */
   readonly closed: ClosedSegment[];
-  readonly terms: TermHistory;
+  terms: TermHistory;
   #current: OpenSegment | undefined;
   #lastIndex: number;
   /** Resolves when the background closing of full segments is done. Rejects if a segment could not be closed. */
@@ -182,7 +182,7 @@ export class SegmentWriter {
         await removeDurably(this.#disk, [last.name]);
       }
       this.#lastIndex = index;
-      this.terms.reset(index, term);
+      this.terms = new TermHistory(index, term);
     });
   }
 

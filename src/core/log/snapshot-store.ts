@@ -31,8 +31,6 @@ const SYNC_BYTES = 8 * 1024 * 1024;
 /** Number of snapshots that stay on disk (disk-format.md §9). */
 const KEPT = 2;
 
-type LoadedSnapshots = Pick<LoadedDirectory, 'snapshots' | 'unusableSnapshots' | 'isSnapshotRead'>;
-
 export class SnapshotStore {
   readonly #disk: Disk;
   /** Usable snapshots, newest last. Only this class changes the list. */
@@ -44,7 +42,7 @@ export class SnapshotStore {
   /** Cached results of verifying snapshots: true = intact. */
   readonly #isSound = new WeakMap<StoredSnapshot, boolean>();
 
-  constructor(disk: Disk, loaded: LoadedSnapshots) {
+  constructor(disk: Disk, loaded: LoadedDirectory) {
     this.#disk = disk;
     this.stored = [...loaded.snapshots];
     this.#unusable = [...loaded.unusableSnapshots];

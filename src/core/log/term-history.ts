@@ -8,7 +8,7 @@ export interface TermChange {
 
 export class TermHistory {
   /** Indexes at which the term changes, ascending. The first element is the position just before the log. */
-  changes: TermChange[];
+  readonly changes: TermChange[];
 
   /** `index`, `term`: the position before the first entry (a snapshot, or 0 and 0). */
   constructor(index: number, term: number) {
@@ -26,10 +26,6 @@ export class TermHistory {
     while (this.changes.length > 1 && (this.changes.at(-1)?.index ?? 0) > index) {
       this.changes.pop();
     }
-  }
-
-  reset(index: number, term: number): void {
-    this.changes = [{ index, term }];
   }
 
   /** Term of the entry at an index that is in the log. */
