@@ -14,7 +14,7 @@ export const log = [
     ],
     directed: [
       'core/log/entry-reader.test.ts',
-      'are the new ones if others were in their places before',
+      'are the new ones after a truncation has replaced the old ones',
     ],
   },
   {

@@ -321,7 +321,7 @@ export const raft = [
         'raft.durability.stored);',
       ],
     ],
-    fallback: ['core/raft/follower.test.ts', 'acknowledges no further than it was compared'],
+    fallback: ['core/raft/follower.test.ts', 'acknowledges only entries that were compared'],
   },
   {
     name: 'truncated-write-counts',

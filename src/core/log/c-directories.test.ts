@@ -118,7 +118,7 @@ describe.each(DIRECTORIES)('directory of a C node: %s', (name) => {
     await again.log.close();
   });
 
-  it('is not changed by describing it', async () => {
+  it('is not changed by reading it', async () => {
     const disk = diskOf(join(ROOT, name, 'data'));
     const before = disk.names();
     await findLog(disk.mount());

@@ -177,13 +177,13 @@ describe('appending', () => {
     }
   });
 
-  it('a gap is a defect of the caller', async () => {
+  it('an append that leaves a gap fails an assertion', async () => {
     const { log } = await open();
     await expect(log.persist([append(2, entry(1))])).rejects.toThrow(/entry 2 after 0/);
     await log.close();
   });
 
-  it('nothing is accepted after the end', async () => {
+  it('a closed log refuses appends with LOG_CLOSED', async () => {
     const { log } = await open();
     await log.close();
     await expect(log.persist([append(1, entry(1))])).rejects.toMatchObject({ code: 'LOG_CLOSED' });
@@ -267,7 +267,7 @@ describe('a full disk', () => {
     await after.close();
   });
 
-  it('nothing of a refused group remains (L8)', async () => {
+  it('no entry of a refused write remains in the log (L8)', async () => {
     const { log } = await open();
     await log.persist([append(1, entry(1, 1000))]);
     disk.setFault(({ kind, name }) =>
@@ -393,7 +393,7 @@ describe('snapshots', () => {
     await log.close();
   });
 
-  it('a trailing of zero removes everything up to the snapshot', async () => {
+  it('remove all segments up to the snapshot if trailing is 0', async () => {
     const { log } = await open();
     await log.persist([append(1, entry(1), entry(2), entry(3))]);
     await snapshot(log, 3, 0);
@@ -431,7 +431,7 @@ describe('snapshots', () => {
     await log.close();
   });
 
-  it('remain while somebody reads them', async () => {
+  it('are not removed while they are being read', async () => {
     const { log } = await open();
     for (let index = 1; index <= 3; index++) await log.persist([append(index, entry(index))]);
     await snapshot(log, 1, 10);

@@ -76,7 +76,7 @@ test('a segment longer than its entries is read and shortened after a start', as
   await log.close();
 });
 
-test('data refused by a full disk is never read, neither at that time nor from the place of later data', async () => {
+test('entries refused by a full disk are never read, neither during the write nor after others replace them', async () => {
   const disk = simulated();
   const log = await opened(disk.mount());
   await log.bootstrap(CONFIGURATION);

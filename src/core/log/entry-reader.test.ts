@@ -69,7 +69,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 60 },
 );
 
-describe('entries that are read again', () => {
+describe('entries that are read back from disk', () => {
   it('are the written ones, from open and closed segments, whatever happened to the log', async () => {
     const property = fc.asyncProperty(steps, async (list) => {
       const { driver } = await started();
@@ -111,7 +111,7 @@ describe('entries that are read again', () => {
     }
   });
 
-  it('are as many as fit, at least one, and none if a snapshot has replaced them', async () => {
+  it('fill the byte limit, are at least one, and are none if a snapshot has replaced them', async () => {
     const { driver } = await started();
     await appends(driver, 800);
     expect(await reads(driver, 2, 5, 1600)).toBe(2);
@@ -139,7 +139,7 @@ describe('entries that are read again', () => {
     await driver.close();
   });
 
-  it('are the new ones if others were in their places before (R10)', async () => {
+  it('are the new ones after a truncation has replaced the old ones (R10)', async () => {
     const { driver } = await started();
     await appends(driver, 400);
     await reads(driver, 2, 3);
@@ -154,7 +154,7 @@ describe('entries that are read again', () => {
     await driver.close();
   });
 
-  it('are refused if the disk fails or has changed them', async () => {
+  it('cause an error if the disk fails or their bytes are damaged', async () => {
     const { disk, driver } = await started();
     await appends(driver, 800);
     disk.setFault(({ kind }) => (kind === 'read' ? { kind: 'error', code: 'EIO' } : undefined));

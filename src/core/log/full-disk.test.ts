@@ -68,7 +68,7 @@ describe('a disk that the log itself has filled', () => {
     await (await LogDriver.open(disk, driver)).close();
   });
 
-  it('gives up nothing if the newest snapshot is damaged (S10, L10)', async () => {
+  it('removes nothing if the newest snapshot is damaged (S10, L10)', async () => {
     const { disk, driver } = await superseded(3);
     const [older, newest] = snapshots(disk);
     const { content } = disk.image(newest ?? '');
@@ -82,7 +82,7 @@ describe('a disk that the log itself has filled', () => {
     await driver.log.close();
   });
 
-  it('survives a power loss after it has given up everything before the open segment (S10)', async () => {
+  it('survives a power loss after all segments before the open one were removed (S10)', async () => {
     for (let seed = 1; seed <= 30; seed++) {
       const { disk, driver } = await superseded(seed);
       const last = disk.names().findLast((name) => /^\d/.test(name));

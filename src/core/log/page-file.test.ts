@@ -151,7 +151,7 @@ function next(random: SeededRandom, state: State, fill: number): State {
 }
 
 describe('the page file', () => {
-  it('continues from its used places without a checkpoint, and keeps the last checkpoint until then', async () => {
+  it('builds on pages kept without a checkpoint, and the last checkpoint stays valid meanwhile', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     const random = new SeededRandom(3);
     let file = new PageFile(disk.mount(), undefined);
@@ -185,7 +185,7 @@ describe('the page file', () => {
     }
   });
 
-  it('accepts a database whose size changes while it arrives', async () => {
+  it('accepts a database whose size changes while it is written', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     const file = new PageFile(disk.mount(), undefined);
     const write = async (pages: number, isNew: boolean, numbers: number[]): Promise<number[]> => {
@@ -274,7 +274,7 @@ describe('the page file', () => {
     },
   );
 
-  it('returns the places of a checkpoint that found no space, and continues when there is some', async () => {
+  it('frees the positions of a checkpoint that failed on a full disk, and continues when there is space', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     const small = { a: [1, 2, 3] };
     const file = new PageFile(disk.mount(), undefined);
@@ -316,7 +316,7 @@ describe('the page file', () => {
     },
   );
 
-  it('does not reuse a place that somebody still reads (L11)', async () => {
+  it('does not reuse a position that an older version still reads (L11)', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     const file = new PageFile(disk.mount(), undefined);
     const filling = (place: number) =>
@@ -332,7 +332,7 @@ describe('the page file', () => {
     }
   });
 
-  it('gives its end back after most pages are gone, though the others do not change', async () => {
+  it('shrinks after most pages are deleted, even if the remaining pages do not change', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     const file = new PageFile(disk.mount(), undefined);
     const large = { a: Array.from({ length: 1000 }, (_, i) => i + 1), b: [7, 8, 9] };
@@ -533,7 +533,7 @@ describe('the page file', () => {
     expect(await stateOf(disk)).toBeUndefined();
   });
 
-  it('continues after a start that found the damage and did not use the file', async () => {
+  it('works again after a start that found it damaged and did not use it', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     await store(new PageFile(disk.mount(), undefined), {}, { a: [1, 2, 3] });
     const file = new PageFile(disk.mount(), await find(disk.mount()), false);

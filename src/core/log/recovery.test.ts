@@ -191,7 +191,7 @@ describe('files', () => {
 });
 
 describe('open segments', () => {
-  it('empty, short and zero ones are removed', async () => {
+  it('are removed if they are empty, short or all zeroes', async () => {
     disk.put('open-1', new Uint8Array(0));
     disk.put('open-2', new Uint8Array(5));
     disk.put('open-3', new Uint8Array(4096));
@@ -228,7 +228,7 @@ describe('open segments', () => {
     expect(await open()).toMatchObject({ lastIndex: 0 });
   });
 
-  it('a batch that extends past the end of the file was cut off after it was written', async () => {
+  it('a batch that extends past the end of a preallocated file is damage', async () => {
     const bytes = join(FORMAT, batch(entry(1)), batch(entry(2, 1, 9)));
     for (let cut = 8; cut < 32 + 72 - 8; cut += 8) {
       disk.put('open-1', bytes.subarray(0, bytes.length - cut));
@@ -236,7 +236,7 @@ describe('open segments', () => {
     }
   });
 
-  it('the same batch is unfinished in a file that C was extending', async () => {
+  it('a batch that extends past the end of a file that a C node was extending is an unfinished write', async () => {
     const start = join(FORMAT, batch(entry(1)));
     const large = batch(entry(2, 1, 1024 * 1024 + 1000));
     disk.put('open-1', join(start, large.subarray(0, 8 * 1024 * 1024)));
@@ -302,7 +302,7 @@ describe('closed segments', () => {
     }
   });
 
-  it('the count must match the name', async () => {
+  it('the number of entries must match the file name', async () => {
     disk.put(segmentName(1, 3), join(FORMAT, batch(entry(1), entry(2))));
     await refused('LOG_DAMAGED');
     disk = new SimulatedDisk({ random: new SeededRandom(1) });
@@ -327,7 +327,7 @@ describe('closed segments', () => {
     await refused('LOG_DAMAGED');
   });
 
-  it('after an interrupted truncation, the long segment counts', async () => {
+  it('after an interrupted truncation, the longer segment is used', async () => {
     putClosed(1, 2);
     putClosed(1, 5);
     putClosed(6, 7);
@@ -345,7 +345,7 @@ describe('snapshots', () => {
     expect((await open()).snapshot).toMatchObject({ term: 2, index: 7 });
   });
 
-  it('segments after it are removed, even beyond a gap', async () => {
+  it('segments are removed if the log ends before the snapshot, or they lie before a gap', async () => {
     putSnapshot(1, 10);
     putClosed(1, 3);
     putClosed(6, 8);
@@ -357,7 +357,7 @@ describe('snapshots', () => {
     expect(disk.names().filter((name) => /^\d/.test(name))).toEqual([segmentName(7, 12)]);
   });
 
-  it('a gap after it is damage', async () => {
+  it('a gap between snapshot and log is damage', async () => {
     putSnapshot(1, 10);
     putClosed(12, 14);
     await refused('LOG_DAMAGED');
@@ -377,7 +377,7 @@ describe('snapshots', () => {
     expect(await open()).toMatchObject({ firstIndex: 5, lastIndex: 4, lastTerm: 4, entries: [] });
   });
 
-  it('without a usable one, an older one is used if the log has the rest', async () => {
+  it('if the newest is unusable, an older one is used when the log has the entries since', async () => {
     putSnapshot(1, 4);
     putSnapshot(1, 8, Uint8Array.of(9, 9, 9));
     putClosed(3, 9);
@@ -443,7 +443,7 @@ describe('the durable floor', () => {
     expect(found.quarantineReason).toMatch(/entry 2 was durable/);
   });
 
-  it('keeps it there until another log replaces it, whatever is written meanwhile', async () => {
+  it('keeps the quarantine until the log is replaced, whatever is written meanwhile', async () => {
     await filled();
     disk.put(segmentName(1, 1), join(FORMAT, batch(entry(1, 2))));
     await disk.mount().remove(segmentName(1, 2));
@@ -465,7 +465,7 @@ describe('the durable floor', () => {
     expect(await open()).toMatchObject({ lastIndex: 9, quarantined: false });
   });
 
-  it('does not count for a log that a recovery of the whole cluster put there', async () => {
+  it('is ignored for a log that comes from a recovery of the whole cluster', async () => {
     await filled();
     const { log } = await openLog(disk.mount());
     await log.persist([
@@ -498,7 +498,7 @@ describe('the durable floor', () => {
     expect(await open()).toMatchObject({ term: 2, lastIndex: 3, quarantined: false });
   });
 
-  it('does not count after a C node wrote new metadata', async () => {
+  it('is ignored after a C node wrote new metadata', async () => {
     await filled();
     await disk.mount().remove(segmentName(1, 2));
     putMetadata(2, 3);
@@ -536,7 +536,7 @@ describe('the durable floor', () => {
     await refused('LOG_DAMAGED');
   });
 
-  it('does not count if it is damaged', async () => {
+  it('is ignored if its file is damaged', async () => {
     await filled();
     await disk.mount().remove(segmentName(1, 2));
     disk.image('quorate-floor').flipBit(9, 0);
@@ -544,7 +544,7 @@ describe('the durable floor', () => {
   });
 });
 
-describe('how far the log was committed', () => {
+describe('the stored commit index', () => {
   const entries = [1, 2, 3, 4].map((fill) => entry(fill, 2));
 
   async function filled(committed: number): Promise<void> {
@@ -582,7 +582,7 @@ describe('how far the log was committed', () => {
     expect(committed).toBeLessThanOrEqual(12);
   });
 
-  it('is not known if another log is there, or if the file is damaged', async () => {
+  it('is ignored if the log was replaced, or if its file is damaged', async () => {
     await filled(3);
     const written = disk.image('quorate-commit').content.slice();
     for (const name of disk.names().filter((each) => !each.startsWith('quorate-commit'))) {

@@ -3,7 +3,7 @@ import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { SeededRandom } from '../../common/base/index.ts';
 import { SegmentPool } from './segment-pool.ts';
 
-it('while a snapshot gets the space, the disk counts as full, even if a segment was being prepared', async () => {
+it('while the prepared segments are given up for a snapshot, the disk counts as full, even if one was being prepared', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const pool = new SegmentPool(disk.mount(), 4096);
   pool.refill();

@@ -30,8 +30,8 @@ const open = (bytes: Uint8Array) =>
   scanOpenSegment(Buffer.concat([bytes, Buffer.alloc(4096)]), 1, place);
 const closed = (bytes: Uint8Array) => scanClosedSegment(bytes, 1, 2 * GROUPS, place);
 
-describe('a write that a disk put in the place of another one', () => {
-  test.each([0, 1, 2])('the last group over the one at place %i', (victim) => {
+describe('a write that the disk stored at the wrong offset', () => {
+  test.each([0, 1, 2])('is damage if the last group overwrites group %i', (victim) => {
     const { bytes, offsets } = segment(true);
     expect(open(bytes).entries).toHaveLength(2 * GROUPS);
     expect(closed(bytes).entries).toHaveLength(2 * GROUPS);
@@ -43,7 +43,7 @@ describe('a write that a disk put in the place of another one', () => {
     expect(() => open(bytes)).toThrow(/written for another place/);
   });
 
-  test('segments of C have no marks, or contain what was in memory before', () => {
+  test('is not suspected in segments of C nodes, whose marks are zero or garbage', () => {
     const { bytes } = segment(false);
     expect(open(bytes).entries).toHaveLength(2 * GROUPS);
     const garbage = Buffer.concat([

@@ -84,7 +84,7 @@ it('a start that does not read old entries adopts the terms of a recovered clust
   await next.close();
 });
 
-it('a removed log leaves no pages to the next one', async () => {
+it('a new log does not use the page file of a removed log', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   await checkpoint(await write(disk, [MEMBERS, entry(5, 1), entry(5, 2), entry(5, 250)]));
   await removeLog(disk.mount());

@@ -28,7 +28,7 @@ function digest(images: readonly Uint8Array[]): string {
 const range = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
-test('each database gets its own pages of the snapshot, whatever became of the others', async () => {
+test('each database gets its own pages of the snapshot, whatever happened to the other databases', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const model = new Map<string, Uint8Array[]>();
   const databases = ['remade', 'shrunk', 'deleted', 'grown', 'untouched'].map((name) => {

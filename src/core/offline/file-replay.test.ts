@@ -120,7 +120,7 @@ test.each(Array.from({ length: 60 }, (_, seed) => seed))(
   },
 );
 
-test('a database of a backup may have any name beside those that the log creates', async () => {
+test('the file of a database in a backup does not clash with that of a database which the log creates', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const replay = new FileReplay(disk.mount(), () => false);
   disk.put('new-1.sqlite', image(1, 7, 1));
@@ -131,7 +131,7 @@ test('a database of a backup may have any name beside those that the log creates
   await replay.close();
 });
 
-test('a database that the backup lacks counts from its deletion in the log', async () => {
+test('entries of a database that the backup lacks are skipped until the log deletes it', async () => {
   const frames = (page: number, fill: number, size: number): Entry => {
     const copy = (_: number, target: Uint8Array) => target.set(image(page, fill, size));
     return { term: term(1), type: 'command', data: encodeFrames('one', [page], copy) };

@@ -104,7 +104,7 @@ test('a checkpoint does not disturb a recovery, and is not used after it', async
   await restarted.log.close();
 });
 
-test('a directory that was written after it was chosen stays unchanged', async () => {
+test('a recovery leaves a directory unchanged if it was written to after it was chosen', async () => {
   const disk = diskOf(1);
   const options = { member: MEMBER, index: INDEX, progress: () => undefined };
   const recovery = refoundDirectory(disk.mount(), { ...options, lastTerm: 1, lastIndex: 71 });

@@ -23,7 +23,7 @@ function survivor(id: number, end: string, more: Partial<Survivor> = {}): Surviv
   };
 }
 
-test('the term of the last entry counts more than its number', () => {
+test('the term of the last entry counts more than its index', () => {
   const [older, newer] = [survivor(1, '3:900'), survivor(2, '4:100')];
   expect(newestSurvivor([older, newer]).name).toBe('n2');
   expect(newestSurvivor([newer, older]).name).toBe('n2');
@@ -83,7 +83,7 @@ describe('refused, with the reason:', () => {
     expect(newestSurvivor([damaged]).name).toBe('n1');
   });
 
-  test('only members with a vote count for a majority', () => {
+  test('only voters count for a majority', () => {
     const damaged = survivor(3, '3:1', { ok: false });
     expect(newestSurvivor([survivor(1, '3:9'), survivor(2, '3:8'), damaged]).name).toBe('n1');
   });

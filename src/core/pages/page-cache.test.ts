@@ -13,7 +13,7 @@ function read(cache: PageCache, place: number): number | undefined {
   return cache.read(place, target, 0) ? new Int32Array(target.buffer)[7] : undefined;
 }
 
-it('has the last page of a place or none, for all who share it', () => {
+it('returns the newest page of a file position or nothing, in every cache that shares the memory', () => {
   const random = new SeededRandom(1);
   const buffers = createPageCache(MIB);
   const caches = [new PageCache(buffers), new PageCache(buffers)];
@@ -41,7 +41,7 @@ it('has the last page of a place or none, for all who share it', () => {
   expect(filled).toBeGreaterThan(pages);
 });
 
-it('keeps what is read often while others are read once', () => {
+it('keeps frequently read pages while other pages are read once', () => {
   const cache = new PageCache(createPageCache(MIB));
   const look = (place: number) => {
     const known = read(cache, place);

@@ -284,7 +284,7 @@ describe('page store against a model', () => {
     );
   });
 
-  test('the same when most pages are in a temporary file, which is empty at the end', () => {
+  test('the model also holds when most pages are in a temporary file, which is empty at the end', () => {
     let written = 0;
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
@@ -308,7 +308,7 @@ describe('page store against a model', () => {
     expect(written).toBeGreaterThan(300);
   });
 
-  test('pages take memory when the disk has no room for them, also those that were in the file', () => {
+  test('pages stay in memory when the disk is full, including those that were in the temporary file', () => {
     const disk = new TemporaryDisk();
     const h = new Harness(disk.file());
     const pin = h.store.pinHead();
@@ -329,7 +329,7 @@ describe('page store against a model', () => {
   });
 });
 
-describe('page store, directed', () => {
+describe('page store in specific cases', () => {
   test('an older version reads a page at its old place in the page file after the page has moved (P10)', () => {
     const h = new Harness();
     h.apply([2, 3, 4], 4);
@@ -527,7 +527,7 @@ describe('page store, directed', () => {
     expect(slotsOf(h.store.memory)).toBe(0);
   });
 
-  test('a second writer is busy, a stale one is told so, a reverted one has lost the slot', () => {
+  test('a second writer gets busy, an outdated one gets stale, and a revert revokes the right to write', () => {
     const h = new Harness();
     h.write([2], undefined, true);
     const a = h.store.pinHead();
@@ -548,7 +548,7 @@ describe('page store, directed', () => {
     h.store.release(b);
   });
 
-  test('change numbers are never used twice, generations neither (P9)', () => {
+  test('neither change numbers nor generations are used twice (P9)', () => {
     const h = new Harness();
     const seen = new Set<number>();
     for (let i = 0; i < 5; i++) {
@@ -561,7 +561,7 @@ describe('page store, directed', () => {
     }
   });
 
-  test('over budget the oldest pin is taken away, and only that (S5)', () => {
+  test('over the memory budget, only the oldest pin is revoked (S5)', () => {
     const h = new Harness();
     const round = (): void => {
       h.write([2, 3, 4, 5], undefined, true);
@@ -587,7 +587,7 @@ describe('page store, directed', () => {
     h.end();
   });
 
-  test('a pin is of the newest version until another one is published or the store closed', () => {
+  test('a pinned version is the newest until another one is published or the store is closed', () => {
     const h = new Harness();
     const newest = (pins: readonly [Pin, Pin]) => [
       h.store.isNewest(pins[0]),
@@ -610,7 +610,7 @@ describe('page store, directed', () => {
     expect(newest(after)).toEqual([false, false]);
   });
 
-  test('a version published between the look and the pin is the one that is pinned (P8)', () => {
+  test('a version that is published while a reader takes its pin is the one that gets pinned (P8)', () => {
     const h = new Harness();
     const round = (): void => {
       h.write([2, 3], undefined, true);

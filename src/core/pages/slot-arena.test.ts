@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SlotArena } from './slot-arena.ts';
 
-it('is full of what was taken since the checkpoint began, whatever it had before', () => {
+it('only slots allocated since the checkpoint began make the arena full', () => {
   const arena = new SlotArena({ memoryBytes: 2 ** 20 });
   const take = (count: number): void => {
     for (let i = 0; i < count; i++) arena.allocate(1);

@@ -107,7 +107,7 @@ describe('a turn to write', () => {
     expect(made.holds(number - 1)).toBe(false);
   });
 
-  it('has another number each time, also when there were more turns than a word holds', () => {
+  it('has a new number for each loan, even after the counter overflows its word', () => {
     const made = turn();
     for (const count of [2 ** 28 - 1, 2 ** 29 - 1]) {
       const [first, second] = [made.lend(count, false), made.lend(count + 1, false)];
@@ -117,14 +117,14 @@ describe('a turn to write', () => {
     }
   });
 
-  it('shows that its holder works', () => {
+  it('shows whether its holder is active', () => {
     const made = turn();
     const { activity } = made;
     made.acted();
     expect(made.activity).toBe(activity + 1);
   });
 
-  it('commits for one holder at most, whatever is done by whom in which order', () => {
+  it('lets at most one holder commit, in any order of operations', () => {
     const step = fc.tuple(
       fc.constantFrom('lend', 'keep back', 'ask', 'revoke', 'end', 'resume', 'keep', 'claim'),
       fc.nat({ max: 3 }),

@@ -182,7 +182,7 @@ test('a follower that is still writing answers one message more than once', () =
   expect(leader.follower).toMatchObject({ match: 4, state: 'pipeline' });
 });
 
-test('a restarted leader never reuses a message number: C answers remains of an old term in the present one', () => {
+test('a restarted leader never reuses a round number, since C nodes answer delayed messages in their current term', () => {
   const numbers = [2, 3].map((term) => {
     const leader = new Leader(term);
     for (const [rejected, lastIndex] of [

@@ -217,7 +217,7 @@ test('entries that a leader commits before its disk has them leave memory when t
   expect(leader.raft?.log.hotIndex).toBe(leader.raft?.log.lastIndex);
 });
 
-test('the leader looks at a member that becomes a voter now, and not at the beginning of time', () => {
+test('the next tick after a promotion starts is not in the past', () => {
   const { leader, cluster } = new Lagging(100, '1,2,3,4:spare');
   const change = { kind: 'assign', id: 4n, role: 'voter' } as const;
   cluster.step(leader, { kind: 'change', change, tag: 0 });

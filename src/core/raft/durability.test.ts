@@ -4,7 +4,7 @@ import { Durability } from './durability.ts';
 
 const index = (value: number): LogIndex => value as LogIndex;
 
-test('a ticket completes everything before it', () => {
+test('completing a write also completes all earlier ones', () => {
   const durability = new Durability(index(2));
   durability.handOut(3, false);
   durability.handOut(0, true);
@@ -32,14 +32,14 @@ test('truncating durable entries makes them no longer durable', () => {
   expect([durability.stored, durability.handedOut, durability.truncateFrom]).toEqual([4, 4, 5]);
 });
 
-test('a metadata batch alone keeps a pending truncation', () => {
+test('a write of term and vote alone leaves a truncation pending', () => {
   const durability = new Durability(index(9));
   durability.truncate(index(5));
   durability.handOut(0, true);
   expect(durability.truncateFrom).toBe(5);
 });
 
-test('failed batches are returned again, completed ones are not', () => {
+test('a failed write and all later ones must be repeated, earlier ones still complete', () => {
   const durability = new Durability(index(2));
   const first = durability.handOut(3, false);
   const second = durability.handOut(4, true);
@@ -51,7 +51,7 @@ test('failed batches are returned again, completed ones are not', () => {
   expect(durability.stored).toBe(3);
 });
 
-test('an installed snapshot outlasts the writes before it', () => {
+test('a write that completes after a snapshot was installed does not change the durable index', () => {
   const durability = new Durability(index(2));
   const ticket = durability.handOut(50, false);
   durability.reset(index(20));
@@ -59,7 +59,7 @@ test('an installed snapshot outlasts the writes before it', () => {
   expect([durability.stored, durability.handedOut]).toEqual([20, 20]);
 });
 
-test('entries are returned only once, and unknown tickets are refused', () => {
+test('writing entries twice, or completing an unknown ticket, fails an assertion', () => {
   const durability = new Durability(index(2));
   expect(() => durability.handOut(2, false)).toThrow('twice');
   expect(() => durability.completed(1)).toThrow('never given');

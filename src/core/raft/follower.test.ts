@@ -13,7 +13,7 @@ import { parseConfiguration } from './testing/virtual-cluster.ts';
  * message for that, a C leader only a heartbeat.
  */
 
-test('a follower acknowledges no further than it was compared with the leader', () => {
+test('a follower acknowledges only entries that were compared with the log of the leader', () => {
   const at = (of: number): Entry => ({
     term: of as Term,
     type: 'command',

@@ -51,7 +51,7 @@ test('members that start together have a leader before an election timeout has p
   for (const seed of SEEDS) expect(started(seed).leader, `seed ${seed}`).toBeDefined();
 });
 
-test('a member that starts alone in a living cluster changes nothing', () => {
+test('a member that restarts in a healthy cluster changes nothing', () => {
   for (const seed of SEEDS) {
     const run = started(seed);
     const leader = must(run.leader, 'a leader');

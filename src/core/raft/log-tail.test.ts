@@ -40,7 +40,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 600 },
 );
 
-test('a tail behaves like an array without its beginning', () => {
+test('the log tail behaves like an array whose first elements were dropped', () => {
   fc.assert(
     fc.property(steps, (list) => {
       const tail = new LogTail(index(1), [], index(0), 0 as Term);

@@ -104,7 +104,7 @@ const STEPS: readonly Step[] = [
   change({ kind: 'assign', id: 4n, role: 'voter' }),
 ];
 
-test('the cluster continues when its machines run, whatever an operator did in three steps', () => {
+test('the cluster commits again once all nodes run, after any three steps of an operator', () => {
   const stories = STEPS.flatMap((first) =>
     STEPS.flatMap((second) => STEPS.map((third) => [first, second, third])),
   );

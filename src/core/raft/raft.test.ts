@@ -110,7 +110,7 @@ test('a node without a log gives no vote, because it has lost acknowledged entri
   }
 });
 
-test('a contradictory disk is refused at the start', () => {
+test('a log with a term above the stored term is refused at the start', () => {
   expect(() => newRaft([bootstrap, { ...bootstrap, term: 2 as Term }])).toThrow('term above');
 });
 

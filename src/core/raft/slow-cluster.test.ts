@@ -99,7 +99,7 @@ test.each([0.5, 1, 3])('nodes that answer %d election timeouts late elect a lead
   for (const seed of SEEDS) elected(seed, late * ELECTION_MS);
 });
 
-test('nodes that are fast again replace a leader as quickly as before', () => {
+test('once slow nodes are fast again, they replace a leader as quickly as before', () => {
   for (const seed of SEEDS) {
     const run = elected(seed, 2 * ELECTION_MS);
     run.delayMs = 1;
