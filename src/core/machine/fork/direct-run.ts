@@ -27,7 +27,7 @@ export class DirectRun {
   /** Set by the first call of the progress hook. Most queries finish earlier, and never read the clock. */
   #deadlineMs: number | undefined;
   #tooLong = false;
-  /** False while a version is being pinned. Pages read then do not count against the budget of the query. */
+  /** True while a query runs. Pages read at other times, such as to pin a version, do not count against its budget. */
   #querying = false;
   #progressed = 0;
   #pages = 0;
@@ -46,7 +46,7 @@ export class DirectRun {
       const { statementMs, nowMs } = limit;
       this.#statementMs = statementMs;
       const isLate = (): boolean => statementMs !== 0 && this.#isLate(nowMs());
-      // One operation may read any number of pages. Reading the clock for each page would slow it down.
+      // One SQLite operation may read many pages, so page reads check the time too. Only every 16th does, for speed.
       this.hooks = { progress: isLate, pageRead: () => ++this.#pages % 16 === 0 && isLate() };
     }
   }
@@ -88,7 +88,7 @@ export class DirectRun {
     });
   }
 
-  /** Compiles a statement of any kind, without running it; undefined = another thread must do that. */
+  /** Compiles a statement and returns its description; undefined = another thread must describe the statement. */
   describe(connection: Connection, sql: string, format: RowFormat): Described | undefined {
     // Some pragmas already act when they are compiled.
     if (guess(sql).placement === 'state') return undefined;

@@ -53,7 +53,7 @@ export interface ForkHome {
   readonly verdicts: Verdicts;
   /** Keeps the published version alive while it is being read. */
   pin: Pin | undefined;
-  /** Number of the schema that SQLite has already loaded, with the length limits lifted. */
+  /** Number of the schema that this connection has loaded (see `Forks.#readSchema`); undefined = none yet. */
   schema: number | undefined;
 }
 
@@ -65,7 +65,7 @@ export class Homes {
   /** Idle connections, the most recently used last. */
   #idle: ForkHome[] = [];
   readonly #busy = new Set<ForkHome>();
-  /** True if a transaction has met a damaged page. All later ones run on the SQL thread, which then stops the node. */
+  /** True once a damaged page was read. Later transactions then run on the SQL thread, which stops the node. */
   isDamaged = false;
   /** True while a query is inside SQLite. Stays true if an unexpected exception unwinds the call. */
   #isInterrupted = false;
@@ -117,7 +117,7 @@ export class Homes {
     const { strictness, engineLimits = [] } = this.options;
     const engine = this.#engine ?? new Engine(module(), { clock, random, temporaryFile });
     this.#engine = engine;
-    // The store has no version yet, because the settings below make SQLite read the schema, perhaps from disk.
+    // Open the connection on an empty store: opening makes SQLite read the schema, which could need a disk read.
     const store = new ForkStore(source.memory);
     const connection = engine.open(store, {
       cachePages: CACHE_PAGES,

@@ -47,7 +47,7 @@ export class PinnedDatabase {
       );
     }
     return homes.callSqlite(() => {
-      // Open a transaction on the second use, so that SQLite stops checking for a new version at each statement.
+      // From the second query on, keep a transaction open, so that SQLite need not check for a new version each time.
       if (++this.#uses === 2) connection.execute('BEGIN');
       return work(connection, homes.options.run);
     });

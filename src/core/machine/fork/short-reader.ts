@@ -44,7 +44,7 @@ export class ShortReader {
     });
   }
 
-  /** Whether a transaction may begin here and write later on another thread. False if there is no such database. */
+  /** Whether the database exists and the declared migrations allow writes, so that BEGIN can be answered here. */
   mayBegin(database: string, declaration: string): boolean {
     const mayWrite = () => this.#forks.newest(database, declaration).mayWrite(declaration);
     return attempt(mayWrite) ?? false;

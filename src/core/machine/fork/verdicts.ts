@@ -2,8 +2,8 @@ import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts'
 import { guess } from '../statement/placement.ts';
 
 /**
- * How a fork runs a statement. `short`: without limits. `query`: within limits. `long`: within limits, after `#secure`,
- * since SQLite rolls back the transaction if it interrupts a write. `elsewhere`: only on the SQL thread.
+ * How a statement may run outside the SQL thread. `short`: without limits. `query`: within limits. `long`: within
+ * limits, after saving earlier writes (an interrupted write makes SQLite roll them back). `elsewhere`: not at all.
  */
 export type Verdict = 'short' | 'query' | 'long' | 'elsewhere';
 
@@ -60,7 +60,7 @@ function judge(
   try {
     while (program.step()) {
       const operation = program.text(1);
-      // The connection counts violations of deferred constraints, and the COMMIT in `#secure` would check them.
+      // A deferred foreign key may be violated for a while, which would fail the interim COMMIT of `Fork.#secure`.
       const isDeferred = operation === 'FkCounter' && program.integer(2) !== 0;
       const isConflict = operation.startsWith('Halt') && CONFLICTS.has(Number(program.integer(3)));
       // A virtual table resolves conflicts itself, so the conflict mode is an operand of VUpdate.

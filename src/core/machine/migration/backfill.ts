@@ -15,7 +15,7 @@ import type { SchemaStore } from './store.ts';
 const ROWS_MAX = 100_000;
 /** Lower bound of the first range if keys are numbers. For text keys, the bound is the empty text. */
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
-/** Keys that a backfill cannot reach: a range excludes its lower bound, and no bound lies below these. */
+/** Key values that a backfill cannot reach: key ranges exclude their lower bound, and nothing sorts before these. */
 const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'the empty text' };
 
 export interface BatchReport {
@@ -58,7 +58,7 @@ export function runBackfill(
   refuseKeys(sql, name, specification);
   const left = verify === undefined ? 0 : Number(queryRows(sql, verify)[0]?.[0] ?? 0);
   if (left === 0) return { complete: true, rows: count, done };
-  // The remaining rows may be new ones, so the pass continues with those.
+  // Rows with higher keys were inserted during this pass and may be the remaining ones, so extend the pass.
   if (range?.isLast === false) return continueAt({ after: range.upto, done, batches });
   if (done > 0) return continueAt(BEGINNING);
   const why = `${name}: ${left} rows remain after all keys were processed, and its step changes none of them`;
@@ -71,9 +71,9 @@ interface KeyRange {
   readonly upto: Value;
   /** Highest key at the beginning of the pass, as SQL. */
   readonly end: string;
-  /** True if no row is left up to `end`. */
+  /** True if this is the last batch of the pass: no key lies between `upto` and `end`. */
   readonly isOver: boolean;
-  /** True if no row is left at all. */
+  /** True if the table has no key above `upto`. */
   readonly isLast: boolean;
 }
 
@@ -91,7 +91,7 @@ function nextRange(
   const ends = sql.first(`select min(k), max(k) from (${keys})`, ...values);
   const [lowest = null, upto = null] = ends ?? [];
   if (upto === null) return undefined;
-  // `end` is missing in the first batch, and if an older release recorded the progress.
+  // The pass's highest key is not yet recorded in its first batch, or if an older release ran the earlier batches.
   const end = known ?? formatLiteral(sql.first(`select max(${column}) from ${from}`)?.[0] ?? null);
   const isFree = (limit: string): boolean =>
     !sql.has(`select 1 from ${from} where ${column} > ?1 ${limit} limit 1`, upto);

@@ -63,7 +63,7 @@ export function* dryRunSteps(
   request: DryRunRequest,
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
-  // Both orders start from the same version, so concurrent writes cause no difference between them.
+  // The early and the late run use the same pinned version, so concurrent writes cannot make their results differ.
   function* tryAll(order: Order): Generator<undefined, Outcome> {
     const copy = new ForkStore(source.memory, LIMITS.rehearsalBytes / PAGE_SIZE_BYTES);
     copy.begin(pin.version, pin);
@@ -277,7 +277,7 @@ function rowChanges(before: RowCounts, after: RowCounts): RowChange[] {
     .filter((change) => change.before !== change.after);
 }
 
-/** Whether a `contract` migration was tried that could also run after a later migration. */
+/** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */
 function canFloat(tried: readonly MigrationDryRun[]): boolean {
   const first = tried.findIndex(({ kind }) => kind === 'contract');
   return first >= 0 && tried.slice(first).some(({ kind }) => kind !== 'contract');

@@ -43,7 +43,7 @@ interface Details {
   readonly trials?: Readonly<Record<string, Trial>>;
 }
 
-/** State of a backfill. If `done` or `batches` differ from the row's, an older release has run batches since. */
+/** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
 interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
   /** Checksum of the SQL that the batches ran. */
   readonly text: string;
@@ -76,7 +76,7 @@ export class MigrationJob {
     return this.#read().details.texts?.[this.#checksum] ?? NO_ATTEMPTS;
   }
 
-  /** Records the start of an attempt. `error` stays as the reason for its failure unless `failed` replaces it. */
+  /** Records the start of an attempt. `error` is the failure to report if the attempt never records an outcome. */
   attempt(error: string): void {
     this.#count(1, { error });
   }
@@ -137,7 +137,7 @@ export class MigrationJob {
     return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayBeginAnew: anew };
   }
 
-  /** Whether all known programs have the same SQL for this migration. If so, older releases ran that SQL too. */
+  /** Whether all registered programs have the same SQL for this migration, so earlier batches must have run it. */
   #isOnlyText(): boolean {
     const { ns, name } = this.#key;
     return !this.#sql

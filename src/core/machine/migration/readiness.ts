@@ -49,7 +49,7 @@ export function readiness(
   throw new QuorateError(CODES[wait.obstacle], waitText(wait));
 }
 
-/** Throws MIGRATION_OUT_OF_ORDER unless this migration is the next one of its program, or due independently (MI2). */
+/** Throws MIGRATION_OUT_OF_ORDER if a migration that must run before this one has not been applied yet (MI2). */
 function checkOrder(program: Program, state: SchemaState, entry: ManifestEntry): void {
   const ordinal = program.ordinal(entry.name);
   if (ordinal !== undefined && nextInLine(program, state)?.name !== entry.name) {

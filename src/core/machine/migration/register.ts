@@ -20,7 +20,7 @@ type Register = SchemaRequest<'register'>;
 
 /** A client, or a node that is no longer a member, is forgotten after it has been silent for this long. */
 const SILENCE_MS = 7 * 24 * 3600 * 1000;
-/** Maximum number of manifests (with their declarations) kept without a participant: older code may still use them. */
+/** Maximum number of manifests (lists of migrations) kept without a registered program. Older code may need them. */
 const UNUSED_MAX = 100;
 
 /** Returns the answer that a registration would get, without writing. Throws the errors of `register`. */
@@ -91,9 +91,7 @@ export function programUpTo(sql: SchemaSql, name: string): Program {
   return new Program({ ...rest, entries: entries.slice(0, last + 1) });
 }
 
-/**
- * Refuses a name of the other kind. Nodes count while members, clients while alive: a mix-up could migrate too early.
- */
+/** Refuses a client that has the id of a node, and vice versa. Migrations wait for the two by different rules. */
 function checkName(
   sql: SchemaSql,
   { id, kind }: Register['participant'],
@@ -160,8 +158,8 @@ export function forget(
   for (const [id, namespace, kind, seen, excluded] of rows) {
     const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
     const gone = !counts(who, presence);
-    // `seen_ms` is the row's last change, which may be long ago for a live client, so the client must also be gone.
-    // Excluded participants are kept: otherwise they would count again if they came back with the same code.
+    // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too.
+    // Excluded participants are kept, so that they stay excluded if they come back with the same code.
     const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;
     if (!gone || (isKept && excess <= 0)) continue;
     sql.rows('delete from __quorate_schema_member where id = ?1 and ns = ?2', id, namespace);

@@ -19,9 +19,9 @@ const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
 const OPTIONS = { mayLoseRows: [], before: [], after: [], stallMs: 0 };
 
 /**
- * Recreates triggers, views and similar objects if their SQL or the schema has changed: a rebuilt table may have lost
- * its triggers. This is not recorded in the history, so older code keeps running. If the schema was changed outside of
- * migrations, only new SQL is refused. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of `SchemaTransaction`.
+ * Runs repeatable SQL (triggers, views and the like) if that SQL or the schema has changed: a rebuilt table may have
+ * lost its triggers. The history does not record this, so older code keeps running. After schema drift, only changed
+ * SQL is refused. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of `SchemaTransaction`.
  */
 export function repeat(
   sql: SchemaSql,
@@ -63,7 +63,7 @@ export function repeat(
     transaction.run(isSameText ? 'names-and-texts' : 'names');
     transaction.check();
   } catch (error) {
-    // This text has run before, so it fails because of changes outside of migrations.
+    // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
     const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);
     if (!isOfDrift) throw error;
     throw new QuorateError('DRIFT_DETECTED', `${DRIFTED} (${error.message})`);

@@ -8,9 +8,9 @@ import {
 import type { SchemaStore } from './store.ts';
 
 /**
- * Gives an applied migration the checksum of a text that was edited afterwards (`value` = NAME=CHECKSUM), and updates
- * all later links of the chain. Builds with the earlier text are refused from then on, so none may be running. Returns
- * the change for the audit.
+ * Replaces the checksum of an applied migration whose SQL was edited afterwards (`value` = NAME=CHECKSUM), and
+ * recomputes the later chain hashes. Programs with the old SQL are refused from then on, so none may be running.
+ * Returns a description for the audit log.
  */
 export function rerecord(store: SchemaStore, value: string, presence: Presence): string {
   const at = value.lastIndexOf('=');

@@ -15,7 +15,7 @@ interface Meaning {
   readonly deletes: ReadonlySet<string>;
 }
 
-/** Table → name (of a column, key and so on) → the schema's rule for that name. */
+/** Facts about the schema, by table and then by the name of a column, key or referring table. */
 type Rules = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** Rules of the schema for statements that write rows. All names are in lower case. */
@@ -152,7 +152,7 @@ function newReading(
     const known = columns.get(table);
     if (before.reads.has(read) || known === undefined || known.has(column)) continue;
     const isSelected = (name: string): boolean => name.toLowerCase() === column;
-    // Discount the reads of `select *`, which reads the new column once for each time it returns it.
+    // `select *` reads a new column once for each time that it returns the column. Those reads are harmless.
     const returned =
       after.columns.filter(isSelected).length - before.columns.filter(isSelected).length;
     words ??= wordsIn(statement);
@@ -242,7 +242,7 @@ function lostRows(
   for (const table of deletes) {
     for (const [child, action] of after.children.get(table) ?? []) {
       const was = before.children.get(table)?.get(child);
-      // A new foreign key with an action is safe: newer code wrote those rows, and expects the action.
+      // A new foreign key with an ON DELETE action is safe: only newer code writes its rows, and expects the action.
       const isNew = was === undefined && action !== 'NO ACTION' && action !== 'RESTRICT';
       if (was === action || isNew) continue;
       return action === 'CASCADE'

@@ -8,7 +8,7 @@ import { PageTrees } from './page-trees.ts';
 const IDLE_MS = 30_000;
 /** Position in the database header of the number that changes with the schema. */
 const SCHEMA_COOKIE_AT = 40;
-/** Changes of views, triggers and the like are reported under this name. Its root, page 1, also changes otherwise. */
+/** Name under which schema changes are reported. They are detected by the schema cookie, as page 1 changes often. */
 const SCHEMA = 'sqlite_schema';
 
 /**
@@ -34,7 +34,7 @@ export class ChangedTables {
       if (isTooNew) return undefined;
       const watched = before ?? new Watched(store, pin, tables);
       watched.advance(pin, tables);
-      // If a pin was revoked in the meantime, the pages that were compared may have held anything.
+      // The comparison is valid only if neither pin was revoked meanwhile: revoked pages may have been overwritten.
       if (watched.pin.usable && pin.usable) return this.#keep(store, watched, pin, after);
       this.#forget(store);
       return undefined;
@@ -83,7 +83,7 @@ class Watched {
   #tables: string;
   #roots: ReadonlyMap<string, readonly number[]>;
   #cookie: number;
-  /** For each table, the log index at the request that found its last change. */
+  /** For each table, the log index of the version in which its latest change was detected. */
   readonly #changed = new Map<string, number>();
 
   /** `tables` are the tables of the version, as JSON: [[name, root page], …]. */

@@ -87,7 +87,7 @@ export class PageTrees {
     loose: Set<number>,
     roots: ReadonlySet<number>,
   ): void {
-    // A changed page below a detached page belongs to a tree only if the detached page is attached again.
+    // Changed pages below a detached page wait: they are read only if that page gets a new parent.
     const tops = new Map<number, number>();
     const waiting = new Map<number, number[]>();
     const ready: number[] = [];

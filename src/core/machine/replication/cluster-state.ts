@@ -37,8 +37,8 @@ export class ClusterState {
     for (const { store } of this.#state.databases.values()) {
       assert(!store.speculative, 'an epoch begins with speculation');
     }
-    // A partly committed transaction can only come from an earlier epoch of the same leadership. Followers drop it at
-    // the next barrier entry or large transaction.
+    // Any partly committed transaction is left from an earlier epoch of this leader, and will not be completed.
+    // Followers drop it when the next leader's first entry, or the next large transaction, arrives.
     this.#state.dropUnfinished();
     this.#state.epoch = epoch;
   }
@@ -120,7 +120,7 @@ export class ClusterState {
     });
   }
 
-  /** Continues a drain. Seals once no transaction is open, and reports `drained` when all entries have been made. */
+  /** For a leadership transfer: once no transaction is open, puts all changes into the log and reports `drained`. */
   goOnDraining(): void {
     if (this.#drain === undefined) return;
     const { transactions, sealer, port } = this.#state;

@@ -16,9 +16,9 @@ type Pieces = Generator<readonly ChangedPages[], undefined, ArrayBuffer | undefi
 
 interface Cut {
   readonly parts: readonly Part[];
-  /** Yields the cut's pages, or only those that the page file lacks. Created by the first read. */
+  /** Yields the snapshot's pages, or only those that the page file lacks. Created by the first read. */
   pieces?: Pieces;
-  /** True if a checkpoint is reading this cut. */
+  /** True if a checkpoint is writing this snapshot to the page file. */
   isForFile?: boolean;
 }
 
@@ -29,7 +29,7 @@ interface Cut {
 export class SnapshotCuts {
   readonly #state: MachineParts;
   readonly #cuts = new Map<number, Cut>();
-  /** Cuts requested while a transaction was partly committed, or while memory was being released. */
+  /** IDs of snapshot requests that wait for a partly committed transaction, or for `#giveUp` to finish. */
   waiting: readonly number[] = [];
   #isGivingUp = false;
 
@@ -75,7 +75,7 @@ export class SnapshotCuts {
     this.#state.port.post({ kind: 'cut', id, index, databases, retainedPlaces });
   }
 
-  /** Posts a cut's next pages; with `isForFile`, only pages that the page file lacks. Ignores unknown cuts. */
+  /** Posts a snapshot's next pages; with `isForFile`, only pages that the page file lacks. Ignores unknown ids. */
   read(id: number, isForFile: boolean, memory: ArrayBuffer | undefined): void {
     const cut = this.#cuts.get(id);
     if (cut === undefined) return;
@@ -92,7 +92,7 @@ export class SnapshotCuts {
     postChanges(this.#state, id, cut.pieces.next(memory).value ?? []);
   }
 
-  /** Unpins a cut. With `stored`, the page file now has all of the cut, the missing pages at these places. */
+  /** Unpins a snapshot. `stored` is set after a checkpoint, and says where in the page file its pages were written. */
   release(id: number, stored?: readonly StoredPages[]): void {
     if (this.waiting.includes(id)) {
       this.waiting = this.waiting.filter((other) => other !== id);
@@ -135,7 +135,7 @@ export class SnapshotCuts {
     this.#state.after(0, () => this.#giveUp(cut, parts, stored));
   }
 
-  /** Unpins a cut. If a checkpoint was reading it, also lifts the checkpoint's limit on the memory of writers. */
+  /** Unpins a snapshot's databases. After a checkpoint, also releases the writers that had to wait for it. */
   #end({ parts, isForFile }: Cut): void {
     for (const { database, pin } of parts) database.store.release(pin);
     if (isForFile) this.#state.arena.endCheckpoint();

@@ -23,7 +23,7 @@ interface Built {
   pages: number;
   /** Pages that arrived and are not in the page file. */
   readonly loaded: number[];
-  /** True if the page file has some of its pages. */
+  /** True if some pages of this database were already moved to the page file. */
   isStored: boolean;
 }
 
@@ -86,7 +86,7 @@ export class SnapshotRestorer {
     return piece.changes;
   }
 
-  /** The page file has these pages now, so they can leave memory. */
+  /** Called when restored pages have been written to the page file. Frees their memory. */
   stored(pages: StoredPages): void {
     const built = this.#built.get(pages.database);
     if (built === undefined) return;

@@ -89,7 +89,7 @@ export class TextCursor implements WorkCursor {
     for (let i = 0; i < taken; i++) bindValue(statement, i + 1, values[from + i]);
     this.#takenNow = taken;
     if (!refuses || taken === values.length) return;
-    // C dqlite 1.18 answers with this unhelpful message, so its clients get the same. Our clients get a clear one.
+    // Too many parameters. Plain dqlite clients get the vague message of C dqlite 1.18, and ours get a clear one.
     if (this.#format === 'dqlite') throw parameterError('leader exec failed', RAW_CODE.ioError);
     throw tooManyParameters(values.length, statement);
   }

@@ -110,7 +110,7 @@ export const madeRoom = (limitMs: number): RequestFailure =>
     { rawCode: RAW_CODE.interrupt },
   );
 
-/** Message for a transaction that took longer than permitted, unless it set the limit itself. */
+/** End of the message for a transaction that exceeded its total time limit. */
 export const TOO_LONG = `took too long (${limitNamed('transactionTotalMs')})`;
 
 export const TRANSACTION_TOO_LONG: RequestFailure = failure(

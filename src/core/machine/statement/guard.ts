@@ -17,16 +17,15 @@ import { rowsNotExpected } from './run.ts';
 import type { SqlSession } from './session.ts';
 
 /**
- * How long a statement runs before it is first suspended to let other requests run, in ms. A suspended statement
- * resumes only after the others have ended, so a typical short statement must finish within this time, even on a busy
- * computer. This is also the time limit of a statement's first attempt while another statement is suspended for it; the
- * limit doubles with each further attempt.
+ * Time in ms after which a long statement is first suspended, so that other requests can run. It resumes only when they
+ * have ended, so they get the same time: a request that needs more is stopped, and retried later with twice as much. A
+ * typical short statement must finish within this time, even on a busy computer.
  */
 const FIRST_TURN_MS = 200;
 /**
- * Bounds in ms for how long a statement runs between two suspensions: it runs as long as the other requests just did.
- * No new request starts once a suspension has lasted the upper bound. A short statement may wait for up to the lower
- * bound, which is still long compared with the cost of checking for waiting requests.
+ * Bounds in ms for a long statement's time slice, which is as long as its last suspension. The upper bound also limits
+ * a suspension: no further request starts after that time. The lower bound keeps the cost of checking for waiting
+ * requests small, and is how long a short statement may have to wait.
  */
 const TURN_MS = 2;
 const TURN_MS_MAX = 200;
@@ -55,7 +54,7 @@ export interface GuardOptions {
   readonly serveOthers: () => void;
   /** Time limit in ms for statements without a limit of their own. */
   readonly unlimitedMs: number;
-  /** True if a statement may run longer than `unlimitedMs` as long as no other statement is suspended for it. */
+  /** True if `unlimitedMs` applies only to a statement that keeps a suspended statement waiting. */
   readonly mayOutlast: boolean;
 }
 
@@ -80,7 +79,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   #turnAt = 0;
   /** Time at which the suspended statement is due to resume. */
   #turnEnd = 0;
-  /** How long the running statement had run before it last resumed, in ms, and the time when it resumed. */
+  /** Run time in ms of the current statement up to its last suspension, and the time at which it resumed. */
   #ranMs = 0;
   #wentOn = 0;
   /** Total running time in ms of statements that cannot be preempted, not counting their suspensions. */
@@ -111,7 +110,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       return (shared !== undefined && ++shared.progress > SHARED_PROGRESS_MAX) || stops;
     },
     pageRead: this.#readsPage.bind(this),
-    // The pragma takes effect at COMMIT (writer/sealer.ts).
+    // Accept `PRAGMA delete_database` without doing anything. It takes effect at COMMIT (writer/sealer.ts).
     pragma: (name) => (name === 'delete_database' ? {} : undefined),
   };
 
@@ -251,7 +250,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       this.refusal = RAW_CODE.ioError;
       statement.release();
       this.refusal = 0;
-      // Only now has SQLite counted the changes that an unfinished statement leaves behind.
+      // SQLite counts the changes that a failed statement leaves behind only when the statement is released.
       if (failedAtWork && request.stop !== 'preempted') {
         request.isPartlyDone = connection.countFailure();
       }
@@ -283,8 +282,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * True from a commit until its answer has recorded the number of the next seal. Sealing in between would make the
-   * answer wait for the wrong seal, and SQLite calls the progress hook even at the very end of a COMMIT.
+   * True from a commit until its answer knows which log entry to wait for. No entry may be made in that time, or the
+   * answer would wait for the wrong one. This can happen because SQLite calls the progress hook at the end of a COMMIT.
    */
   get hasUnansweredCommit(): boolean {
     return this.#changed;
@@ -323,7 +322,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return true;
   }
 
-  /** Whether to preempt the statement: another one is suspended for it, and this attempt has used up its time. */
+  /** Whether to stop a statement and retry it later, because it has kept a suspended statement waiting too long. */
   #mustMakeRoom(request: Job, now: number): boolean {
     if (this.#suspended.length === 0 || !request.isRepeatable || this.#changed) return false;
     return this.#ranMs + now - this.#wentOn >= tryMs(request);
@@ -363,9 +362,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * Whether a preempted request may restart now. If the innermost suspended statement cannot be preempted, the request
-   * waits until that statement has run as long as the new attempt may take, so both get an equal share. If that
-   * statement can be preempted, the request keeps waiting: it would only delay the statements suspended further out.
+   * Whether a preempted request may restart now. With no statement suspended, it may. Otherwise the innermost suspended
+   * statement must first have run as long as the retry may take, so that both get an equal share. If that statement can
+   * itself be preempted, the request keeps waiting, since it would only delay the statements suspended before.
    */
   #mayRepeat(request: Job): boolean {
     const beside = this.#suspended.at(-1);
@@ -374,7 +373,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return this.#steadyMs - (request.preemption?.steadyMs ?? 0) >= tryMs(request);
   }
 
-  /** Whether a request cannot be preempted: it is not repeatable, or it is the outermost suspended one. */
+  /** Whether a request is safe from preemption: it cannot be restarted, or it was the first to be suspended. */
   #isSteady(request: Job): boolean {
     return !request.isRepeatable || this.#suspended[0] === request;
   }

@@ -105,10 +105,10 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected abstract advance(job: Job<S>): boolean;
   /** Ends a request with a failure, even if it is waiting or has rows that its client has not read. */
   abstract fail(job: Job<S>, reason: RequestFailure): void;
-  /** Returns the published state that an answer counts as having seen if its statements recorded none. */
+  /** Returns the committed state on which an answer is based if the request has not recorded any state. */
   abstract observedPublished(session: S): Observed;
 
-  /** Runs an action, and then all work that the action has made possible. All work starts here. */
+  /** Runs `action`, and then all work that has become possible. Every message and timer enters through here. */
   protected turn(action?: () => void): void {
     if (this.isDead) return;
     if (this.#inTurn) {
@@ -133,7 +133,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     this.port.post({ kind: 'fatal', message });
   }
 
-  /** Like `Clock.after`, but the callback runs as a turn. */
+  /** Like `Clock.after`, but work that the callback unblocks runs right after it (see `turn`). */
   after(delayMs: number, run: () => void): Timer {
     const timer = this.clock.after(delayMs, () => {
       this.#timers.delete(timer);
@@ -215,7 +215,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     assert(this.jobs.get(request) === undefined, () => `request ${request} is known already`);
     const session = this.sessions.get(id) ?? this.newSession(id);
     assert(session.current === undefined, 'a session has one request at a time');
-    // A request without a session gets one that lives as long as the request.
+    // Session 0 is not stored: each request without a session gets a temporary session of its own.
     if (id !== 0) this.sessions.set(id, session);
     const job = new Job(submit, session, this.clock.now());
     this.jobs.set(request, job);
@@ -300,7 +300,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   }
 }
 
-/** Removes the first element that fits from a list, and returns it. */
+/** Removes and returns the first element of `list` for which `fits` is true. */
 export function take<T>(list: T[], fits: (each: T) => boolean): T | undefined {
   const at = list.findIndex(fits);
   return at < 0 ? undefined : list.splice(at, 1)[0];

@@ -68,8 +68,8 @@ export class Members {
   /** Returns how many pages each entry may hold for a seal of `pages` pages. */
   entryPagesOf(pages: number): number {
     const { entryPages, unsealedPages } = this.#limits;
-    // A seal above one transaction plus the allowed unsealed pages was committed locally just before an old member
-    // joined. It is still split into entries, and consensus refuses it.
+    // Old members need one entry per seal. A seal above their limits was committed here just before such a member
+    // joined. That seal is split into entries anyway, and consensus then refuses them.
     const isTooLarge = pages > this.transactionBytes / PAGE_SIZE_BYTES + unsealedPages;
     return this.#old.length === 0 || isTooLarge ? entryPages : pages;
   }

@@ -52,7 +52,7 @@ export class MigrationExecutor {
     const request = parseSchemaRequest(work.json);
     this.#participants.newEpoch();
     if (request.op === 'end') return this.#end(job, database, request.run);
-    // These answers come from memory, so the request need not wait for its turn to write.
+    // `presence` and `statements` are answered from memory, so they need not wait in the write queue.
     if (request.op === 'presence') return this.#tell(job, this.#participants.report());
     if (request.op === 'statements') {
       return this.#tell(job, { statements: this.#participants.sentStatements() });

@@ -4,7 +4,7 @@ import type { Sealer } from './sealer.ts';
 import type { MachineState } from './state.ts';
 import type { Transactions } from './transactions.ts';
 
-/** The state of the machine, with the parts that most others need. */
+/** The machine's state together with the components that its other components call. */
 export interface MachineParts extends MachineState {
   readonly queue: WriteQueue;
   readonly transactions: Transactions;

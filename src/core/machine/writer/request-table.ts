@@ -50,7 +50,7 @@ export class RequestTable {
     let last = end;
     if (session.ownConnection !== undefined) {
       if (session.id === 0) last = this.#state.transactions.leaveNothing(job, end);
-      // The statement that was to begin a transaction, or to change the connection, failed before it could.
+      // A session may have taken a connection for a BEGIN or a setting that then failed. Give that connection back.
       else session.leaveUnneededConnection();
     }
     if (last.kind === 'failed') job.rows = [];

@@ -59,11 +59,11 @@ export class SchemaParticipants {
   hear(id: string): void {
     const most = this.#state.limits.schemaClients;
     if (this.#heard.size >= most) {
-      // Drop participants whose lease has expired: without an entry they still count as silent.
+      // The list is full. Drop participants whose lease has expired: they count as silent without an entry too.
       for (const each of this.#heard.keys()) if (!this.#isHeard(each)) this.#heard.delete(each);
     }
     if (this.#heard.size >= most) {
-      // Forgotten participants count as just seen, so that a full list cannot let a migration run too early.
+      // Still full: start over. All participants then count as just seen, so that no migration can run too early.
       this.#heard.clear();
       this.#since = this.#state.clock.now();
     }

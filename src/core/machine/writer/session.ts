@@ -23,7 +23,7 @@ export interface OpenMigration {
 
 /** The turn to write, while it is lent to a transaction on another thread or kept there for the next transaction. */
 export interface LentTurn {
-  /** Number of the turn (`Turn`). */
+  /** Serial number of this loan of the turn to write (see `Turn`). */
   readonly number: number;
   readonly store: PageStore;
   /** Pin of the version that was lent with the turn. */
@@ -49,7 +49,7 @@ export class WriterSession extends SqlSession {
   deletes = false;
   /** True if the transaction or batch has switched foreign keys off, which SQLite ignores inside a transaction. */
   keysOffInVain = false;
-  /** Tables that were dropped with foreign keys off, after the transaction asked for that (`keysOffInVain`). */
+  /** Tables that the transaction dropped with foreign keys off. They are checked for dangling references at COMMIT. */
   readonly droppedAlone = new Set<string>();
   /** The migration in code whose statements this session sends. */
   migration: OpenMigration | undefined;
