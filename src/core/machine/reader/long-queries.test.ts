@@ -104,3 +104,12 @@ test('what is interrupted while it stands still ends when it is its turn', () =>
   expect(reader.code(reader.statement(ENDLESS))).toBe('SQLITE_INTERRUPT');
   expect(reader.code(inner)).toBe('TIMEOUT');
 });
+
+test("a query that is stopped by its transaction's time limit names that limit", () => {
+  const { reader } = ready();
+  const session = { session: 5 };
+  reader.statement('begin', session);
+  expect(reader.end(reader.statement(ENDLESS, session))).toMatchObject({
+    failure: { code: 'SQLITE_INTERRUPT', message: expect.stringContaining('transactionTotalMs') },
+  });
+});
