@@ -49,11 +49,8 @@ export class ClusterState {
     if (state.epoch !== epoch) return;
     state.epoch = undefined;
     // Fail the requests before dropping the transactions, so that their errors report the transactions as lost.
-    for (const job of state.jobs.values()) {
-      this.#state.requests.fail(job, NOT_LEADER);
-    }
-    for (const session of state.sessions.values())
-      this.#state.transactions.lose(session, NOT_LEADER);
+    for (const job of state.jobs.values()) state.fail(job, NOT_LEADER);
+    for (const session of state.sessions.values()) state.transactions.lose(session, NOT_LEADER);
     state.engine.closeAll();
     for (const database of state.databases.values()) {
       database.forgetConnections();
@@ -98,7 +95,7 @@ export class ClusterState {
     });
     for (const session of state.allSessions()) {
       if (session.database !== old) continue;
-      if (session.current?.stream !== undefined) this.#state.requests.fail(session.current, reason);
+      if (session.current?.stream !== undefined) this.#state.fail(session.current, reason);
       this.#state.transactions.lose(session, reason);
     }
     this.#remove(old);

@@ -103,8 +103,8 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected abstract leave(session: S): void;
   /** Runs one step of a request. Returns false if it must wait or has ended. */
   protected abstract advance(job: Job<S>): boolean;
-  /** Ends a request with a failure, even if it is waiting or has rows that its client has not read. */
-  abstract fail(job: Job<S>, reason: RequestFailure): void;
+  /** Ends a request with a failure, even if it is waiting or its client has not read all rows; returns false. */
+  abstract fail(job: Job<S>, reason: RequestFailure): boolean;
   /** Returns the committed state on which an answer is based if the request has not recorded any state. */
   abstract observedPublished(session: S): Observed;
 

@@ -76,11 +76,11 @@ export class MigrationExecutor {
     } catch (error) {
       const { op } = request;
       if (op !== 'migrate' && op !== 'batch' && op !== 'begin') {
-        return state.requests.end(job, explain(job, connection, state, error));
+        return state.fail(job, explain(job, connection, state, error));
       }
       const reason = reasonOf(work, request, error);
       if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
-      return state.requests.end(job, reason);
+      return state.fail(job, reason);
     } finally {
       // Keep the connection open if a migration written in code continues on it.
       if (job.session.ownConnection !== connection) connection.close();
@@ -117,7 +117,7 @@ export class MigrationExecutor {
     session.leaveSessionConnection();
     if (reason !== undefined) {
       noteFailure(work, request, failed, reason);
-      return state.requests.end(job, reason);
+      return state.fail(job, reason);
     }
     assert(answer !== undefined, 'a migration that ended has a report');
     return this.#answer(job, answer);
@@ -130,7 +130,7 @@ export class MigrationExecutor {
 
   #tell(job: SessionJob, answer: object): boolean {
     job.answerJson(answer, job.session.counters.lastInsertRowid);
-    return this.#state.requests.finish(job);
+    return this.#state.finish(job);
   }
 }
 

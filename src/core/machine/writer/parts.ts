@@ -1,6 +1,7 @@
+import type { RequestEnd } from '../messages.ts';
 import type { WriteQueue } from './queue.ts';
-import type { RequestTable } from './request-table.ts';
 import type { Sealer } from './sealer.ts';
+import type { SessionJob } from './session.ts';
 import type { MachineState } from './state.ts';
 import type { Transactions } from './transactions.ts';
 
@@ -9,5 +10,5 @@ export interface MachineParts extends MachineState {
   readonly queue: WriteQueue;
   readonly transactions: Transactions;
   readonly sealer: Sealer;
-  readonly requests: RequestTable;
+  finish(job: SessionJob, end?: RequestEnd): boolean;
 }

@@ -1,4 +1,5 @@
-import { TIMED_OUT } from '../statement/failure.ts';
+import type { Submit } from '../messages.ts';
+import { QUEUE_FULL, TIMED_OUT } from '../statement/failure.ts';
 import { take } from '../statement/request-loop.ts';
 import { GroupCommit } from './group-commit.ts';
 import type { MachineParts } from './parts.ts';
@@ -25,11 +26,11 @@ export class Scheduler {
 
   /** Serves other requests and checks time limits while a statement is suspended. */
   serve(): void {
-    const { clock, guard, transactions, queue, requests } = this.#state;
+    const { clock, guard, transactions, queue, ready } = this.#state;
     transactions.expire();
-    for (const job of guard.overduePreempted(clock.now())) requests.fail(job, TIMED_OUT);
+    for (const job of guard.overduePreempted(clock.now())) this.#state.fail(job, TIMED_OUT);
     while (this.#state.decisions.length === 0 && !guard.turnIsOver && this.step());
-    queue.expire(requests.ready);
+    queue.expire(ready);
   }
 
   /**
@@ -46,22 +47,31 @@ export class Scheduler {
   }
 
   #nextRequest(): boolean {
-    const { guard, requests } = this.#state;
+    const { guard, ready } = this.#state;
     const isFree = ({ submit }: SessionJob): boolean => !this.#state.isBusy(submit.database);
-    const job =
-      guard.nextPreempted(isFree) ?? take(requests.ready, (each) => each.done || isFree(each));
+    const job = guard.nextPreempted(isFree) ?? take(ready, (each) => each.done || isFree(each));
     if (job === undefined) return false;
     this.#state.run(job);
     return true;
   }
 
   #nextMessage(): boolean {
-    const { guard, messages, requests } = this.#state;
+    const { guard, messages } = this.#state;
     if (!guard.isNested && messages.length > 1 && this.#groupCommit.run(messages)) return true;
     const message = this.#state.nextMessage();
     if (message === undefined) return false;
-    if (message.kind === 'submit' && this.#state.isBusy(message.database)) requests.hold(message);
+    if (message.kind === 'submit' && this.#state.isBusy(message.database)) this.#hold(message);
     else this.#state.handle(message);
     return true;
+  }
+
+  /** Accepts a request while another statement runs on the same database. The request continues after that one. */
+  #hold(submit: Submit): void {
+    const { clock, limits, ready } = this.#state;
+    const job = this.#state.accept(submit);
+    // No queue timeout inside a transaction: it must not fail just because its next statement came at a bad time.
+    if (!job.session.inTransaction) job.waitsSince = clock.now();
+    if (ready.length >= limits.writeQueue) this.#state.fail(job, QUEUE_FULL);
+    else ready.push(job);
   }
 }
