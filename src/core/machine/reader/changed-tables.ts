@@ -6,8 +6,6 @@ import { PageTrees } from './page-trees.ts';
 
 /** A database is no longer tracked after this many ms without a request, since tracking pins old pages. */
 const IDLE_MS = 30_000;
-/** Position in the database header of the number that changes with the schema. */
-const SCHEMA_COOKIE_AT = 40;
 /** Name under which schema changes are reported. They are detected by the schema cookie, as page 1 changes often. */
 const SCHEMA = 'sqlite_schema';
 
@@ -82,7 +80,6 @@ class Watched {
   /** Names and root pages as JSON, and the roots by name. */
   #tables: string;
   #roots: ReadonlyMap<string, readonly number[]>;
-  #cookie: number;
   /** For each table, the log index of the version in which its latest change was detected. */
   readonly #changed = new Map<string, number>();
 
@@ -94,7 +91,6 @@ class Watched {
     this.#trees = new PageTrees(store.memory);
     this.#roots = rootsIn(tables);
     this.#tables = tables;
-    this.#cookie = this.#schemaCookie(pin);
     this.#trees.update(undefined, pin.version, [], new Set([...this.#roots.values()].flat()));
   }
 
@@ -108,21 +104,13 @@ class Watched {
     if (isTold(name)) this.#changed.set(name, index);
   }
 
-  #schemaCookie({ version }: Pin): number {
-    const header = this.#store.memory.pageIn(version.root, 1);
-    if (header === undefined) return 0;
-    return new DataView(header.buffer, header.byteOffset).getUint32(SCHEMA_COOKIE_AT);
-  }
-
   /** Records the tables that differ in the newer version `next`. The caller keeps both versions pinned (TOLD). */
   advance(next: Pin, tables: string): void {
     const before = this.pin.version;
     const { index } = next.version;
     const pages = difference(this.#store.memory, before, next.version);
     if (pages.length === 0) return;
-    const cookie = this.#schemaCookie(next);
-    if (cookie !== this.#cookie) this.#note(SCHEMA, index);
-    this.#cookie = cookie;
+    if (next.version.schema !== before.schema) this.#note(SCHEMA, index);
     if (tables !== this.#tables) {
       const roots = rootsIn(tables);
       for (const name of new Set([...this.#roots.keys(), ...roots.keys()])) {

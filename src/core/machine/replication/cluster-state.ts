@@ -8,13 +8,11 @@ import {
 } from '../../../common/base/index.ts';
 import { decodeCommand, type FramesCommand } from '../../../common/wire/index.ts';
 import { LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
-import type { ToMachine } from '../messages.ts';
+import type { DecisionOf } from '../messages.ts';
 import { HANDED_OVER, NOT_LEADER, RAW_CODE } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { SnapshotRestorer } from './snapshot-restorer.ts';
-
-type Message<K extends string> = Extract<ToMachine, { readonly kind: K }>;
 
 /** Carries out what consensus decides: leadership changes, commits, other leaders' commands, and snapshots. */
 export class ClusterState {
@@ -64,7 +62,7 @@ export class ClusterState {
     this.#state.sealer.dropped();
   }
 
-  publish({ epoch, database: name, sequence, index, isLast }: Message<'publish'>): void {
+  publish({ epoch, database: name, sequence, index, isLast }: DecisionOf<'publish'>): void {
     const state = this.#state;
     assert(epoch === state.epoch, () => `publish of epoch ${epoch} in ${state.epoch}`);
     const database = state.databases.get(name);
@@ -104,7 +102,7 @@ export class ClusterState {
   }
 
   /** Finishes open work before a leadership transfer, which would otherwise roll back executed writes (S1). */
-  drain({ id, graceMs }: Message<'drain'>): void {
+  drain({ id, graceMs }: DecisionOf<'drain'>): void {
     const { guard, clock, transactions } = this.#state;
     guard.graceEnd = Math.min(guard.graceEnd, clock.now() + graceMs);
     this.#state.draining = true;
@@ -143,7 +141,7 @@ export class ClusterState {
    * Applies a committed command that this node did not produce in the current epoch (fsm.md §4). Throws QuorateError if
    * the command cannot be decoded or does not fit the database; the node must then stop (M2).
    */
-  apply({ index, command: bytes }: Message<'apply'>): void {
+  apply({ index, command: bytes }: DecisionOf<'apply'>): void {
     assert(this.#state.epoch === undefined, 'a command is applied while this node executes');
     const command = decodeCommand(bytes);
     // OPEN, UNDO and CHECKPOINT come from old leaders and do not change pages.
@@ -208,7 +206,7 @@ export class ClusterState {
     this.#listed.set(name, false);
   }
 
-  advance({ index, barrier }: Message<'advance'>): void {
+  advance({ index, barrier }: DecisionOf<'advance'>): void {
     if (barrier) this.#state.dropUnfinished();
     this.#advanceTo(index);
   }
@@ -218,7 +216,7 @@ export class ClusterState {
     this.#state.applied = index;
   }
 
-  beginRestore(message: Message<'restore-begin'>): void {
+  beginRestore(message: DecisionOf<'restore-begin'>): void {
     assert(this.#state.epoch === undefined, 'a snapshot is restored while this node executes');
     this.#restorer?.abandon();
     this.#restorer = new SnapshotRestorer(this.#state, message);

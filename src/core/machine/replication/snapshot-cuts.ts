@@ -30,7 +30,7 @@ export class SnapshotCuts {
   readonly #state: MachineParts;
   readonly #cuts = new Map<number, Cut>();
   /** IDs of snapshot requests that wait for a partly committed transaction, or for `#giveUp` to finish. */
-  waiting: readonly number[] = [];
+  readonly #waiting = new Set<number>();
   #isGivingUp = false;
 
   constructor(state: MachineParts) {
@@ -42,7 +42,7 @@ export class SnapshotCuts {
    * committed.
    */
   begin(id: number, name: string | undefined): void {
-    if (name === undefined) this.waiting = [...this.waiting, id];
+    if (name === undefined) this.#waiting.add(id);
     else {
       const database = this.#state.databases.get(name);
       this.#take(id, database === undefined ? [] : [database]);
@@ -51,10 +51,10 @@ export class SnapshotCuts {
 
   /** Takes the snapshots that were waiting, if that is possible now (M18). */
   takeWaiting(): void {
-    if (this.#state.unfinished !== undefined || this.#isGivingUp) return;
-    const { waiting } = this;
-    this.waiting = [];
-    for (const id of waiting) {
+    if (this.#waiting.size === 0 || this.#state.unfinished !== undefined || this.#isGivingUp)
+      return;
+    for (const id of this.#waiting) {
+      this.#waiting.delete(id);
       this.#take(id, this.#state.databases.values(), this.#state.retainedPlaces());
     }
   }
@@ -94,10 +94,7 @@ export class SnapshotCuts {
 
   /** Unpins a snapshot. `stored` is set after a checkpoint, and says where in the page file its pages were written. */
   release(id: number, stored?: readonly StoredPages[]): void {
-    if (this.waiting.includes(id)) {
-      this.waiting = this.waiting.filter((other) => other !== id);
-      this.#take(id, []);
-    }
+    if (this.#waiting.delete(id)) this.#take(id, []);
     const cut = this.#cuts.get(id);
     if (cut === undefined) return;
     this.#cuts.delete(id);

@@ -10,11 +10,9 @@ import {
 } from '../../../common/base/index.ts';
 import { SnapshotDecoder } from '../../../common/wire/index.ts';
 import { headerPages, PageStore, pageOneProblem } from '../../pages/index.ts';
-import type { ToMachine } from '../messages.ts';
+import type { DecisionOf } from '../messages.ts';
 import type { MachineState } from '../writer/state.ts';
 import { Piece } from './changed-pages.ts';
-
-type RestoreBegin = Extract<ToMachine, { readonly kind: 'restore-begin' }>;
 
 interface Built {
   readonly name: string;
@@ -44,7 +42,7 @@ export class SnapshotRestorer {
   #error: string | undefined;
   #finished = false;
 
-  constructor(state: MachineState, { id, index, placed }: RestoreBegin) {
+  constructor(state: MachineState, { id, index, placed }: DecisionOf<'restore-begin'>) {
     this.#state = state;
     this.id = id;
     this.index = index;

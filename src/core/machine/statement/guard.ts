@@ -97,12 +97,15 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   refusal = 0;
   /** Time at which every statement must have ended, because leadership is handed over (S1). */
   graceEnd = Number.POSITIVE_INFINITY;
-  /** True if a commit since the last `takeChanged` has changed pages. */
-  #changed = false;
+  /**
+   * True from a commit that changed pages until `takeChanged`. No log entry may be made in that time, or the commit's
+   * answer would wait for the wrong entry. SQLite calls the progress hook even at the very end of a COMMIT.
+   */
+  hasUnansweredCommit = false;
   readonly hooks: ConnectionHooks = {
     beforeCommit: () => this.refusal,
     committed: (changed) => {
-      if (changed) this.#changed = true;
+      if (changed) this.hasUnansweredCommit = true;
     },
     progress: (mayNest) => {
       const shared = this.#shared;
@@ -281,17 +284,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return undefined;
   }
 
-  /**
-   * True from a commit until its answer knows which log entry to wait for. No entry may be made in that time, or the
-   * answer would wait for the wrong one. This can happen because SQLite calls the progress hook at the end of a COMMIT.
-   */
-  get hasUnansweredCommit(): boolean {
-    return this.#changed;
-  }
-
   takeChanged(): boolean {
-    const changed = this.#changed;
-    this.#changed = false;
+    const changed = this.hasUnansweredCommit;
+    this.hasUnansweredCommit = false;
     return changed;
   }
 
@@ -324,7 +319,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /** Whether to stop a statement and retry it later, because it has kept a suspended statement waiting too long. */
   #mustMakeRoom(request: Job, now: number): boolean {
-    if (this.#suspended.length === 0 || !request.isRepeatable || this.#changed) return false;
+    if (this.#suspended.length === 0 || !request.isRepeatable || this.hasUnansweredCommit)
+      return false;
     return this.#ranMs + now - this.#wentOn >= tryMs(request);
   }
 
@@ -403,7 +399,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     // With `statementMs` set, statements are short and need not be suspended.
     if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
     // The answer to a commit must record the number of its seal before other requests can make a seal.
-    if (this.#changed) return;
+    if (this.hasUnansweredCommit) return;
     const { refusal } = this;
     const since = this.#since;
     const turnEnd = this.#turnEnd;

@@ -1,4 +1,10 @@
-import { failureOf, ignoreFailure, must, QuorateError } from '../../../common/base/index.ts';
+import {
+  failure,
+  failureOf,
+  ignoreFailure,
+  must,
+  QuorateError,
+} from '../../../common/base/index.ts';
 import {
   ATTEMPTS_MAX,
   type BrokenCode,
@@ -38,7 +44,6 @@ import { explain } from './explanation.ts';
 import type { MachineParts } from './parts.ts';
 import type { SchemaParticipants } from './schema-participants.ts';
 import type { SessionJob } from './session.ts';
-import { tooLong } from './transactions.ts';
 
 /** A request about the schema, and the private connection that serves it. */
 export interface SchemaWork {
@@ -123,12 +128,13 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
     return new SchemaTransaction(must(turn), undefined);
   });
   connection.privileged = false;
-  session.migration = { transaction, run: request.run };
+  session.migration = transaction;
   session.ownConnection = connection;
   session.database = database;
   state.transactions.follow(job, base, undefined);
   const limitMs = stallLimit(request);
-  const late = tooLong('MIGRATION_STALL', stallText(request.name, limitMs));
+  const why = stallText(request.name, limitMs);
+  const late = failure('MIGRATION_STALL', why, { rawCode: RAW_CODE.abort });
   state.transactions.limit(session, limitMs, late);
   return { outcome: 'begun' };
 }

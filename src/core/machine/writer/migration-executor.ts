@@ -38,7 +38,7 @@ type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | '
  */
 export class MigrationExecutor {
   readonly #state: MachineParts;
-  readonly #participants: SchemaParticipants;
+  #participants: SchemaParticipants;
 
   constructor(state: MachineParts) {
     this.#state = state;
@@ -50,7 +50,9 @@ export class MigrationExecutor {
     const { work } = job.submit;
     assert(work.action === 'schema', 'no request about the schema');
     const request = parseSchemaRequest(work.json);
-    this.#participants.newEpoch();
+    if (this.#participants.epoch !== this.#state.epoch) {
+      this.#participants = new SchemaParticipants(this.#state);
+    }
     if (request.op === 'end') return this.#end(job, database, request.run);
     // `presence` and `statements` are answered from memory, so they need not wait in the write queue.
     if (request.op === 'presence') return this.#tell(job, this.#participants.report());
@@ -92,7 +94,7 @@ export class MigrationExecutor {
     const state = this.#state;
     const { session } = job;
     const { ownConnection: connection, migration } = session;
-    if (connection === undefined || migration === undefined || migration.run !== run) {
+    if (connection === undefined || migration?.turn.request.run !== run) {
       throw new QuorateError('SCHEMA_BAD_REQUEST', 'this session has no migration that could end');
     }
     const base = session.base ?? state.observedHead(database);
@@ -101,7 +103,7 @@ export class MigrationExecutor {
     try {
       state.guard.run(job, () => {
         connection.privileged = true;
-        answer = migration.transaction.finish();
+        answer = migration.finish();
         connection.execute('COMMIT');
       });
     } catch (error) {
@@ -109,7 +111,7 @@ export class MigrationExecutor {
       if (!connection.autocommit) connection.execute('ROLLBACK');
     }
     job.saw(state.guard.takeChanged() ? state.committed(database) : base);
-    const { request } = migration.transaction.turn;
+    const { request } = migration.turn;
     const work = { state, participants: this.#participants, job, database, connection };
     const reason = failed === undefined ? undefined : reasonOf(work, request, failed);
     // The client asked to end the transaction, so pass no failure: the session must not wait for a ROLLBACK.

@@ -33,21 +33,14 @@ export class SchemaParticipants {
   readonly #releases = new Map<string, Release>();
   /** For each participant that has reported all its statements to this leader, its release. */
   readonly #told = new Map<string, Release>();
-  #epoch: number | undefined;
-  #since = 0;
+  /** A new instance is made for each epoch, so that nothing from an earlier one is trusted. */
+  readonly epoch: number | undefined;
+  #since: number;
 
   constructor(state: MachineState) {
     this.#state = state;
-  }
-
-  /** Forgets everything that was learned in an earlier epoch. */
-  newEpoch(): void {
-    if (this.#epoch === this.#state.epoch) return;
-    this.#epoch = this.#state.epoch;
-    this.#since = this.#state.clock.now();
-    this.#heard.clear();
-    this.#releases.clear();
-    this.#told.clear();
+    this.epoch = state.epoch;
+    this.#since = state.clock.now();
   }
 
   /** Returns which participants are alive, for decisions that must wait for them. */
@@ -60,7 +53,9 @@ export class SchemaParticipants {
     const most = this.#state.limits.schemaClients;
     if (this.#heard.size >= most) {
       // The list is full. Drop participants whose lease has expired: they count as silent without an entry too.
-      for (const each of this.#heard.keys()) if (!this.#isHeard(each)) this.#heard.delete(each);
+      for (const each of this.#heard.keys()) {
+        if (this.#silentMs(each) > LIMITS.schemaLeaseMs) this.#heard.delete(each);
+      }
     }
     if (this.#heard.size >= most) {
       // Still full: start over. All participants then count as just seen, so that no migration can run too early.
@@ -68,10 +63,6 @@ export class SchemaParticipants {
       this.#since = this.#state.clock.now();
     }
     this.#heard.set(id, this.#state.clock.now());
-  }
-
-  #isHeard(id: string): boolean {
-    return this.#silentMs(id) <= LIMITS.schemaLeaseMs;
   }
 
   #silentMs(id: string): number {

@@ -15,12 +15,6 @@ export interface Aborted {
   readonly bySqlite: boolean;
 }
 
-/** A migration written in code. Its statements arrive through the session. */
-export interface OpenMigration {
-  readonly transaction: SchemaTransaction;
-  readonly run: string;
-}
-
 /** The turn to write, while it is lent to a transaction on another thread or kept there for the next transaction. */
 export interface LentTurn {
   /** Serial number of this loan of the turn to write (see `Turn`). */
@@ -52,7 +46,7 @@ export class WriterSession extends SqlSession {
   /** Tables that the transaction dropped with foreign keys off. They are checked for dangling references at COMMIT. */
   readonly droppedAlone = new Set<string>();
   /** The migration in code whose statements this session sends. */
-  migration: OpenMigration | undefined;
+  migration: SchemaTransaction | undefined;
   /** The running or waiting request. */
   current: SessionJob | undefined;
   /** Name of the savepoint that began the open transaction; undefined = another statement began it. */
