@@ -4,6 +4,7 @@ import {
   LIMITS,
   PAGE_SIZE_BYTES,
   QuorateError,
+  SQLITE,
 } from '../../../common/base/index.ts';
 import {
   type BrokenStatement,
@@ -23,7 +24,6 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { Connection, Engine } from '../../engine/index.ts';
 import { ForkStore, type PageSource } from '../../pages/index.ts';
-import { RAW_CODE } from '../statement/failure.ts';
 import { countRows, userTables } from './row-counts.ts';
 import { schemaDifference, schemaShape } from './schema-difference.ts';
 import { SchemaSql } from './sql.ts';
@@ -237,7 +237,7 @@ class OrderedDryRun {
       throw new QuorateError('REHEARSAL_TOO_LARGE', why);
     }
     const { code, message, rawCode, retryable } = failureOf(error);
-    if (rawCode === RAW_CODE.interrupt || retryable) throw error;
+    if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
     if (!this.connection.tooLarge) return { code, message };
     const why = 'it exceeds the size limit of a transaction: do it in batches';
     return { code: 'MIGRATION_TOO_LARGE', message: why };
@@ -257,7 +257,7 @@ class OrderedDryRun {
     try {
       return this.#sql.count('select count(*) from pragma_foreign_key_check');
     } catch (error) {
-      if (failureOf(error).rawCode === RAW_CODE.error) return 0;
+      if (failureOf(error).rawCode === SQLITE.ERROR) return 0;
       throw error;
     }
   }

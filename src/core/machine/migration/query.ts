@@ -1,7 +1,7 @@
 import { QuorateError, type Value } from '../../../common/base/index.ts';
 import { firstKeyword, splitStatements } from '../../../common/sql/index.ts';
 import type { Statement } from '../../engine/index.ts';
-import { RAW_CODE } from '../statement/failure.ts';
+import { DQLITE } from '../statement/failure.ts';
 import { rowOf, type SchemaSql } from './sql.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
@@ -82,7 +82,7 @@ export function statementFailure(
   statementIndex?: number,
 ): unknown {
   if (!(error instanceof QuorateError) || error.code === 'MIGRATION_INVALID') return error;
-  if (error.rawCode === RAW_CODE.notLeader) return error;
+  if (error.rawCode === DQLITE.NOT_LEADER) return error;
   const code = error.code === 'SQLITE_INTERRUPT' ? error.code : 'MIGRATION_FAILED';
   const snippet = statement.replace(/\s+/g, ' ').trim().slice(0, SNIPPET_CHARACTERS);
   const { message, rawCode, extendedCode, offset } = error;

@@ -1,7 +1,6 @@
-import { failureOf, QuorateError } from '../../../common/base/index.ts';
+import { failureOf, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import { isInternalName, mayLose } from '../../../common/migration-rules/index.ts';
 import { quoteIdentifier, sameName } from '../../../common/sql/index.ts';
-import { RAW_CODE } from '../statement/failure.ts';
 import type { SchemaSql } from './sql.ts';
 
 /** A table made by users. Internal tables of virtual tables do not count. */
@@ -52,7 +51,7 @@ export function countRows(sql: SchemaSql, { name, virtual }: UserTable): number 
   try {
     return sql.count(`select count(*) from main.${quoteIdentifier(name)}`);
   } catch (error) {
-    if (virtual && failureOf(error).rawCode === RAW_CODE.error) return undefined;
+    if (virtual && failureOf(error).rawCode === SQLITE.ERROR) return undefined;
     throw error;
   }
 }

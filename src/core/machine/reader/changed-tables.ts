@@ -1,4 +1,4 @@
-import { type Clock, QuorateError, type Timer } from '../../../common/base/index.ts';
+import { type Clock, QuorateError, SQLITE, type Timer } from '../../../common/base/index.ts';
 import { isInternalName } from '../../../common/migration-rules/index.ts';
 import { difference, type Pin } from '../../pages/index.ts';
 import type { ReadableStore } from '../store-directory.ts';
@@ -145,7 +145,7 @@ function tablesIn(text: string): (readonly [name: string, root: number])[] {
     // The text is not JSON.
   }
   const message = 'quorate_changes() needs the tables as [[name, root page], …]';
-  throw new QuorateError('SQLITE_ERROR', message, { rawCode: 1 });
+  throw new QuorateError('SQLITE_ERROR', message, { rawCode: SQLITE.ERROR });
 }
 
 function isTable(value: unknown): value is readonly [name: string, root: number] {

@@ -1,4 +1,4 @@
-import { PAGE_SIZE_BYTES, QuorateError } from '../../../common/base/index.ts';
+import { PAGE_SIZE_BYTES, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import { type PageSource, RESERVED_BYTES_AT, TreePage, type Version } from '../../pages/index.ts';
 
 /**
@@ -167,5 +167,5 @@ export class PageTrees {
 
 function damaged(page: number): QuorateError {
   const text = `the database is damaged: page ${page} is missing, unreadable or used twice`;
-  return new QuorateError('SQLITE_CORRUPT', text, { rawCode: 11 });
+  return new QuorateError('SQLITE_CORRUPT', text, { rawCode: SQLITE.CORRUPT });
 }

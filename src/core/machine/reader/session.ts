@@ -1,7 +1,7 @@
-import { failure, type Limits, limitNamed } from '../../../common/base/index.ts';
+import { failure, type Limits, limitNamed, SQLITE } from '../../../common/base/index.ts';
 import type { RequestFailure, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from '../statement/expiry.ts';
-import { RAW_CODE, TOO_LONG } from '../statement/failure.ts';
+import { TOO_LONG } from '../statement/failure.ts';
 import type { Job } from '../statement/job.ts';
 import { SqlSession } from '../statement/session.ts';
 import type { PooledConnection } from './pool.ts';
@@ -27,8 +27,8 @@ export class ReaderSession extends SqlSession {
     this.inTransaction = true;
     this.setLimits(submit, limits);
     const idle = `nothing happened in it for ${this.idleMs} ms (${limitNamed('transactionIdleMs')})`;
-    this.idleTimer = timer('TRANSACTION_IDLE', idle, RAW_CODE.busySnapshot);
-    this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, RAW_CODE.abort));
+    this.idleTimer = timer('TRANSACTION_IDLE', idle, SQLITE.BUSY_SNAPSHOT);
+    this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, SQLITE.ABORT));
   }
 
   /** Call this when the session waits for its client. */

@@ -4,12 +4,13 @@ import {
   type LogIndex,
   PAGE_SIZE_BYTES,
   QuorateError,
+  SQLITE,
   type Timer,
 } from '../../../common/base/index.ts';
 import { decodeCommand, type FramesCommand } from '../../../common/wire/index.ts';
 import { LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
 import type { DecisionOf } from '../messages.ts';
-import { HANDED_OVER, NOT_LEADER, RAW_CODE } from '../statement/failure.ts';
+import { HANDED_OVER, NOT_LEADER } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { SnapshotRestorer } from './snapshot-restorer.ts';
@@ -89,7 +90,7 @@ export class ClusterState {
     const state = this.#state;
     assert(old.store.unsealedPages === 0 && old.inFlight.length === 0, 'writes after a deletion');
     const reason = failure('DATABASE_DELETED', 'the database was deleted', {
-      rawCode: RAW_CODE.abort,
+      rawCode: SQLITE.ABORT,
     });
     for (const session of state.allSessions()) {
       if (session.database !== old) continue;

@@ -4,6 +4,7 @@ import {
   fromUtf8,
   must,
   QuorateError,
+  SQLITE,
   utf8,
   type Value,
 } from '../../../common/base/index.ts';
@@ -17,7 +18,6 @@ import {
 } from '../../../common/wire/index.ts';
 import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts';
 import type { Described, RowFormat, RowMode, Submit } from '../messages.ts';
-import { RAW_CODE } from './failure.ts';
 import { GUESSED_LENGTH_MAX } from './placement.ts';
 
 /** Iterates over the statements of a request, whatever its kind of work. */
@@ -90,7 +90,7 @@ export class TextCursor implements WorkCursor {
     this.#takenNow = taken;
     if (!refuses || taken === values.length) return;
     // Too many parameters. Plain dqlite clients get the vague message of C dqlite 1.18, and ours get a clear one.
-    if (this.#format === 'dqlite') throw parameterError('leader exec failed', RAW_CODE.ioError);
+    if (this.#format === 'dqlite') throw parameterError('leader exec failed', SQLITE.IOERR);
     throw tooManyParameters(values.length, statement);
   }
 
@@ -203,7 +203,7 @@ function withoutTail(statement: Statement | undefined, sql: string): Statement |
   if (statementStart(rest) >= rest.length) return statement;
   statement.release();
   const text = 'the text has more than one statement: use executeMultiple, or batch';
-  throw new QuorateError('STATEMENT_TAIL', text, { rawCode: RAW_CODE.error });
+  throw new QuorateError('STATEMENT_TAIL', text, { rawCode: SQLITE.ERROR });
 }
 
 /** Integers arrive as bigint and floats as number, so 1.0 is bound as a float although it is a whole number. */
@@ -222,13 +222,13 @@ function findParameter(statement: Statement, name: string): number {
 /** Like `findParameter`, but throws PARAMETERS if there is none. */
 export function parameterIndex(statement: Statement, name: string): number {
   const index = findParameter(statement, name);
-  if (index === 0) throw parameterError(`the statement has no parameter ${name}`, RAW_CODE.range);
+  if (index === 0) throw parameterError(`the statement has no parameter ${name}`, SQLITE.RANGE);
   return index;
 }
 
 export function tooManyParameters(count: number, { parameterCount }: Statement): QuorateError {
   const message = `${count} parameters for a statement that has ${parameterCount}`;
-  return parameterError(message, RAW_CODE.range);
+  return parameterError(message, SQLITE.RANGE);
 }
 
 function parameterError(message: string, rawCode: number): QuorateError {

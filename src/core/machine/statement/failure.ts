@@ -1,22 +1,8 @@
-import { failure, limitNamed, QuorateError } from '../../../common/base/index.ts';
+import { failure, limitNamed, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
 
-/** Numeric codes of SQLite and dqlite that this module's errors carry for plain clients (client-protocol.md §10). */
-export const RAW_CODE = {
-  error: 1,
-  abort: 4,
-  busy: 5,
-  readonly: 8,
-  interrupt: 9,
-  ioError: 10,
-  full: 13,
-  misuse: 21,
-  range: 25,
-  /** The transaction must be retried. Programs written for dqlite do that on their own. */
-  busySnapshot: 517,
-  notLeader: 10250,
-  leadershipLost: 10506,
-} as const;
+/** dqlite's own result codes, which errors carry for plain clients like those of `SQLITE` (client-protocol.md §10). */
+export const DQLITE = { NOT_LEADER: 10250, LEADERSHIP_LOST: 10506 } as const;
 
 /** Returns an error that `failureOf` turns back into this failure. */
 export function errorOf(reason: RequestFailure): QuorateError {
@@ -39,7 +25,7 @@ export function readOnly(
   cause?: unknown,
 ): QuorateError {
   return new QuorateError('SQLITE_READONLY', message, {
-    rawCode: RAW_CODE.readonly,
+    rawCode: SQLITE.READONLY,
     extendedCode: 'SQLITE_READONLY',
     cause,
   });
@@ -54,11 +40,11 @@ export function needsOwnConnection(error: unknown): boolean {
 export const TOO_OLD: RequestFailure = failure(
   'SNAPSHOT_TOO_OLD',
   'others needed the memory of the old data that it read',
-  { rawCode: RAW_CODE.abort, retryable: true },
+  { rawCode: SQLITE.ABORT, retryable: true },
 );
 
 export const NOT_LEADER: RequestFailure = failure('NOT_LEADER', 'not leader', {
-  rawCode: RAW_CODE.notLeader,
+  rawCode: DQLITE.NOT_LEADER,
   retryable: true,
   outcome: 'rolled-back',
 });
@@ -67,39 +53,39 @@ export const NOT_LEADER: RequestFailure = failure('NOT_LEADER', 'not leader', {
 export const HANDED_OVER: RequestFailure = failure(
   'LEADERSHIP_TRANSFER',
   'leadership is being transferred',
-  { rawCode: RAW_CODE.leadershipLost, retryable: true },
+  { rawCode: DQLITE.LEADERSHIP_LOST, retryable: true },
 );
 
 export const INTERRUPTED: RequestFailure = failure('SQLITE_INTERRUPT', 'interrupted', {
-  rawCode: RAW_CODE.interrupt,
+  rawCode: SQLITE.INTERRUPT,
 });
 
 export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request ran into its deadline', {
-  rawCode: RAW_CODE.interrupt,
+  rawCode: SQLITE.INTERRUPT,
 });
 
 /**
  * The failure of an idle transaction. A common cause: the program runs statements outside the transaction by mistake,
- * and they wait for that transaction to end.
+ * and they wait for that transaction to end. Programs written for dqlite retry on BUSY_SNAPSHOT by themselves.
  */
 export const idleFor = (idleMs: number): RequestFailure =>
   failure(
     'TRANSACTION_IDLE',
     `nothing happened in it for ${idleMs} ms (${limitNamed('transactionIdleMs')}); were its statements run on the database instead of the transaction (db.execute for tx.execute)? Those wait until it has ended`,
-    { rawCode: RAW_CODE.busySnapshot },
+    { rawCode: SQLITE.BUSY_SNAPSHOT },
   );
 
 export const STALLED: RequestFailure = failure(
   'QUERY_STALLED',
   'the client read no rows, and others needed the connection',
-  { rawCode: RAW_CODE.abort },
+  { rawCode: SQLITE.ABORT },
 );
 
 export const statementTooLong = (limitMs: number): RequestFailure =>
   failure(
     'STATEMENT_TOO_LONG',
     `the statement took longer than ${limitMs} ms, the limit of a node without threads of its own; start the node with threads: true`,
-    { rawCode: RAW_CODE.interrupt },
+    { rawCode: SQLITE.INTERRUPT },
   );
 
 /** The failure of a long query that has no time limit of its own and kept another query waiting. */
@@ -107,7 +93,7 @@ export const madeRoom = (limitMs: number): RequestFailure =>
   failure(
     'STATEMENT_TOO_LONG',
     `the query took longer than ${limitMs} ms while others waited for its thread (${limitNamed('transactionTotalMs')}); give it a limit of its own (timeoutMs)`,
-    { rawCode: RAW_CODE.interrupt },
+    { rawCode: SQLITE.INTERRUPT },
   );
 
 /** End of the message for a transaction that exceeded its total time limit. */
@@ -116,19 +102,19 @@ export const TOO_LONG = `took too long (${limitNamed('transactionTotalMs')})`;
 export const TRANSACTION_TOO_LONG: RequestFailure = failure(
   'TRANSACTION_TOO_LONG',
   `the transaction ${TOO_LONG}`,
-  { rawCode: RAW_CODE.abort },
+  { rawCode: SQLITE.ABORT },
 );
 
 export const QUEUE_TIMED_OUT: RequestFailure = failure(
   'WRITE_QUEUE_TIMEOUT',
   `database is locked: the turn to write did not come in time (${limitNamed('writeQueueMs')})`,
-  { rawCode: RAW_CODE.busy, retryable: true },
+  { rawCode: SQLITE.BUSY, retryable: true },
 );
 
 export const QUEUE_FULL: RequestFailure = failure(
   'WRITE_QUEUE_FULL',
   `too many writes wait for this database (${limitNamed('writeQueue')})`,
-  { rawCode: RAW_CODE.busy, retryable: true },
+  { rawCode: SQLITE.BUSY, retryable: true },
 );
 
 export const EMPTY_STATEMENT: RequestFailure = failure('EMPTY_STATEMENT', 'empty statement');
@@ -140,23 +126,23 @@ export const badName = (name: string): RequestFailure =>
   failure(
     'DATABASE_NAME',
     `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: ${name.includes('*') ? 'it is a pattern, and one database is needed here' : NAME_RULE}`,
-    { rawCode: RAW_CODE.error },
+    { rawCode: SQLITE.ERROR },
   );
 
 export const LEFT_OPEN: RequestFailure = failure(
   'TRANSACTION_OPEN',
   'the text leaves a transaction open, and was rolled back: use transaction(), or end it in the same text',
-  { rawCode: RAW_CODE.error },
+  { rawCode: SQLITE.ERROR },
 );
 
 export const STATE_LOST: RequestFailure = failure(
   'SESSION_STATE',
   'the statement only changes its connection, and that of a single call ends with the call: run it in one script with what needs it (db.executeMultiple), or on a connection that you hold (db.connection())',
-  { rawCode: RAW_CODE.error },
+  { rawCode: SQLITE.ERROR },
 );
 
 export const COUNTERS_LOST: RequestFailure = failure(
   'SESSION_STATE',
   'last_insert_rowid(), changes() and total_changes() are about earlier statements of the same connection, and a single call has none: use lastInsertRowid and rowsAffected of the result, or RETURNING, or run both in a transaction, a batch or on a connection that you hold (db.connection())',
-  { rawCode: RAW_CODE.error },
+  { rawCode: SQLITE.ERROR },
 );

@@ -1,12 +1,12 @@
-import { assert, type Clock } from '../../../common/base/index.ts';
+import { assert, type Clock, SQLITE } from '../../../common/base/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
 import {
+  DQLITE,
   HANDED_OVER,
   INTERRUPTED,
   madeRoom,
   NOT_LEADER,
-  RAW_CODE,
   statementTooLong,
   TIMED_OUT,
   TRANSACTION_TOO_LONG,
@@ -178,7 +178,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   endEpoch(): void {
     this.stopAll('epoch');
     this.#epochEnded = true;
-    this.refusal = RAW_CODE.notLeader;
+    this.refusal = DQLITE.NOT_LEADER;
   }
 
   /** Runs SQL on behalf of a request. */
@@ -196,7 +196,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     assert(this.running === undefined, 'SQL inside SQL');
     this.running = request;
     if (this.#suspended.length === 0) this.#epochEnded = false;
-    this.refusal = this.#epochEnded ? RAW_CODE.notLeader : 0;
+    this.refusal = this.#epochEnded ? DQLITE.NOT_LEADER : 0;
     this.#since = 0;
     if (this.#options.deferred.length > 0) request.stop ??= this.#deferredStop(request);
     if (this.#statementMs > 0) {
@@ -250,7 +250,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     } finally {
       this.running = undefined;
       // Releasing an unfinished statement would commit its changes, so commits are refused here.
-      this.refusal = RAW_CODE.ioError;
+      this.refusal = SQLITE.IOERR;
       statement.release();
       this.refusal = 0;
       // SQLite counts the changes that a failed statement leaves behind only when the statement is released.
@@ -413,7 +413,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     } finally {
       this.#suspended.pop();
       this.running = request;
-      this.refusal = this.#epochEnded ? RAW_CODE.notLeader : refusal;
+      this.refusal = this.#epochEnded ? DQLITE.NOT_LEADER : refusal;
       this.#since = since;
       this.#turnEnd = turnEnd;
       const end = this.#clock.now();

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError, SQLITE } from '../../../common/base/index.ts';
 import {
   findOutside,
   isBlank,
@@ -7,7 +7,6 @@ import {
   wordsOf,
 } from '../../../common/sql/index.ts';
 import { pragmaMakesState } from '../../engine/index.ts';
-import { RAW_CODE } from './failure.ts';
 
 /**
  * Which connection a statement of a session outside a transaction needs (M11).
@@ -118,7 +117,7 @@ export function checkWithinBatch(sql: string): void {
   const placement = guess(sql).placement;
   if ((placement !== 'begin' && placement !== 'end') || SAVEPOINT.test(sql)) return;
   throw new QuorateError('BATCH_TRANSACTION', 'a batch is a transaction by itself', {
-    rawCode: RAW_CODE.error,
+    rawCode: SQLITE.ERROR,
   });
 }
 

@@ -1,8 +1,7 @@
-import { assert, QuorateError } from '../../../common/base/index.ts';
+import { assert, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import { ExtensionRowsWriter, RowSetWriter, type RowsWriter } from '../../../common/wire/index.ts';
 import { COLUMN_TYPE, type Statement } from '../../engine/index.ts';
 import type { RowFormat, RowMode } from '../messages.ts';
-import { RAW_CODE } from './failure.ts';
 
 /** A query that makes SQLite pin a version and read its schema. Run as the first statement of a transaction. */
 export const LOOK = 'SELECT 1 FROM sqlite_schema LIMIT 1';
@@ -104,6 +103,6 @@ function writeRow(writer: RowsWriter, statement: Statement, columns: number): vo
 
 export function rowsNotExpected(): QuorateError {
   return new QuorateError('ROWS_NOT_EXPECTED', 'rows yielded when none expected for EXEC request', {
-    rawCode: RAW_CODE.error,
+    rawCode: SQLITE.ERROR,
   });
 }

@@ -4,6 +4,7 @@ import {
   ignoreFailure,
   must,
   QuorateError,
+  SQLITE,
 } from '../../../common/base/index.ts';
 import {
   ATTEMPTS_MAX,
@@ -38,7 +39,7 @@ import {
   SchemaTransaction,
   type Turn,
 } from '../migration/transaction.ts';
-import { RAW_CODE } from '../statement/failure.ts';
+import { DQLITE } from '../statement/failure.ts';
 import type { MachineDatabase } from './database.ts';
 import { explain } from './explanation.ts';
 import type { MachineParts } from './parts.ts';
@@ -134,7 +135,7 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
   state.transactions.follow(job, base, undefined);
   const limitMs = stallLimit(request);
   const why = stallText(request.name, limitMs);
-  const late = failure('MIGRATION_STALL', why, { rawCode: RAW_CODE.abort });
+  const late = failure('MIGRATION_STALL', why, { rawCode: SQLITE.ABORT });
   state.transactions.limit(session, limitMs, late);
   return { outcome: 'begun' };
 }
@@ -230,10 +231,10 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   const { name } = request;
   if (connection.tooLarge) {
     const message = `${name}: ${state.members.tooLarge}; do it in batches`;
-    return { ...failureOf(error), code: 'MIGRATION_TOO_LARGE', message, rawCode: RAW_CODE.full };
+    return { ...failureOf(error), code: 'MIGRATION_TOO_LARGE', message, rawCode: SQLITE.FULL };
   }
   const plain = explain(job, connection, state, error);
-  if (plain.retryable || plain.rawCode === RAW_CODE.notLeader) return plain;
+  if (plain.retryable || plain.rawCode === DQLITE.NOT_LEADER) return plain;
   const place = failureOf(error).message;
   const stall = { ...plain, code: 'MIGRATION_STALL' };
   switch (job.stop) {

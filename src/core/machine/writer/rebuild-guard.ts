@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError, SQLITE } from '../../../common/base/index.ts';
 import {
   anyReference,
   droppedTable,
@@ -8,7 +8,6 @@ import {
 } from '../../../common/sql/index.ts';
 import type { Connection, Statement } from '../../engine/index.ts';
 import { SchemaSql, text } from '../migration/sql.ts';
-import { RAW_CODE } from '../statement/failure.ts';
 import { guess } from '../statement/placement.ts';
 import type { WriterSession } from './session.ts';
 
@@ -56,7 +55,7 @@ export function checkReferences(session: WriterSession, connection: Connection):
       'DROP_CASCADES',
       `the transaction would end with ${table} dropped, while rows of ${[...hit].join(', ')} refer to it. To keep them so, run PRAGMA foreign_keys = OFF ` +
         `before the transaction, on a connection of its own (db.connection()); if their loss is meant, DELETE FROM ${quoteIdentifier(table)} before the drop`,
-      { rawCode: RAW_CODE.error },
+      { rawCode: SQLITE.ERROR },
     );
   }
 }
