@@ -51,8 +51,8 @@ export class SnapshotCuts {
 
   /** Takes the snapshots that were waiting, if that is possible now (M18). */
   takeWaiting(): void {
-    if (this.#waiting.size === 0 || this.#state.unfinished !== undefined || this.#isGivingUp)
-      return;
+    if (this.#waiting.size === 0) return;
+    if (this.#state.unfinished !== undefined || this.#isGivingUp) return;
     for (const id of this.#waiting) {
       this.#waiting.delete(id);
       this.#take(id, this.#state.databases.values(), this.#state.retainedPlaces());

@@ -319,9 +319,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /** Whether to stop a statement and retry it later, because it has kept a suspended statement waiting too long. */
   #mustMakeRoom(request: Job, now: number): boolean {
-    if (this.#suspended.length === 0 || !request.isRepeatable || this.hasUnansweredCommit)
-      return false;
-    return this.#ranMs + now - this.#wentOn >= tryMs(request);
+    if (this.#suspended.length === 0 || !request.isRepeatable) return false;
+    return !this.hasUnansweredCommit && this.#ranMs + now - this.#wentOn >= tryMs(request);
   }
 
   /**
