@@ -37,7 +37,7 @@ describe('writes', () => {
     expect(reader.rows('select id, x from t')).toEqual([[7, 'seven']]);
   });
 
-  it('are refused without leadership, and by nobody executed', () => {
+  it('are refused without leadership, and not executed', () => {
     const world = new World();
     const request = world.statement('create table t(x)');
     const end = world.end(request);
@@ -86,7 +86,7 @@ describe('writes', () => {
     expect(content(follower.world)).toEqual(content(world));
   });
 
-  it('tell rows of RETURNING after the whole statement (S2)', () => {
+  it('return the rows of RETURNING only after the whole statement has run (S2)', () => {
     const world = ready();
     const request = world.statement("insert into t(x) values('a'), ('b') returning id, x");
     expect(world.answers.get(request)?.length).toBe(1);

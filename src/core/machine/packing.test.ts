@@ -64,7 +64,7 @@ const answer: fc.Arbitrary<Answer> = fc.record({
   }),
 });
 
-describe('messages that cross as rows of values', () => {
+describe('messages that are packed into flat arrays', () => {
   test('requests arrive as they were', () => {
     fc.assert(
       fc.property(submit, (message) => {
@@ -81,7 +81,7 @@ describe('messages that cross as rows of values', () => {
     );
   });
 
-  test('what is rare crosses as it is', () => {
+  test('rare messages are sent unpacked', () => {
     const [request] = fc.sample(submit, 1);
     const [told] = fc.sample(answer, 1);
     const script = {

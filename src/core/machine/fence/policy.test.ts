@@ -35,7 +35,7 @@ describe("the policy 'migrations-only'", () => {
     return { cluster, release };
   }
 
-  it('keeps everybody from changing the schema past the migrations, alone, in transactions and in batches', () => {
+  it('refuses DDL outside of migrations: alone, in transactions and in batches', () => {
     const { cluster, release } = strict();
     const { world } = cluster;
     for (const sql of DEFINITIONS) {
@@ -67,7 +67,7 @@ describe("the policy 'migrations-only'", () => {
     expect(drop()).toBe('DDL_REFUSED');
   });
 
-  it('keeps nobody from anything else, and no migration', () => {
+  it('allows all other statements, and migrations', () => {
     const { cluster, release } = strict();
     const { world } = cluster;
     for (const sql of ['insert into t values (1)', 'analyze', 'explain create table x(a)']) {
@@ -217,7 +217,7 @@ describe('reserved tables', () => {
   });
 });
 
-describe('a program that calls an applied migration by another kind, and does not take over how it was applied', () => {
+describe('a program that declares an applied migration with another kind', () => {
   const RAISE: Step = { name: '0002', kind: 'expand', sql: 'update t set a = a * 2' };
   const MAKE: Step = {
     name: '0001',
@@ -234,14 +234,14 @@ describe('a program that calls an applied migration by another kind, and does no
     return { cluster, next, registered: cluster.register('1', next) };
   }
 
-  it('is not told to run it, and does not when it asks', () => {
+  it('does not see the migration as pending, and cannot run it again', () => {
     const { cluster, next, registered } = relabelled('expand', 'contract');
     expect(registered.answer).toMatchObject({ namespaces: [{ canServe: true, pending: [] }] });
     expect(cluster.migrate(next, '0002').answer).toMatchObject({ outcome: 'already' });
     expect(cluster.look('select a from t')).toBe(2);
   });
 
-  it('is refused by name where it would wait for it for ever', () => {
+  it('gets SCHEMA_DIVERGED if it would otherwise wait for the migration forever', () => {
     const { cluster, next, registered } = relabelled('contract', 'expand');
     expect(registered.code).toBe('SCHEMA_DIVERGED');
     expect(registered.answer.message).toMatch(

@@ -55,7 +55,7 @@ describe('ways around the fence', () => {
     expect(world.code(world.statement('select surname from user', [], session))).toBe('done');
   });
 
-  it('a batch in a transaction that has looked at nothing is judged whatever it begins with', () => {
+  it('a batch in a transaction that has not read yet is checked, whatever its first statement', () => {
     const cluster = ready();
     const { world } = cluster;
     const session = { session: 4, ...declaring(OLD) };
@@ -75,7 +75,7 @@ describe('ways around the fence', () => {
     expect(world.code(batch)).toBe('SCHEMA_FENCED');
   });
 
-  it("policy 'read-only' holds for what begins as a query", () => {
+  it("policy 'read-only' also refuses a write that begins like a query", () => {
     const cluster = ready();
     const { world } = cluster;
     cluster.control('undeclared-policy', 'read-only');
@@ -86,7 +86,7 @@ describe('ways around the fence', () => {
     );
   });
 
-  it('a declaration of nothing is none', () => {
+  it('a registration without manifests is refused', () => {
     const cluster = ready();
     cluster.control('undeclared-policy', 'refuse');
     const participant = { id: 'x', kind: 'client', boot: 'b', release: '' };
@@ -100,7 +100,7 @@ describe('the fence of readers', () => {
     return new ReaderWorld(world.machine.directory, world.clock);
   }
 
-  it('lets a transaction begin, and what reads no page, of code that fits', () => {
+  it('lets code that fits the schema begin a transaction and run queries that read no page', () => {
     const beside = reader(ready());
     const session = { session: 9, ...declaring(OLD) };
     expect(beside.code(beside.statement('begin', session))).toBe('done');
@@ -116,7 +116,7 @@ describe('the fence of readers', () => {
     expect(beside.code(batch)).toBe('done');
   });
 
-  it('is told of a database that is deleted while it is looked up, and goes on', () => {
+  it('reports a database that is deleted during its lookup, and keeps working', () => {
     const cluster = ready();
     const { world } = cluster;
     const { directory } = world.machine;
@@ -137,7 +137,7 @@ describe('the fence of readers', () => {
     expect([read(), read(), read()]).toEqual(['done', 'SQLITE_BUSY', 'SCHEMA_UNREGISTERED']);
   });
 
-  it('says why inside a transaction too', () => {
+  it('reports SCHEMA_FENCED instead of a missing column, also inside a transaction', () => {
     const cluster = ready();
     const beside = reader(cluster);
     expect(beside.code(beside.statement('select surname from user', declaring(OLD)))).toBe(

@@ -53,7 +53,7 @@ it('a thread that may not wait for a disk leaves a schema on the disk to the SQL
   forks.close();
 });
 
-it('a version that cannot be pinned takes no place', () => {
+it('a failure to pin a version does not use up a connection', () => {
   const world = started();
   const source = must(world.machine.directory.find('main.db'));
   const forks = forksOf(world);

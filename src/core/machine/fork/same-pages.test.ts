@@ -140,7 +140,7 @@ function expectSameBytes(world: World, other: World): void {
   }
 }
 
-it('transactions on another thread answer and leave what they do on the SQL thread', () => {
+it('transactions on another thread give the same answers and pages as on the SQL thread', () => {
   let [here, elsewhere] = [0, 0];
   const check = fc.property(program, ({ vacuum, pages, transactions }) => {
     const [world, other] = [ready(vacuum), ready(vacuum)];

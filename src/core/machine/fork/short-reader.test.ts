@@ -62,7 +62,7 @@ class Reads {
 }
 
 describe('short reads', () => {
-  it('answer what is over in a moment', () => {
+  it('answer queries that finish quickly', () => {
     const reads = new Reads();
     expect(reads.rows('select x from t where id = ?', [2n])).toEqual([['two']]);
     expect(reads.rows('select count(*) from t')).toEqual([[2]]);
@@ -73,7 +73,7 @@ describe('short reads', () => {
     });
   });
 
-  it('leave to others what takes long, has many rows, holds long values or fails', () => {
+  it('decline queries that take long, return many rows or long values, or fail', () => {
     const reads = new Reads();
     reads.change(`insert into t(x) ${many(20_000).replace('n, printf', 'printf')}`);
     const declined = [
@@ -109,7 +109,7 @@ describe('short reads', () => {
     expect(reads.answer('select x from t', [1n])).toBeUndefined();
   });
 
-  it('tell what a statement of any kind is, and run none', () => {
+  it('describe a statement of any kind without running it', () => {
     const reads = new Reads();
     expect(reads.describe('insert into t(x) values (:x)')?.end).toMatchObject({
       description: { parameters: [':x'], readonly: false },
@@ -122,14 +122,14 @@ describe('short reads', () => {
     expect(reads.rows('select count(*) from t')).toEqual([[2]]);
   });
 
-  it('hold no version back with what was declined', () => {
+  it('do not keep a version pinned after a declined query', () => {
     const reads = new Reads();
     reads.answer(many(200));
     reads.change('delete from t');
     expect(reads.rows('select count(*) from t')).toEqual([[0]]);
   });
 
-  it('keep their version for the next one, until something newer is published or a moment is over', () => {
+  it('share a pinned version until a newer one is published or a short time has passed', () => {
     const reads = new Reads();
     const { world } = reads;
     const store = world.machine.directory.find('main.db');
@@ -163,7 +163,7 @@ describe('short reads', () => {
     expect(reads.rows('select count(*) from t')).toEqual([[0]]);
   });
 
-  it('do not add up', () => {
+  it('each get a full budget, however many came before', () => {
     const reads = new Reads();
     reads.change(`insert into t(x) ${many(200).replace('n, printf', 'printf')}`);
     for (let i = 0; i < 1_000; i++) {

@@ -32,7 +32,7 @@ it('a baseline is audited with who and why, and one that is refused is not', () 
   expect(cluster.look('select release from __quorate_schema_history')).toBe('');
 });
 
-it('a history of contracts alone, which have no number, is one too', () => {
+it('a baseline is refused after a history of only contract migrations, which have no version number', () => {
   const cluster = new SchemaCluster();
   const release = new Release(DROP, NEW);
   cluster.register('1', release);

@@ -32,7 +32,7 @@ function statements(options: object): readonly (string | number)[] {
   return ['it never ended'];
 }
 
-it('code keeps writers waiting for no longer than other migrations, or than it says', () => {
+it('a migration in code blocks writers no longer than the default limit, or its own', () => {
   expect(statements({})).toEqual([10, 'TX_ABORTED', 'done']);
   expect(statements({ stallMs: 3_000 })).toEqual([3, 'TX_ABORTED', 'done']);
   expect(statements({ stallMs: 80_000 })).toEqual([80, 'TX_ABORTED', 'done']);

@@ -11,12 +11,12 @@ useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
 );
 
-describe('attempts belong to a text', () => {
+describe('attempts are counted per version of the SQL', () => {
   const text = (sql: string): Step => ({ name: '0001', kind: 'expand', sql });
   const wrong = new Release(text('create table t (a,)'));
   const right = new Release(text('create table t (a)'));
 
-  it('a corrected text is tried although the one before is not any more', () => {
+  it('corrected SQL is tried although the earlier SQL was given up', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', wrong);
     for (let i = 0; i < 3; i++) cluster.migrate(wrong, '0001');
@@ -38,7 +38,7 @@ describe('attempts belong to a text', () => {
     expect(cluster.look('select count(*) from __quorate_schema_job')).toBe(0);
   });
 
-  it('what a program says of its code is kept; what comes too late is not', () => {
+  it('a failure that a program reports is recorded only if an attempt has begun', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', wrong);
     const claim = { namespace: 'app', name: '0001', manifest: wrong.program.digest, by: 'node-1' };
@@ -115,7 +115,7 @@ describe('the progress of a backfill belongs to its text', () => {
     expect(story.cents).toBe('1,2,3,4,500');
   });
 
-  it('a copy with the text before does not take its place back', () => {
+  it('a program with the earlier SQL cannot take the backfill over again', () => {
     const wrong = fill('cents = price * 100');
     const story = new Story(wrong);
     const before = story.release;
@@ -139,7 +139,7 @@ describe('the progress of a backfill belongs to its text', () => {
       'says too little of what it does',
       fill('(cents) = (select max(price) from t where cents > 0)'),
     ],
-  ])('one that %s asks, and begins at the first key when it may', (_, corrected) => {
+  ])('a corrected step that %s needs a repair before it runs', (_, corrected) => {
     const wrong = fill('cents = price * 100');
     const story = new Story(wrong);
     story.run(wrong);
@@ -189,11 +189,11 @@ describe('what release 1 has recorded', () => {
     expect(job.attempts.attempts).toBe(0);
   });
 
-  it('where it may have been another text, nothing is known of its batches', () => {
+  it('earlier batches count as unknown if they may have run other SQL', () => {
     expect(begun(one, two).job.earlier).toMatchObject({ sameText: false, changed: true });
   });
 
-  it('a node of it that goes on between two batches is seen', () => {
+  it('batches that a node of release 1 runs in between are noticed', () => {
     const { pair, job } = begun(one, two);
     job.putProgress({ after: 900, done: 900, batches: 9 }, { changed: true, writes: ['a'] });
     expect(job.earlier).toMatchObject({ sameText: true, writes: ['a'] });

@@ -159,7 +159,7 @@ describe('a dry run', () => {
     expect(stage.cluster.look(history)).toBe(told.fingerprint);
   });
 
-  it('tells why one fails and tries nothing behind it', () => {
+  it('reports why a migration fails, and skips the later ones', () => {
     const lost: Step = { name: '0002', kind: 'expand', sql: 'delete from user where id = 3' };
     const stage = new Stage(lost, ADD_LATER);
     const before = stage.hash();
@@ -201,7 +201,7 @@ describe('a dry run', () => {
     expect(stage.cluster.look("select count(*) from user where name like '%!'")).toBe(0);
   });
 
-  it('leaves code out, and all that comes behind it', () => {
+  it('skips a migration in code, and all later ones', () => {
     const stage = new Stage(ADD, ADD_LATER);
     const steps = stage.release.steps.filter(({ name }) => name !== '0002');
     const json = JSON.stringify({
@@ -256,14 +256,14 @@ const ADD_LATER: Step = {
   sql: 'alter table user add column age integer',
 };
 
-describe('a contract that floats', () => {
+describe('a contract migration that may run early or late', () => {
   const contract: Step = {
     name: '0002',
     kind: 'contract',
     sql: 'delete from post where user = 1',
   };
 
-  it('is tried early and late, and what differs is told', () => {
+  it('is tried in both orders, and the differences are reported', () => {
     const later: Step = {
       name: '0003',
       kind: 'expand',
@@ -287,7 +287,7 @@ describe('a contract that floats', () => {
     expect(told.late).toEqual([]);
   });
 
-  it('others that write meanwhile make no difference', () => {
+  it('shows no difference because of concurrent writes', () => {
     const stage = new Stage(contract, ADD_LATER);
     stage.more = { '0002': { mayLoseRows: ['post'] } };
     const request = stage.submit();
@@ -299,7 +299,7 @@ describe('a contract that floats', () => {
     expect(stage.finish(request).report.late).toEqual([]);
   });
 
-  it('and nothing when the order does not matter', () => {
+  it('shows no difference when the order does not matter', () => {
     const stage = new Stage(contract, ADD_LATER);
     stage.more = { '0002': { mayLoseRows: ['post'] } };
     expect(stage.dryRun().late).toEqual([]);

@@ -38,7 +38,7 @@ describe('checks and steps of somebody else', () => {
     'select count(*) from c where id > :id',
   ];
 
-  it('a check only looks: it does not write, and does not end the transaction', () => {
+  it('a check may only read: it cannot write or end the transaction', () => {
     for (const when of ['before', 'after']) {
       for (const sql of HOSTILE) {
         const { cluster, result } = afterwards('create table q(x)', {
@@ -74,7 +74,7 @@ describe('checks and steps of somebody else', () => {
     }
   });
 
-  it('a verification of a backfill only looks', () => {
+  it('the verification of a backfill may only read', () => {
     const cluster = new SchemaCluster();
     const verify = 'delete from __quorate_schema_member';
     const run = 'update p set v = 1';
@@ -87,7 +87,7 @@ describe('checks and steps of somebody else', () => {
 });
 
 describe('names', () => {
-  it('a contract with the name of something that every object has is still to be applied', () => {
+  it('a contract migration named like a property of Object.prototype is still pending', () => {
     for (const name of ['constructor', '__proto__', 'toString']) {
       const cluster = new SchemaCluster();
       const release = new Release(TABLES, { name, kind: 'contract', sql: 'create table q(x)' });
@@ -169,7 +169,7 @@ describe('foreign keys', () => {
     expect(ends[2].answer.message).toMatch(/points nowhere: e row 3 → q$/);
   });
 
-  it('a reference to a table that is gone is told, rows or none', () => {
+  it('a reference to a dropped table is reported, with or without rows', () => {
     const renamedAway = `pragma foreign_keys = off; alter table p rename to p_old; create table p(id integer primary key, v);
       insert into p select * from p_old; drop table p_old;`;
     expect(afterwards(renamedAway, {}, ['delete from c']).result.code).toBe('DANGLING_OBJECT');
@@ -262,7 +262,7 @@ describe('squashed histories', () => {
   });
 });
 
-it('a text that took too long is no wrong text: it is tried again after pauses, however often', () => {
+it('a migration that took too long is not given up: it is retried after pauses, any number of times', () => {
   const cluster = new SchemaCluster();
   const slow = `create table made (x); insert into made
     with recursive c(n) as (select 1 union all select n + 1 from c where n < 200000) select max(n) from c`;
@@ -294,7 +294,7 @@ it('a table that SQLite makes itself, as dumps and Rails have it, is left out', 
   expect(afterwards(dump).result.code).toBe('done');
 });
 
-it('what is made again is made when it or the schema has changed, and is no change past the migrations', () => {
+it('repeatable SQL runs again when it or the schema has changed, and does not count as drift', () => {
   const cluster = new SchemaCluster();
   const anew = {
     name: '0002',
@@ -332,7 +332,7 @@ it('what is made again is made when it or the schema has changed, and is no chan
   expect(repeat('select 1')).toBe('DRIFT_DETECTED');
 });
 
-it('a name that nothing has is refused in a migration, and stays a text in what is repeated since before that rule', () => {
+it('an unknown double-quoted name is refused in new SQL, and stays a string in repeatable SQL that ran before', () => {
   const cluster = new SchemaCluster();
   const step = (name: string, sql: string): Step => ({ name, kind: 'breaking', sql });
   const anew = step('0002', 'alter table q drop column w; create table other (id)');

@@ -107,7 +107,7 @@ describe('virtual tables', () => {
   });
 });
 
-describe('references to a table whose rows go', () => {
+describe('references to a table whose rows are deleted', () => {
   const MAKE = `create table domain (id integer primary key, name text);
     create table node (id integer primary key, at integer ACTION);
     insert into domain values (1, 'a'), (2, 'b'); insert into node values (1, 1), (2, 2);`;
@@ -137,7 +137,7 @@ describe('references to a table whose rows go', () => {
     },
   );
 
-  it('are not emptied without a word when its rows go and come back', () => {
+  it('are not cleared silently when the rows are deleted and inserted again', () => {
     const emptied = 'create table c as select * from domain; delete from domain;';
     for (const action of ['set null', 'set default']) {
       const refused = remade(action, emptied + BACK);
@@ -150,7 +150,7 @@ describe('references to a table whose rows go', () => {
     expect(remade('set null', off)).toMatchObject({ code: 'done', kept: 2 });
   });
 
-  it('are emptied where that is meant', () => {
+  it('are cleared if that is intended', () => {
     const one = 'delete from domain where id = 1';
     expect(remade('set null', one, ['domain'])).toMatchObject({ code: 'done', kept: 1 });
     expect(remade('set null', 'update node set at = null')).toMatchObject({

@@ -54,7 +54,7 @@ describe('requests about the schema', () => {
     expect(cluster.world.seals.length).toBe(seals + 1);
   });
 
-  it('a migration is alone in its entry, applied once, and told so to who asks again (MI2)', () => {
+  it('a migration has its own log entry and is applied once; a repeated request is told so (MI2)', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', R1);
     cluster.world.run('create table other(x)');
@@ -107,7 +107,7 @@ describe('requests about the schema', () => {
     expect(cluster.world.code(cluster.world.statement('create table a(x)'))).toBe('done');
   });
 
-  it('nothing is decided about a migration that nobody knows', () => {
+  it('operator commands about an unknown migration are refused', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', R2);
     for (const action of ['repair', 'finalize', 'override']) {
@@ -117,7 +117,7 @@ describe('requests about the schema', () => {
     expect(cluster.control('finalize').code).toBe('done');
   });
 
-  it('who was heard of is told without waiting for a writer', () => {
+  it('a presence request is answered without waiting for a writer', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', R1);
     cluster.world.code(cluster.world.statement('begin immediate'));
@@ -156,7 +156,7 @@ describe('the barrier', () => {
     return cluster;
   }
 
-  it('a contract waits for who does not know it, and says whom (MI4)', () => {
+  it('a contract migration waits for participants that do not know it, and names them (MI4)', () => {
     const cluster = upgraded();
     const blocked = cluster.migrate(R2, DROP.name);
     expect(blocked.code).toBe('MIGRATION_BLOCKED');
@@ -166,7 +166,7 @@ describe('the barrier', () => {
     expect(cluster.register('3', R1).code).toBe('SCHEMA_TOO_NEW');
   });
 
-  it('who was excluded, or is no member any more, does not count', () => {
+  it('excluded participants and former members do not count', () => {
     const cluster = upgraded();
     expect(cluster.control('exclude', '7').code).toBe('PARTICIPANT_NOT_FOUND');
     expect(cluster.control('exclude', '2').code).toBe('done');
@@ -177,7 +177,7 @@ describe('the barrier', () => {
     expect(other.migrate(R2, DROP.name).code).toBe('done');
   });
 
-  it('holds, a manual end, and a voter without a fence stop it', () => {
+  it('a hold, manual finalizing, or a member that may be a C node blocks the migration', () => {
     const cluster = upgraded();
     cluster.control('exclude', '2');
     cluster.control('hold');
@@ -242,7 +242,7 @@ describe('the fence', () => {
     expect(cluster.use(R1, 'delete from user', 5)).toBe('SQLITE_BUSY');
   });
 
-  it('a verdict that rested on speculation goes with it (M16)', () => {
+  it('a verdict based on unreplicated changes is dropped when they are reverted (M16)', () => {
     const cluster = new SchemaCluster();
     const { world } = cluster;
     cluster.register('1', R1);
@@ -340,7 +340,7 @@ describe('safety nets', () => {
     expect(afterwards('delete from __quorate_schema_state').result.code).toBe('MIGRATION_FAILED');
   });
 
-  it('a schema that somebody changed past the migrations is told', () => {
+  it('a schema change outside of migrations is reported', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', R2);
     cluster.migrate(R2, ONE.name);

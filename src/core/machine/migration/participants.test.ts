@@ -100,7 +100,7 @@ describe('tables of participants stay small', () => {
     expect(states()).toBe('1:active 2:active c:active new:active');
   });
 
-  it('above the limit who is excluded is forgotten last, and is forgotten', () => {
+  it('above the limit, excluded participants are forgotten too, but last', () => {
     const cluster = new SchemaCluster({ limits: { schemaClients: 2 } });
     const ids = () => cluster.look("select group_concat(id, ' ') from __quorate_schema_member");
     for (const id of ['a', 'b']) cluster.enter(client(id), OLD);
@@ -132,7 +132,7 @@ describe('tables of participants stay small', () => {
   });
 });
 
-describe('who comes, goes and returns', () => {
+describe('participants that join, leave and return', () => {
   const NEXT: Step = { name: '0003', kind: 'expand', sql: 'create table u(id)' };
   const NEWEST = new Release(ONE, DROP, NEXT);
 
@@ -201,7 +201,7 @@ describe('who comes, goes and returns', () => {
   });
 });
 
-describe('what is sent is what was declared', () => {
+describe('the SQL that is sent must match the registered checksum', () => {
   it('another text is refused before anything is noted', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', OLD);
@@ -213,7 +213,7 @@ describe('what is sent is what was declared', () => {
     );
   });
 
-  it('other code, too, as far as its program says what it has', () => {
+  it('a migration in code with another checksum is refused', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', OLD);
     const session = { session: 5 };
@@ -224,7 +224,7 @@ describe('what is sent is what was declared', () => {
     expect(cluster.begin(OLD, ONE.name, session, { checksum }).code).toBe('done');
   });
 
-  it('another step of a backfill, too', () => {
+  it('a different backfill step is refused', () => {
     const fill = new Backfill('0002', {
       table: 't',
       key: 'id',

@@ -59,7 +59,7 @@ test('names what has changed: rows, long values, keys without row ids, and what 
   expect(db.write('insert into b values (1)')).toBe('b');
 });
 
-test('tells all again to whoever was away for longer than anybody has asked', () => {
+test('reports all tables as changed to a client whose position is older than the tracking', () => {
   const db = new Observed();
   db.pair.write('create table a (x); create table b (x)');
   db.look();

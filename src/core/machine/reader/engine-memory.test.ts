@@ -24,7 +24,7 @@ test('the SQL thread gives back the memory that a large value has taken', () => 
   world.run('insert into t values (1)');
 });
 
-test('a reader does, when nobody uses its connections', () => {
+test('a reader gives back its memory when none of its connections is in use', () => {
   const world = new World();
   const readers = new ReaderWorld(world.machine.directory, world.clock);
   const { reader } = readers;

@@ -44,7 +44,7 @@ function ready() {
   return { reader, during, at };
 }
 
-test('short queries go on beside one without end', () => {
+test('short queries run beside an endless one', () => {
   const { reader, during, at } = ready();
   const short = during(10, 'select sum(x) from t');
   const many = during(10, 'select x from t');
@@ -59,7 +59,7 @@ test('short queries go on beside one without end', () => {
   expect(reader.code(endless)).toBe('TIMEOUT');
 });
 
-test('a query without a limit goes on for as long as none stands still for it', () => {
+test('a query without a time limit keeps running as long as no other is suspended for it', () => {
   const { reader, at, during } = ready();
   const short = during(1500, 'select 1');
   at(2000, () => reader.port.put({ kind: 'interrupt', request: 1 }));
@@ -67,7 +67,7 @@ test('a query without a limit goes on for as long as none stands still for it', 
   expect(reader.code(short)).toBe('done');
 });
 
-test('forgotten transactions and queries that nobody reads make room beside one without end', () => {
+test('idle transactions and unread queries give up their connections while an endless query runs', () => {
   for (const sql of ['begin', 'select x from t']) {
     const { reader, during } = ready();
     for (let i = 1; i < CONNECTIONS; i++) {
@@ -86,7 +86,7 @@ test('forgotten transactions and queries that nobody reads make room beside one 
   }
 });
 
-test('queries without a limit make room for those that they hold up', () => {
+test('queries without a time limit are stopped when they keep others waiting', () => {
   const { reader, during } = ready();
   const endless = Array.from({ length: 12 }, (_, i) => during(10 * (i + 1), ENDLESS));
   const long = reader.statement(`${counted(300_000)} select max(n) from c`, { timeoutMs: 60_000 });
@@ -97,7 +97,7 @@ test('queries without a limit make room for those that they hold up', () => {
   expect(reader.rows('select count(*) from t')).toEqual([[3000]]);
 });
 
-test('what is interrupted while it stands still ends when it is its turn', () => {
+test('a query that is interrupted while suspended ends when it resumes', () => {
   const { reader, during, at } = ready();
   const inner = during(10, ENDLESS, { timeoutMs: 300 });
   at(100, () => reader.port.put({ kind: 'interrupt', request: 1 }));

@@ -54,7 +54,7 @@ describe('reader', () => {
     expect(reader.answers.get(request)?.[0].observed).toEqual({ kind: 'published', index });
   });
 
-  it('a batch of more statements than its reader may be ahead is told as far as it is, and goes on', () => {
+  it('a batch with more statements than credits sends the rows so far, and continues with more credit', () => {
     const { reader } = ready();
     const parameters = { kind: 'positional', values: [] } as const;
     const statements = Array.from({ length: 5 }, () => ({ sql: 'select x from t', parameters }));
@@ -76,7 +76,7 @@ describe('reader', () => {
     );
   });
 
-  it('what writes after rows have left is refused, not run a second time elsewhere', () => {
+  it('a write after rows were sent is refused, not run again on another thread', () => {
     const { reader } = ready();
     const parameters = { kind: 'positional', values: [] } as const;
     // A longer text with WITH is taken for a query.
@@ -93,7 +93,7 @@ describe('reader', () => {
     expect(reader.code(request)).toBe('SQLITE_READONLY');
   });
 
-  it('refuses what writes in a batch that only reads, since nobody else may run it', () => {
+  it('refuses a write in a read-only batch instead of redirecting it', () => {
     const { reader } = ready();
     const parameters = { kind: 'positional', values: [] } as const;
     const codeOf = (sql: string): string => {
@@ -123,7 +123,7 @@ describe('reader', () => {
     expect(reader.rows('select count(*) from t')).toEqual([[2]]);
   });
 
-  it('redirects what is not for it', () => {
+  it('redirects statements that need the SQL thread', () => {
     const { world, reader } = ready();
     const redirected = [
       "insert into t values(3, 'c')",

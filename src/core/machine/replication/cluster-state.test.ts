@@ -21,7 +21,7 @@ function withHoles(bytes: Uint8Array): Uint8Array {
   );
 }
 
-test('pages that another leader left out are told of, once for each database, and are empty', () => {
+test('pages that another leader left out are reported once per database, and are empty', () => {
   const leader = new World();
   leader.lead();
   leader.run('create table t(id integer primary key, x)');

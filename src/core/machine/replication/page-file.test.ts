@@ -56,7 +56,7 @@ function write(world: World, random: SeededRandom, database: string): void {
 }
 
 describe('a machine that begins with a page file', () => {
-  it('holds what was stored, and reads what somebody looks at', () => {
+  it('has the stored data, and reads pages on demand', () => {
     const pages = new TestPageFile();
     const first = new World();
     first.lead();
@@ -86,7 +86,7 @@ describe('a machine that begins with a page file', () => {
   it.each([
     ['a snapshot with more than fits', 3, 900],
     ['one of many small databases', 40, 60],
-  ])('takes into little memory %s', (_, databases, rows) => {
+  ])('restores with little memory: %s', (_, databases, rows) => {
     const first = new World();
     first.lead();
     const names = Array.from({ length: databases }, (_, i) => `d${i}.db`);
@@ -131,7 +131,7 @@ describe('a machine that begins with a page file', () => {
     ['brings pages again', 2000],
     ['makes the database larger', 1200],
     ['makes the database smaller', 2800],
-  ])('takes into little memory a snapshot of a C node whose WAL part %s', (_, rows) => {
+  ])('restores with little memory a snapshot of a C node whose WAL part %s', (_, rows) => {
     const image = (count: number): Uint8Array => {
       const world = new World();
       world.lead();
@@ -176,7 +176,7 @@ describe('a machine that begins with a page file', () => {
     }
   });
 
-  it('stores all of a restored database when the page file had no room for what was too much', () => {
+  it('stores all of a restored database if its surplus pages could not be written during the restore', () => {
     const first = new World();
     first.lead();
     first.run('create table t(id integer primary key, x)');
@@ -230,7 +230,7 @@ describe('a machine that begins with a page file', () => {
     expect(reader.rows('select count(*) from t')).toEqual([[605]]);
   });
 
-  it('goes on by itself with writers and cuts that waited while much memory was given up', () => {
+  it('resumes writers and snapshots that waited while much memory was being freed', () => {
     const pages = new TestPageFile();
     const world = new World({ readPlace: pages.read, memoryBytes: 2 ** 20 });
     const insert = (rows: number): string =>

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { firstTokens, guess } from './placement.ts';
 
-describe('headTokens', () => {
+describe('firstTokens', () => {
   it('skips comments and quotes', () => {
     expect(firstTokens('-- a\n /* b */ ; Select "A b" /* ; */ , [c]; drop', 9)).toEqual([
       'select',

@@ -57,7 +57,7 @@ describe('PRAGMA delete_database', () => {
     expect(content(follower.world)).toEqual(content(world));
   });
 
-  it('lets a text that waits for its turn begin anew, on the empty database', () => {
+  it('lets a script that waits for its turn to write run on the new, empty database', () => {
     const world = ready();
     world.run('begin immediate', [], A);
     world.run('pragma delete_database', [], A);
@@ -91,7 +91,7 @@ describe('PRAGMA delete_database', () => {
     expect(world.code(waiting)).toBe('TX_ABORTED');
   });
 
-  it('is taken back with the epoch', () => {
+  it('is reverted when the epoch ends', () => {
     const world = ready();
     const before = content(world);
     deleteDatabase(world);

@@ -97,7 +97,7 @@ function observed(world: World, request: number): unknown {
 }
 
 describe('writes that come together', () => {
-  it('answer, count and write what they would have alone', () => {
+  it('give the same answers, counters and data as when run alone', () => {
     const turn = fc.array(request, { minLength: 2, maxLength: 12 });
     fc.assert(
       fc.property(fc.array(turn, { minLength: 3, maxLength: 12 }), (turns) => {
@@ -122,7 +122,7 @@ describe('writes that come together', () => {
     );
   });
 
-  it('do so with full text and boxes, whose tables take part in transactions by themselves', () => {
+  it('behave the same with FTS and R*Tree tables, which have their own transaction hooks', () => {
     const write = fc.oneof(
       fc
         .tuple(row, row)
@@ -201,7 +201,7 @@ describe('writes that come together', () => {
     expect(world.rows('select id /* changes() */ from late', [], { session: 9 })).toEqual([[2]]);
   });
 
-  it('do not answer before a long one among them is on its own', () => {
+  it('are rolled back and run again if one of them takes long, and answer only once', () => {
     const world = ready();
     const commit = vi.spyOn(PageStore.prototype, 'commit');
     const requests = world.together([

@@ -26,7 +26,7 @@ test('a database above 4 GiB is written to while a new member has not told what 
   expect(pagesBeside('silent', false)).toBe(LIMITS.smallDatabasePages);
 });
 
-test('less waits in memory while a member may be a C node, which keeps its whole log there (M13)', () => {
+test('fewer pages may stay unsealed while a member may be a C node, which keeps its whole log in memory (M13)', () => {
   expect(new Members(LIMITS).unsealedPages).toBe(LIMITS.unsealedPages);
   expect(membersBeside('quorate').unsealedPages).toBe(LIMITS.unsealedPages);
   expect(membersBeside('unknown').unsealedPages).toBe(64);

@@ -13,7 +13,7 @@ function spy(world: World) {
   return vi.spyOn(store, 'enforceBudget');
 }
 
-it('what pins retain is looked at after 16 MiB of changes, on the leader and on followers (S5)', () => {
+it('the memory that pins retain is checked after 16 MiB of changes, on the leader and on followers (S5)', () => {
   const leader = new World();
   leader.lead();
   leader.run('create table t(x)');

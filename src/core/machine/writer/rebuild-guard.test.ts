@@ -71,7 +71,7 @@ describe('a parent table that is made anew where foreign keys cannot be switched
     ['without the pragma', ['begin']],
     ['after it was taken back', ['begin', 'pragma foreign_keys = 0', 'pragma foreign_keys = 1']],
     ['after the transaction that had it', ['begin', 'pragma foreign_keys = 0', 'commit', 'begin']],
-  ])('%s SQLite does as it always does', (_, before) => {
+  ])('%s, DROP TABLE removes the referring rows as usual', (_, before) => {
     expect(codes([...before, 'drop table parent', 'commit'])).not.toContain('SQLITE_ERROR');
     expect(children()).toEqual([0, 0]);
   });

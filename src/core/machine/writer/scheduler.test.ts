@@ -49,7 +49,7 @@ function ready(limits = LIMITS) {
   return { world, during, at };
 }
 
-test('a write without end and without a deadline is ended, and nothing of it has happened', () => {
+test('an endless write without a deadline is stopped, and has no effect', () => {
   const { world } = ready();
   const start = world.clock.now();
   const request = world.statement(ENDLESS);
@@ -73,7 +73,7 @@ test('a write with a deadline of its own may take longer', () => {
 test.each([
   ['create index i on t(x)', 0],
   ['vacuum', 0],
-])('%s has no end that it could miss', (sql) => {
+])('%s is not subject to the default time limit', (sql) => {
   const { world } = ready();
   world.run(`${counted(20_000)} insert into t(x) select n from c`);
   world.settle();
@@ -117,7 +117,7 @@ test('while a write runs, other databases are written and read, in order (M8)', 
   );
 });
 
-test('who waits for the same database is refused in time, and nothing of it happens', () => {
+test('a request that waits for the same database times out on schedule, and has no effect', () => {
   const { world, during } = ready();
   const first = during(10, INSERT);
   const deadline = during(10, INSERT, { timeoutMs: 200 });
@@ -158,7 +158,7 @@ test.each([
   },
 );
 
-test('what waited for less long goes on afterwards', () => {
+test('requests that have not timed out run after the long write', () => {
   const { world, during } = ready();
   const waiting = [during(10, INSERT), during(20, INSERT, { session: 4 })];
   expect(world.code(world.statement(ENDLESS, [], { timeoutMs: 250 }))).toBe('TIMEOUT');
@@ -293,7 +293,7 @@ test('all long writes end beside several without end, whichever came first', () 
   expect(new Set(inOrder(world, ...long, ...endless).slice(0, 3))).toEqual(new Set(long));
 });
 
-test('what was stopped for others can be interrupted, and ends at its deadline, counted from its request', () => {
+test('a preempted request can be interrupted, and its deadline counts from its arrival', () => {
   const { world, during, at } = ready(SLOW);
   const interrupted = during(10, ENDLESS, OTHER);
   const late = during(10, ENDLESS, { database: 'third.db', timeoutMs: 900 });
@@ -313,7 +313,7 @@ test('what was stopped for others can be interrupted, and ends at its deadline, 
   expect(ends.get(late)).toBeLessThan(2 * 900);
 });
 
-test('a long text of many statements lets the statement below it go on', () => {
+test('a long script lets the suspended statement resume between its own statements', () => {
   const { world, during } = ready(SLOW);
   const text = `${counted(1000)} insert into t(x) select max(n) from c;`.repeat(300);
   const script = during(250, '', {

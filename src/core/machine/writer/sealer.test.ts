@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../testing/world.ts';
 import { SealPace } from './sealer.ts';
 
-it('enough bytes are sealed without waiting for company, and nothing is above the window', () => {
+it('enough bytes are sealed at once, but never beyond the window', () => {
   const clock = new ManualClock();
   const pace = new SealPace(clock, 2, 1000);
   expect(pace.wait(1)).toBe(0);

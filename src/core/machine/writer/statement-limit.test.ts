@@ -39,7 +39,7 @@ it('a write that keeps the thread for too long fails, and nothing of it has happ
   expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[1, 0]]);
 });
 
-it('so does a query, and an open transaction goes on after it', () => {
+it('a query that keeps the thread for too long fails, and its open transaction continues', () => {
   const { world, reader } = ready();
   const query = `${counted(1e9)} select max(n) from c`;
   expect(reader.code(reader.statement(query))).toBe('STATEMENT_TOO_LONG');
@@ -51,7 +51,7 @@ it('so does a query, and an open transaction goes on after it', () => {
   expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[1, 0]]);
 });
 
-it('so does one whose single operation reads many pages, also in a transaction', () => {
+it('a query whose single operation reads many pages fails too, also in a transaction', () => {
   const { world, reader } = ready();
   world.clock.tickMs = 0;
   world.run(`${counted(3000)} insert into t(x) select zeroblob(3000) from c`);

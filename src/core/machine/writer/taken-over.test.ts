@@ -27,7 +27,7 @@ function newest(world: World): number {
 }
 
 describe('a transaction that has begun on another thread', () => {
-  it('takes in its first write, also when several come together', () => {
+  it('includes its first write, also when several writes arrive together', () => {
     const world = ready();
     const begun = newest(world);
     const [first, second] = world.together([
@@ -56,7 +56,7 @@ describe('a transaction that has begun on another thread', () => {
     expect(world.rows(count, [], { ...A, begun: 0 })).toEqual([[2]]);
   });
 
-  it('stays open when its first statement waits in vain', () => {
+  it('stays open when its first statement fails while waiting', () => {
     const world = ready();
     world.send({ kind: 'gate', open: false });
     const insert = world.statement(INSERT, [], { ...A, begun: 0 });
@@ -102,7 +102,7 @@ describe('a transaction that has begun on another thread', () => {
     expect(world.aborted).toEqual([1]);
   });
 
-  it('does not go on in another database that has got the same name', () => {
+  it('does not continue in a new database of the same name', () => {
     const world = ready();
     const begun = newest(world);
     world.run('begin immediate', [], B);

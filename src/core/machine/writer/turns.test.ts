@@ -99,7 +99,7 @@ describe('a turn to write', () => {
     expect(values(world)).toEqual([1, 2]);
   });
 
-  it('has no limit of time while nobody waits', () => {
+  it('has no time limit while nobody waits', () => {
     const { world, first } = scene();
     first.begin();
     write(first, 1);
@@ -305,7 +305,7 @@ describe('a transaction with a lent turn', () => {
     first.rollBack();
   });
 
-  it('commits what it has changed before it moved, and nothing else is needed', () => {
+  it('commits the changes from before its move to the SQL thread, even without a further write', () => {
     const { world, first } = scene();
     first.begin();
     write(first, 1);
