@@ -1,4 +1,5 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -95,8 +96,8 @@ class Copy {
   /** What an endpoint of the HTTP port says. */
   async ask(path: string): Promise<string> {
     try {
-      const response = await fetch(`http://${this.#places[1]}${path}`);
-      return `${response.status} ${await response.text()}`;
+      const { status, text } = await send('GET', `http://${this.#places[1]}${path}`);
+      return `${status} ${text}`;
     } catch {
       return 'no answer';
     }
@@ -118,9 +119,8 @@ class Copy {
 
   async request(method: string, path: string): Promise<string> {
     const signal = AbortSignal.timeout(REQUEST_MS);
-    const response = await fetch(`http://${this.#places[2]}/${path}`, { method, signal });
-    const text = await response.text();
-    if (response.status === 200) return text;
+    const { status, text } = await send(method, `http://${this.#places[2]}/${path}`, signal);
+    if (status === 200) return text;
     throw new Error(text);
   }
 }
@@ -237,6 +237,24 @@ export class Service {
     const found = await copy.request('GET', `${id}`);
     if (found !== nameOf(id)) this.failures.push(`row ${id} has the name ${found}`);
   }
+}
+
+/** Used instead of `fetch`, which takes several times as much of the processor for these thousands of requests. */
+function send(
+  method: string,
+  url: string,
+  signal?: AbortSignal,
+): Promise<{ status: number | undefined; text: string }> {
+  return new Promise((resolve, reject) => {
+    const sent = request(url, { method, signal }, (response) => {
+      let text = '';
+      response.setEncoding('utf8').on('data', (chunk) => {
+        text += chunk;
+      });
+      response.on('end', () => resolve({ status: response.statusCode, text })).on('error', reject);
+    });
+    sent.on('error', reject).end();
+  });
 }
 
 function nameOf(id: number): string {
