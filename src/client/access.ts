@@ -16,19 +16,17 @@ import type {
 
 /** Functions beyond SQL that migrations need from a database. */
 export interface SchemaAccess {
-  /** Sends a request to the leader (room `migration-rules`, as JSON). Throws QuorateError. */
+  /** Sends a schema request to the leader, as the JSON that `migration-rules` defines. Throws QuorateError. */
   schemaRequest(json: string, options?: CallOptions): Promise<string>;
-  /**
-   * Tries migrations on one node's copy of the data (JSON `DryRunRequest` of `migration-rules`). Throws QuorateError.
-   */
+  /** Tries migrations on a scratch copy of one node's data. `json` is a `DryRunRequest`. Throws QuorateError. */
   dryRun(json: string, options?: CallOptions): Promise<string>;
-  /** Sets the declaration that all sessions send from now on: which schema their code knows; '' = none. */
+  /** Sets the schema version that all later requests declare to the server; '' = none. */
   declare(declaration: string): void;
   readonly declared?: DeclaredCode | undefined;
   openMigration(json: string, options: TransactionOptions): Promise<OpenMigration>;
   /**
-   * Returns a handle that declares no schema version. The handle can read the migration tables even while the program
-   * itself is not allowed to use the database.
+   * Returns a database handle that declares no schema version. It can read the migration tables even while the
+   * program's own requests are refused because of their version.
    */
   observer(): Database;
 }
@@ -39,8 +37,8 @@ export function schemaAccess(database: AnyDatabase): DatabaseHandle {
 }
 
 /**
- * Runs statements on behalf of a server for another protocol: values keep their exact types, and rows are forwarded as
- * they arrive. Returns a result for each statement, but none for a script. Throws QuorateError.
+ * Runs statements for a front end such as the HTTP server: values keep their exact types, and rows are forwarded as
+ * they arrive. Returns one result per statement, or none for a multi-statement script. Throws QuorateError.
  */
 export function runRaw(
   place: Database | DatabaseConnection,

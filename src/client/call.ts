@@ -26,13 +26,13 @@ export class Call implements Limited {
   #unlisten: (() => void) | undefined;
   /** Reason why the call is over; undefined while it runs. Only `end` sets it. */
   ended: QuorateError | undefined;
-  /** Number under which the call's owner tracks it. */
+  /** Key of this call in its database handle's table of running calls. */
   number = 0;
   /** Error of the last attempt, for the message of a timeout. */
   lastFailure: unknown;
   /** Explains why there is no leader, while the call waits for one. Used in the message of a timeout. */
   explain: (() => string) | undefined;
-  /** Describes what the call is waiting for, other than a leader. Used in the message of a timeout. */
+  /** Describes what blocks the call, such as a lock or a transaction. Added to the message of a timeout. */
   obstacle: (() => string) | undefined;
 
   constructor(deadlines: Deadlines, timeoutMs: number, signal?: AbortSignal) {
@@ -124,7 +124,7 @@ export class Call implements Limited {
     });
   }
 
-  /** Like `race`. If the deadline passes first, the error's message includes the text of `obstacle`. */
+  /** Waits for `promise` until the call ends. On a timeout, the error message includes the text of `obstacle`. */
   async waitFor(promise: Promise<void>, obstacle: () => string): Promise<void> {
     const before = this.obstacle;
     this.obstacle = obstacle;
@@ -135,7 +135,7 @@ export class Call implements Limited {
     }
   }
 
-  /** Waits for this time, or until `wake` resolves. Throws NotAnswered when the call ends. */
+  /** Sleeps for `delayMs`, or until `wake` resolves. Throws NotAnswered if the call ends first. */
   async sleep(delayMs: number, wake?: Promise<unknown>): Promise<void> {
     const slept = withResolvers<void>();
     const timer = this.clock.after(delayMs, slept.resolve);

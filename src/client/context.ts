@@ -23,9 +23,9 @@ export interface ClientOptions {
   readonly localPages?: LocalPages | undefined;
   /** Direct access to the node in this process, for write transactions and short reads outside `Database.local`. */
   readonly inProcess?: InProcessNode | undefined;
-  /** Starts taking part in the migrations of a database (room `migrations`), for the option `schema`. */
+  /** Registers this program for the migrations of a database. Called for the option `schema`. */
   readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
-  /** Finds the directory of a new file for `Database.backup`. The returned function opens it. */
+  /** Resolves the path given to `Database.backup`. Returns a function that opens the target directory. */
   readonly backupDestination?: ((path: string) => () => Promise<FilePlace>) | undefined;
   /** Whether the process stays alive for a while after its last call, until `close`. Default true. */
   readonly keepsAlive?: boolean | undefined;
@@ -35,7 +35,7 @@ export interface ClientOptions {
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }
 
-/** What a program that takes part in migrations reports about its code. */
+/** The schema version and the recent SQL that a program reports to the leader, for judging migrations. */
 export interface DeclaredCode {
   /** The schema that the program's code knows, as its sessions declare it to the server. */
   readonly declaration: string;
@@ -51,7 +51,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly dispatcher: Pick<Dispatcher, 'run'>;
   readonly inProcess: InProcessReads | undefined;
   readonly transactions: InProcessTransactions | undefined;
-  /** Declared code, by database (docs/migrations.md). */
+  /** The schema version that the program declares for each database, by database name (docs/migrations.md). */
   readonly declared: Map<string, DeclaredCode>;
   readonly news: News;
   readonly checkOptions: (options: CallOptions) => void;

@@ -10,7 +10,7 @@ import type { ExtensionFailure } from '../common/wire/index.ts';
 export interface FailureDetails {
   /** True if the transaction of the statement is still open. */
   readonly inTransaction: boolean;
-  /** Number of statements of a script that stay in effect. */
+  /** Number of statements of a multi-statement script that ran before the failure and were not rolled back. */
   readonly statementsInEffect: number;
 }
 
@@ -69,7 +69,7 @@ export function atStatement(error: QuorateError, statementIndex: number): Quorat
   return changed(error, { statementIndex });
 }
 
-/** Returns the error for a call that timed out or was aborted after it may have changed data: outcome 'unknown'. */
+/** Gives the outcome 'unknown' to the timeout or abort error of a call that may have changed data. */
 export function undecided(ended: QuorateError): QuorateError {
   const changes = { outcome: 'unknown', retryable: false } as const;
   const text = 'it may be in effect all the same: look before you repeat it';
@@ -125,8 +125,8 @@ export class NotAnswered extends Error {
   }
 
   /**
-   * Returns the error for the caller if the request must not be sent again: its call has ended, or it is a write that
-   * may have been executed.
+   * Returns the error for the caller, or undefined if the request may be retried. It may not be retried if its call has
+   * ended, or if it is a write that the server may have executed.
    */
   final(write: boolean): QuorateError | undefined {
     const isInDoubt = write && this.sent;

@@ -4,7 +4,7 @@ import type { ClientRequest } from '../common/wire/index.ts';
 interface Meaning {
   readonly code: string;
   readonly retryable: boolean;
-  /** Replaces dqlite's own text where that says little. */
+  /** Message to show instead of dqlite's own, where that one is unhelpful. */
   readonly message?: string;
 }
 

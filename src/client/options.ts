@@ -11,7 +11,7 @@ import {
 import { invalidArgument } from './errors.ts';
 import type { BackupOptions, CallOptions, DatabaseOptions, TransactionOptions } from './types.ts';
 
-/** Shared by the many calls without options, which need no check. */
+/** The default for an omitted `options` argument. Callers recognise it by identity and skip validation. */
 export const NO_OPTIONS: CallOptions = {};
 
 export const MODE = oneWord('write', 'read', 'deferred');
@@ -21,7 +21,7 @@ const MILLISECONDS: OptionRule = [
   (value) => typeof value === 'number' && value >= 0,
 ];
 
-/** All options for calls and databases together, since one object may be passed to several of them. */
+/** Validation rules for all options of calls and databases, since a program may pass one object to both. */
 const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions> = {
   // Check the signal now: a bad one would otherwise throw later in a timer, where nobody can catch the error.
   signal: ['an AbortSignal', (value) => typeof Object(value).addEventListener === 'function'],
@@ -41,7 +41,7 @@ const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions>
 };
 const RULES: ReadonlyMap<string, OptionRule> = new Map(Object.entries(OPTIONS));
 
-/** Refuses a plain number or a misspelt name, which would set no limit at all. */
+/** Validates `maxStaleness`. A bare number or a misspelt property is refused, since it would set no limit. */
 function isStaleness(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return Object.keys(value).every((name) => name === 'ms' || name === 'entries');
@@ -81,7 +81,7 @@ export function checkOptions(options: CallOptions): void {
   if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader') checkPlace(readFrom);
 }
 
-/** Error for the option `key` in a call that does not support it. Calls that do remove `key` before `checkOptions`. */
+/** Returns the error for a call that does not support the option `key`. Calls that support it remove it first. */
 export function keyMisplaced(): QuorateError {
   return invalidArgument(
     'key: only execute, query, first and batch of a database, session or connection take one, outside of transactions',
@@ -90,7 +90,7 @@ export function keyMisplaced(): QuorateError {
 
 const OF_BACKUP = ['signal', 'timeoutMs', 'readFrom', 'consistency', 'progress'];
 
-/** Throws INVALID_ARGUMENT. Unknown names are refused too, since a misspelt option would copy from the wrong node. */
+/** Validates backup options. Even unknown names throw INVALID_ARGUMENT, since a typo could back up the wrong node. */
 export function checkBackupOptions(options: BackupOptions): void {
   checkOptions(options);
   const unknown = Object.keys(options).find((name) => !OF_BACKUP.includes(name));

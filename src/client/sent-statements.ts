@@ -10,7 +10,7 @@ const CHARACTERS_MAX = 8192;
 /** Length of a round, after which the set of seen SQL texts is cleared. A repeated text is recorded once per round. */
 const ROUND_MS = 60_000;
 
-/** A statement with its literal values removed, and the time since it was sent. */
+/** A statement that the program has sent, without its literal values, and how long ago it was sent. */
 export interface OwnStatement {
   readonly sql: string;
   readonly ageMs: number;

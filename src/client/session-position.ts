@@ -11,8 +11,8 @@ export class Position {
   /** Newest log index that the session has seen. Only this class changes it. */
   index: LogIndex;
   /**
-   * `untold` counts the results that came without a log index. `#covered` counts how many of those results were
-   * followed by a linearizable read, whose index includes them.
+   * `untold` is the number of results so far that had no log index. The first `#covered` of them are known to be
+   * included in `index`, because a later linearizable read has returned an index.
    */
   untold = 0;
   #covered = 0;
@@ -31,8 +31,8 @@ export class Position {
   }
 
   /**
-   * Records a result with this log index; 0 = it has none. For a linearizable read, pass as `before` the value that
-   * `untold` had when the read began, since the read's index covers all those earlier results.
+   * Advances the position to the log index of a result; 0 = the result has none. A linearizable read passes as `before`
+   * the value of `untold` at its start, since its index includes all results up to then.
    */
   saw(index: LogIndex, before = 0): void {
     if (index === 0) this.untold++;

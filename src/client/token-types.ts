@@ -6,7 +6,7 @@ interface TokenCall {
 
 /** The rights of a token. */
 export interface TokenOptions {
-  /** A database, or a pattern such as `'customer-*'`. `'*'` also opens metrics and the dashboard. */
+  /** Name of a database, or a pattern such as `'customer-*'`. `'*'` also gives access to metrics and the dashboard. */
   readonly databases: string;
   /** Whether the token permits only reads. Default false. */
   readonly readOnly?: boolean | undefined;
@@ -17,7 +17,7 @@ export interface TokenInfo extends Required<TokenOptions> {
   readonly created: Date;
 }
 
-/** Tokens for the HTTP ports of all nodes, besides those that a node gets at startup. Only checksums are stored. */
+/** Access tokens for the HTTP API of all nodes, in addition to a node's startup tokens. Only hashes are stored. */
 export interface Tokens {
   /** Makes a token and returns its text, which cannot be read again. Throws TOKEN_EXISTS. */
   add(name: string, options: TokenOptions, call?: TokenCall): Promise<string>;

@@ -96,7 +96,7 @@ export interface ResultSet<R = Row> {
   readonly rowsAffected: number;
   /** Id of the row that the statement inserted; 0 if it only changed other rows, undefined if it changed nothing. */
   readonly lastInsertRowid: bigint | undefined;
-  /** Log index that a read has seen, or that a write has in the log; 0 if the server does not send it. */
+  /** Raft log index of a write, or of the state that a read has seen; 0 if the server does not report it. */
   readonly index: LogIndex;
   readonly executedBy: ExecutedBy;
   /** Returns plain data for JSON, with 64-bit integers as text and blobs as base64. */
@@ -106,10 +106,10 @@ export interface ResultSet<R = Row> {
 /**
  * What a read is guaranteed to see:
  * - 'linearizable': every write that was acknowledged before the read began
- * - 'lease': the same, as long as no clock runs wrong by more than a tenth and no virtual machine with the leader is
- *   frozen and thawed; a leader that others have answered within 45 ms answers at once
+ * - 'lease': the same, provided that clocks drift by at most 10% and the leader's virtual machine is never paused. A
+ *   leader that has heard from a majority within the last 45 ms answers without asking the followers
  * - 'session': the writes of this session, and never an older state than it has seen before
- * - 'local': whatever the replica has
+ * - 'local': the current state of the replica, which may be stale
  */
 export type Consistency = 'linearizable' | 'lease' | 'session' | 'local';
 
@@ -131,7 +131,7 @@ export interface CallOptions {
   readonly integers?: Integers | undefined;
   /** Form of rows. Default 'indexed'. */
   readonly rows?: RowForm | undefined;
-  /** How far behind the replica may be; only with consistency 'local'. */
+  /** How far the replica may lag behind the leader. Applies only with consistency 'local'. */
   readonly maxStaleness?:
     | { readonly ms?: number | undefined; readonly entries?: number | undefined }
     | undefined;
@@ -330,7 +330,7 @@ export interface Transactional<D extends object = Row> extends Executor<D>, Asyn
 
 /** Options of `Database.connection`. */
 export interface ConnectionOptions extends Pick<CallOptions, 'signal' | 'timeoutMs'> {
-  /** As in `TransactionOptions`, for all transactions on the connection. */
+  /** Idle time in ms after which the server rolls back a transaction on this connection. Default 5 000. */
   readonly idleMs?: number | undefined;
 }
 
@@ -477,7 +477,7 @@ export interface JobOptions extends Pick<CallOptions, 'signal'> {
 
 export type Every = `${number}${'s' | 'm' | 'h' | 'd'}`;
 
-/** A job that this program takes part in. */
+/** A scheduled job that this program has registered with `Database.once`. */
 export interface Job extends AsyncDisposable {
   /** Stops taking part. Aborts the signal of a run that this program has started, and waits for its end. */
   close(): Promise<void>;
@@ -608,7 +608,7 @@ export interface NodeStatusReport {
   readonly term: Term;
   readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
   readonly members: readonly Member[];
-  /** This and the next three: last index in the log, on disk, known to be committed, and applied to the databases. */
+  /** Raft log indexes: the last entry, and the last one that is on disk, committed, and applied, in this order. */
   readonly lastIndex: LogIndex;
   readonly stored: LogIndex;
   readonly commit: LogIndex;
@@ -622,7 +622,7 @@ export interface NodeStatusReport {
    * report this.
    */
   readonly diskFull: boolean;
-  /** Counts since the start of the node, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
+  /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;
   /** Size of the log on disk. */
   readonly logBytes: number;

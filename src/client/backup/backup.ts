@@ -25,9 +25,9 @@ export interface BackupSource {
 }
 
 /**
- * Requests a node's current copy of a database, and writes it into a file as it arrives (client-protocol.md §8.12).
- * Resolves to the number of pages. Throws DATABASE_NOT_FOUND, CONNECTION_LOST, the errors of `BackupFile`, or the
- * reason why `call` ended.
+ * Downloads a database from a node, and writes it to a file as it arrives (client-protocol.md §8.12). Resolves to the
+ * number of pages. Throws DATABASE_NOT_FOUND, CONNECTION_LOST, the errors of `BackupFile`, or the timeout or abort
+ * error of `call`.
  */
 export async function receiveBackup(
   source: BackupSource,

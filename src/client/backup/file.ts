@@ -22,7 +22,7 @@ export interface FilePlace {
 const RUN_PAGES = 64;
 /** Number of pages that a write buffer holds at first. Many databases are no larger. */
 const FIRST_PAGES = 4;
-/** With this many bytes waiting for the disk, the sender should pause. */
+/** Back-pressure threshold: the download pauses while this many bytes wait to be written to disk. */
 const HIGH_BYTES = 4 * 1024 * 1024;
 /** Offsets of the bytes in page 1 that select WAL mode (2) or a rollback journal (1). */
 const FORMAT_BYTES = [18, 19] as const;
@@ -75,7 +75,7 @@ export class BackupFile {
     return this.#waitingBytes < HIGH_BYTES ? undefined : this.#last;
   }
 
-  /** Copies the image, so the caller may reuse it. Throws the errors of `create` if earlier pages were not written. */
+  /** Queues a page for writing. The caller may reuse `image`. Throws the error of an earlier write that failed. */
   add(pageNumber: number, image: Uint8Array): void {
     if (this.#failure !== undefined) throw this.#failure;
     let run = this.#run;

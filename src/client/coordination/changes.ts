@@ -19,8 +19,8 @@ import { mayPass } from './tables.ts';
 /** Pause in ms before retrying after a node did not answer or was behind. */
 const LOOK_MS = 100;
 /**
- * Asks which tables have changed. Nodes define `quorate_changes` on their readers (`machine/reader/changed-tables.ts`).
- * Its second argument lists the tables and root pages of the database version that is being read.
+ * Query for the tables changed since a log index. Nodes define the SQL function `quorate_changes` in
+ * `machine/reader/changed-tables.ts`. Its second argument lists the name and root page of each table and index.
  */
 const LOOK = `
   select quorate_changes(?, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
@@ -31,7 +31,7 @@ type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
 /** Reports table changes to all listeners of one database object. Waiting listeners share one request at a time. */
 export class TableChanges {
   readonly #site: Site;
-  /** Log index of the database's newest change, log index at which that was read, and the request in progress. */
+  /** `#newest` is the log index of the database's latest change, as read at the log index `#seen`. */
   #newest = 0;
   #seen = 0;
   #asking: Promise<void> | undefined;
@@ -41,8 +41,8 @@ export class TableChanges {
   }
 
   /**
-   * Yields changes after an index. By default, it starts when `follow` is called, not when the first change is
-   * requested.
+   * Yields the table changes after the log index `after`. The default is the moment of this call, not the moment when
+   * the iterator is first read.
    */
   follow({ after, tables, signal }: ChangesOptions): AsyncIterableIterator<Change> {
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
@@ -53,8 +53,8 @@ export class TableChanges {
   }
 
   /**
-   * Returns a log index that is lower than that of any future write. Any node's index will do, since no node is ahead
-   * of the cluster. Returns 0 if no node answers.
+   * Returns a log index that precedes all future writes, or 0 if no node answers. Any replica can supply the index,
+   * since a replica is never ahead of the cluster.
    */
   async #now(): Promise<number> {
     const answer = this.#site.execute('select 1', [], { consistency: 'local' });
@@ -82,7 +82,7 @@ export class TableChanges {
       const isNews = change.index > after;
       if (isNews) after = change.index;
       if (tables.length > 0) yield { index: change.index, tables };
-      // Pause if nothing was new: the answering node may be behind the one that reported a newer change.
+      // Avoid a busy loop: the node that answered may lag behind the node that reported a newer change.
       if (!isNews) await this.#rest(signal);
       await this.#until(after, signal);
     }

@@ -13,13 +13,13 @@ const LOOK_MS = 1_000;
 /** Longest pause in ms before a program reads the leader's clock again, since that clock may be changed. */
 const ASK_MS = 60_000;
 /**
- * Number of each job's most recent start times that have their own row. Older start times are merged into ranges
- * (spans), so that the job does not run for them again if a clock is set back.
+ * Number of a job's latest runs that keep a row each. Older runs are merged into time ranges (spans), which still
+ * prevent a second run for the same scheduled time if the clock is set back.
  */
 const KEPT = 1_000;
-/** Longest gap, in job intervals, between start times that are merged into one span. A clock jump can exceed it. */
+/** Runs more than this many intervals apart, as after a clock jump, are recorded in separate time ranges (spans). */
 const GAP = 1_000;
-/** How long `close` waits for a run, in ms. */
+/** How long `close` waits for a running job to finish, in ms. */
 const CLOSE_MS = 15_000;
 
 const TABLES = [
@@ -42,7 +42,7 @@ const NEWEST = 'select time, token from __quorate_job where name = ? order by nu
 const OLD = `
   from __quorate_job where name = ?1
   and number <= (select number from __quorate_job where name = ?1 order by number desc limit 1 offset ${KEPT})`;
-/** Moves the start time that has dropped out of the newest `KEPT` rows into an existing span, or into a new one. */
+/** Returns SQL that keeps a job's newest `KEPT` runs as rows, and merges the older run into a time range (span). */
 const prune = (everyMs: number): readonly string[] => [
   `update __quorate_job_span set last = max(last, (select max(time) ${OLD})) where name = ?1
   and exists (select 1 ${OLD} and time between first and last + ${GAP * everyMs})`,
@@ -138,7 +138,7 @@ export class ScheduledJob implements Job {
       [NEWEST, [this.#name]],
     ];
     let results = await lock.batch(statements).catch(unlessUnknown);
-    // Retrying is safe: only this holder has the token, so the newest row shows whether an attempt took effect.
+    // Retrying is safe: the newest row has this holder's lock token only if one of these attempts inserted it.
     while (results === undefined) results = await lock.batch(statements).catch(unlessUnknown);
     const row = results.at(-1)?.rows[0];
     if (row === undefined || Number(row.token) !== lock.token) return false;
@@ -171,7 +171,7 @@ export class ScheduledJob implements Job {
     const ended = this.#ended.then(() => {
       hasEnded = true;
     });
-    // The run itself may have called `close`, so the wait has a limit.
+    // Limit the wait, because the job's own function may have called `close` and would wait for itself.
     await new Call(this.#site.context.deadlines, Number.POSITIVE_INFINITY).sleep(CLOSE_MS, ended);
     if (!hasEnded) this.#warn('is not closed yet', 'its run goes on, or waits for close() itself');
   }

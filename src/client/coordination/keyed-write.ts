@@ -34,7 +34,7 @@ const TABLES = [
 ];
 const KNOWN = 'select write, answer from __quorate_key where key = ?';
 const KEEP = `insert into __quorate_key (key, write, answer, at_ms) values (?, ?, ?, ${NOW_MS})`;
-/** Stores the key with the counters of the preceding statement as its answer, in the form that `pack` creates. */
+/** Stores a write's key together with `changes()` and `last_insert_rowid()`, in the JSON format of `KeptResult`. */
 const KEEP_COUNTERS = KEEP.replace(
   '?, ?, ?',
   `?, ?, json_array(json_object('columns', json_array(), 'columnTypes', json_array(), 'rows', json_array(),
@@ -43,7 +43,7 @@ const KEEP_COUNTERS = KEEP.replace(
 /** Matches statements that return no rows, only the counters `rowsAffected` and `lastInsertRowid`. */
 const COUNTED = /^\s*(?:insert|replace|update|delete)\b(?![\s\S]*\breturning\b)/i;
 
-/** The stored part of a result. */
+/** The fields of a statement's result that are stored with the write's key, as JSON. */
 interface KeptResult {
   readonly columns: string[];
   readonly columnTypes: string[];
@@ -101,8 +101,8 @@ export async function keyedWrite(
     if (fence !== undefined) await tx.execute(statementOf(fence));
     return (await known(tx, key, [write, earlier])) ?? (await thorough(tx, key, write, statements));
   };
-  // Most writes are sent only once, so first try `brief`, which needs one round trip. If that fails, perhaps because
-  // the key exists, an interactive transaction finds the reason.
+  // Most writes are sent only once, so first try a single batch (`brief`), which takes one round trip. If the batch
+  // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
   let isBrief = texts.length === 1 && fence === undefined && COUNTED.test(texts[0].sql);
   let doubt: QuorateError | undefined;
   for (;;) {
@@ -127,8 +127,8 @@ export async function keyedWrite(
 }
 
 /**
- * Gives an outcome to the error of a statement within the transaction, which has none. The outcome is 'unknown' if an
- * earlier attempt (`doubt`) may still take effect.
+ * Sets `outcome` on an error that lacks it, as errors inside a transaction do. The outcome is 'rolled-back', or
+ * 'unknown' if an earlier attempt, which failed with `doubt`, may still take effect.
  */
 function ofWholeWrite(error: QuorateError, doubt: QuorateError | undefined): QuorateError {
   if (error.outcome !== undefined) return error;

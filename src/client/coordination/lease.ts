@@ -11,8 +11,8 @@ export const BEAT_MS = 3_000;
 /** A lock becomes free when its holder has sent no heartbeat for this long. */
 const DEAD_MS = 15_000;
 /**
- * Maximum that the time between two checks of a lock adds to its holder's silence (time without a heartbeat). During a
- * longer gap, writing may have been impossible, nobody may have checked, or the clock may have been changed.
+ * Cap on the time that one check of a lock adds to the holder's time without a heartbeat. A longer gap between two
+ * checks proves nothing: writes may have been blocked, nobody may have checked, or the clock may have jumped.
  */
 const GAP_MS = 3_000;
 /**
@@ -24,7 +24,7 @@ export const GIVE_UP_MS = DEAD_MS - GAP_MS;
 const WAIT_MS = 2_000;
 /** A waiting program that has not renewed its place for this long counts as having left the queue. */
 const LEFT_MS = 3 * WAIT_MS;
-/** A waiter pauses this many ms between checks for each waiter ahead of it. The first waiter is woken by changes. */
+/** Polling interval of a lock waiter in ms, per waiter ahead of it. The first waiter checks after each new entry. */
 const PLACE_MS = 50;
 const CALL_MS = 10_000;
 const AT_LEADER = { consistency: 'linearizable', readFrom: 'leader' } as const;
@@ -41,8 +41,8 @@ const TABLES = [
     token integer primary key autoincrement, name text not null unique, holder text not null, beat integer not null
   )`,
   'create view if not exists __quorate_fence as select name, token from __quorate_lock',
-  // An INSERT into the view writes nothing. It fails, together with its transaction, unless the lock is held with this
-  // token (FENCE).
+  // The fence check (FENCE): an INSERT into this view writes nothing, but fails unless the lock is held with the given
+  // token. The failure stops the transaction of a holder that has lost its lock.
   `create trigger if not exists __quorate_fence_check instead of insert on __quorate_fence
   when not exists (select 1 from __quorate_lock where name = new.name and token = new.token)
   begin select raise(abort, '${LOST}'); end`,
@@ -74,9 +74,9 @@ const AHEAD = `
   from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ${LEFT_MS}
   and number < coalesce((select number from __quorate_lock_waiter where holder = ?2), 9e18)`;
 /**
- * Takes the lock, unless somebody holds it or is ahead in the queue. The new token is higher than all earlier ones,
- * even if the application has emptied or dropped these tables or their counters, or if they come from a backup. This
- * works because ?3 is a recent log index: no token is higher than the index of its own entry, and indexes only grow.
+ * Takes the lock, unless it is held or another waiter is first. The new fencing token exceeds the recent log index ?3.
+ * No token exceeds the index of the log entry that wrote it, so tokens keep growing even if the lock tables or their
+ * counters were emptied, dropped or restored from a backup.
  */
 const TAKE = `
   insert into __quorate_lock (token, name, holder, beat)
@@ -136,7 +136,7 @@ export interface LockReport {
 export interface TakeOptions extends LockOptions {
   /** Name of the holder. Default: this program. */
   readonly who?: string | undefined;
-  /** Returns whether this database object holds the lock itself. */
+  /** Returns true if the caller's own database handle holds the lock. Used to explain a timeout. */
   readonly isOurs?: (() => boolean) | undefined;
   /** Minimum pause between two checks of the lock, in ms. Default 0: the first waiter checks after each change. */
   readonly restMs?: number | undefined;
@@ -148,7 +148,7 @@ export interface TakeOptions extends LockOptions {
  */
 export class Leases {
   readonly site: Site;
-  /** Writes under way that take a lock or leave the queue. */
+  /** Writes in flight that acquire a lock or remove a waiter from its queue. `close` waits for them. */
   readonly #writing = new Set<Promise<unknown>>();
   #closing = false;
 
@@ -180,7 +180,7 @@ export class Leases {
     });
   }
 
-  /** Sends a write that `close` waits for. */
+  /** Runs a batch of writes, and tracks it so that `close` can wait for it. */
   #write(statements: readonly BatchStatement[], options: CallOptions): Promise<ResultSet[]> {
     const writing = this.site.batch(statements, 'write', options);
     this.#writing.add(writing);

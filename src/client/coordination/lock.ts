@@ -99,7 +99,7 @@ class HeldLock implements Lock {
     return result;
   }
 
-  /** Records a heartbeat at the time `at`. Nobody else can take the lock for `GIVE_UP_MS` after that time. */
+  /** Restarts the timer that gives the lock up `GIVE_UP_MS` after `at`, the time of the last successful heartbeat. */
   #lives(at: number): void {
     if (this.#over) return;
     this.#end?.cancel();
@@ -117,8 +117,8 @@ class HeldLock implements Lock {
 
   async #giveSignOfLife(): Promise<void> {
     this.#isBeating = true;
-    // Retry a failed heartbeat soon, so that it is among the first writes after a long transaction has blocked the
-    // database.
+    // Retry a failed heartbeat quickly. If a long transaction blocks the database, the heartbeat is then among the
+    // first writes after it.
     while (!this.#over) {
       const sentAt = this.#clock.now();
       try {
@@ -133,8 +133,8 @@ class HeldLock implements Lock {
   }
 
   /**
-   * Extends the lock by reading how long the waiters think that this holder has gone without a heartbeat. A long
-   * transaction delays heartbeats, but it also delays the programs that would take over the lock.
+   * Keeps the lock alive while a long transaction blocks its heartbeat. The transaction also blocks the waiters, so the
+   * holder may count from the time without a heartbeat that they have recorded.
    */
   async #listen(): Promise<void> {
     const sentAt = this.#clock.now();

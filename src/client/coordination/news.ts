@@ -18,7 +18,7 @@ const LIMIT_MS = 60_000;
 export class News {
   readonly #deadlines: Deadlines;
   readonly #dispatcher: Pick<Dispatcher, 'run'>;
-  /** Newest log index in an answer of a node. */
+  /** Highest log index that any node has reported so far. */
   #newest = 0;
   #toldAt = Number.NEGATIVE_INFINITY;
   #asking: Promise<void> | undefined;
@@ -30,8 +30,8 @@ export class News {
   }
 
   /**
-   * Waits until there may be an entry newer than `index`, at most `limitMs`. Returns the newest known index. The caller
-   * reads at that index or later, and passes it to the next call. The first call passes 0.
+   * Waits up to `limitMs` for a log entry newer than `index`; may return early. Returns the newest known log index,
+   * which the caller must read at and pass as `index` next time. The first call passes 0.
    */
   async after(index: number, database: string, call: Call, limitMs = LIMIT_MS): Promise<number> {
     if (index >= this.#newest) {
@@ -64,7 +64,7 @@ export class News {
   }
 }
 
-/** Returns a read that waits for an entry newer than `index`. Earlier releases answer it at once. */
+/** Builds a long-polling query that returns once an entry after `index` is applied. Older nodes answer at once. */
 function newsBehind(index: number, database: string): Run {
   return {
     kind: 'statement',

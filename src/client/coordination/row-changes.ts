@@ -43,7 +43,7 @@ export async function logRows(
     if (found === undefined) {
       throw new QuorateError('NO_SUCH_TABLE', `rows of ${table}: there is no table with this name`);
     }
-    // The view is a marker: the engine creates logging triggers for each table that has one.
+    // This view only marks the table: the engine creates row-logging triggers for every table marked this way.
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
     await createTables(database, [...ROW_LOG_TABLES, FIRST_ENTRY, ...begin]);
@@ -71,7 +71,7 @@ export function followRows(
     throw invalidArgument(`after: ${after} is no index of a changed row`);
   }
   const tables = rows.map((name: string) => name.replace(/^main\./i, ''));
-  // Changes count from this call, not from when the first one is requested.
+  // Start logging now, so that changes made before the caller first reads the iterator are reported too.
   const newest = changes.patiently(options.signal, () => logRows(database, tables));
   newest.catch(() => undefined);
 
@@ -81,7 +81,7 @@ export function followRows(
     if (after === 0) yield* present(database, tables, last, signal);
     else last = after ?? last;
     const wanted = new Set(tables.map((name) => name.toLowerCase()));
-    // Start at a current log index, since a lagging replica may not have the row log's entry `last` yet.
+    // Get a current log index for the session: a lagging replica may not yet have entry `last` of the change table.
     const { index } = await changes.patiently(signal, () =>
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );
@@ -107,7 +107,7 @@ export function followRows(
   return endable(follow, options.signal);
 }
 
-/** Yields existing rows as inserts. Only the last has an index, since an interrupted reader must read all again. */
+/** Yields all existing rows as inserts. Only the last row carries `index`, since the scan cannot be resumed midway. */
 async function* present(
   database: Database,
   tables: readonly string[],

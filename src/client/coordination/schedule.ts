@@ -45,9 +45,9 @@ export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
 function daily(timeOfDayMs: number, timeZone: string): Schedule {
   const aheadMs = offsetOf(timeZone);
   /**
-   * Returns the job's time on a day. `day` is the day's beginning on the zone's clocks, read as UTC. If clocks are set
-   * back past the job's time, the first of the two counts. If they are set forward past it, the job runs later by the
-   * same amount.
+   * Returns when the job is due on a day. `day` is local midnight, expressed as if it were UTC. If daylight saving time
+   * makes the job's time occur twice, the first one counts. If it skips the job's time, the job runs later by the
+   * skipped amount.
    */
   const timeOn = (day: number): number => {
     const shown = day + timeOfDayMs;
@@ -58,7 +58,7 @@ function daily(timeOfDayMs: number, timeZone: string): Schedule {
   };
   const around: Schedule['around'] = (nowMs) => {
     const today = Math.floor((nowMs + aheadMs(nowMs)) / DAY_MS) * DAY_MS;
-    // Yesterday's run may still be ahead: in Nuuk, clocks skip the last hour of a day, which moves it past midnight.
+    // Look two days back: daylight saving time can push yesterday's run past midnight, as it does in Nuuk.
     const times = [-2, -1, 0, 1].map((days) => timeOn(today + days * DAY_MS));
     const next = times.findIndex((time) => time > nowMs);
     return { last: times[next - 1], next: times[next] };
@@ -75,7 +75,7 @@ function offsetOf(timeZone: string): (time: number) => number {
     throw invalidArgument(`timeZone: '${timeZone}' is not known here; a name as 'Europe/Vienna'`);
   }
   return (time) => {
-    // The text ends with GMT, or GMT+05:30.
+    // The formatted date ends with the zone's offset, such as "GMT+05:30", or with just "GMT".
     const [, sign, hours, minutes] = /([+-])(\d+):(\d+)/.exec(format.format(time)) ?? [];
     const ms = sign === undefined ? 0 : (Number(hours) * 60 + Number(minutes)) * 60_000;
     return sign === '-' ? -ms : ms;

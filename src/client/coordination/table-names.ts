@@ -11,7 +11,7 @@ export const SCHEMA_ROWS =
 
 interface Definition {
   readonly name: string;
-  /** SQL of the definition, in lower case; '' for a table that stores its own rows, where the SQL is not needed. */
+  /** The CREATE statement of a view or virtual table, in lower case; '' for an ordinary table. */
   readonly text: string;
 }
 

@@ -21,14 +21,14 @@ import type {
   Statement,
 } from '../types.ts';
 
-/** Whether a view serves one statement, or several statements on the version that is current when the view opens. */
+/** Purpose of a view of the local replica: one statement, or a snapshot for several statements. */
 export type LocalMode = 'statement' | 'snapshot';
 
 export interface LocalPages {
   /**
-   * `declaration` says which schema the program's code knows; '' = none. Throws QuorateError: DATABASE_NOT_FOUND,
-   * CLOSED, SQLITE_BUSY. Opening a snapshot, and each statement of another view, may also throw SCHEMA_FENCED,
-   * SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED, SCHEMA_UNDECLARED.
+   * Opens a view of the local replica. `declaration` is the program's schema version; '' = none. Throws
+   * DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. The version is checked when a snapshot opens, or else for each statement:
+   * SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED, SCHEMA_UNDECLARED.
    */
   open(database: string, mode: LocalMode, declaration: string): LocalView;
 }
@@ -51,7 +51,7 @@ export interface LocalResult {
   readonly rows: Value[][];
 }
 
-/** One committed version; the newest for a single statement. Must be closed in the event loop turn that opened it. */
+/** A read-only view of one committed database version. Must be closed before the next turn of the event loop. */
 export interface LocalView {
   readonly state: LocalState;
   query(query: LocalQuery): LocalResult;
@@ -80,7 +80,7 @@ export class DatabaseReader implements LocalReader {
   readonly #open: (mode: LocalMode) => LocalView;
   readonly #defaults: Defaults;
   readonly #watch: Watch;
-  /** Returns the view of this reader's snapshot; throws once the snapshot has ended. Undefined outside snapshots. */
+  /** Set only in the reader of a snapshot. Returns the snapshot's view, or throws if the snapshot has ended. */
   readonly #pinned: (() => LocalView) | undefined;
 
   constructor(

@@ -27,17 +27,17 @@ import { INTEGER_READERS } from '../rows/results.ts';
 import { localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';
 
-/** A turn to write that is kept after a transaction for reuse by the next one, until another writer wants it. */
+/** A write lock that a finished transaction keeps for the next one. Another writer may take it away. */
 interface KeptTurn {
   readonly stream: LinkStream;
-  /** Version with which the next transaction begins, in the node's own form. */
+  /** The node's opaque description of the database version that the next transaction starts from. */
   readonly lent: string;
   readonly index: LogIndex;
   readonly declaration: string;
   readonly idleMs: number;
 }
 
-/** Maximum number of kept turns; each holds a stream of the node. */
+/** Maximum number of databases whose write lock is kept between transactions. Each keeps a stream open. */
 const KEPT_MAX = 64;
 /**
  * Maximum time in ms for which consecutive statements occupy the thread before yielding to the event loop. The
@@ -103,7 +103,7 @@ class LocalStream implements LinkStream {
   #stream: LinkStream;
   /** The open transaction, while it runs on this thread. */
   #transaction: LocalTransaction | undefined;
-  /** The node's answer when the transaction began. */
+  /** Database version, log index and declared schema version with which the current transaction began. */
   #begun: Pick<KeptTurn, 'lent' | 'index' | 'declaration'> | undefined;
   /** True once the leader has confirmed its leadership after BEGIN, which proves that the data read is not stale. */
   #isProven = false;
@@ -115,7 +115,7 @@ class LocalStream implements LinkStream {
   readonly #isOwn: boolean;
   /** Time of the last message to the leader about the transaction. */
   #heardAt = 0;
-  /** True if a statement has reported a count of changed rows before leadership was confirmed, so it may be stale. */
+  /** True if the caller has seen a count of changed rows, so leadership must be confirmed before the end. */
   #owesProof = false;
   /**
    * Resolves when the latest request that begins or ends a transaction has finished. Until then it is unknown whether
@@ -199,7 +199,7 @@ class LocalStream implements LinkStream {
     }
     const lent = new TextAnswer();
     const done = await this.#stream.run({ ...run, borrows: true, rows: lent.rows }, call);
-    // If no version was lent, the transaction runs at the leader: the database is empty, or the leader is too old.
+    // An empty answer means that the leader runs the transaction itself: the database is empty, or the leader is old.
     if (lent.text !== '') await this.#lent(lent.text, done.index, run, call);
     return { ...done, results: NO_RESULTS };
   }
@@ -212,7 +212,7 @@ class LocalStream implements LinkStream {
     else {
       const following = node.follow(database, lent, index);
       const followed = await call.race(following).catch((error: unknown) => {
-        // If the caller gives up, a transaction that starts later is ended at once.
+        // The caller has timed out or aborted. Roll the transaction back if `follow` still starts it.
         following.then((late) => late?.transaction.end(false), NOTHING);
         throw error;
       });
@@ -242,9 +242,9 @@ class LocalStream implements LinkStream {
     return { index, executedBy: { id, address }, inTransaction, results };
   }
 
-  /** Returns undefined if the transaction must move to the node. */
+  /** Runs a statement on this thread. Returns undefined if the node must take over the transaction. */
   #runHere(transaction: LocalTransaction, run: Run): ReturnType<LocalTransaction['run']> {
-    // An integer that is too large for a number must fail at the node, so that the error has the write's outcome.
+    // Leave RETURNING to the node if INTEGER_RANGE is possible, since that error must report the write's outcome.
     const isExact = run.integers === INTEGER_READERS.number;
     if (isExact && /returning/i.test(run.statements[0].sql)) return undefined;
     requireStack();
@@ -264,7 +264,7 @@ class LocalStream implements LinkStream {
     run: Run,
     call: Call,
   ): Promise<RunEnd> {
-    // Results may be stale, so confirm leadership before showing data. For row counts, that can wait until the end.
+    // A deposed leader has stale data, so confirm leadership before returning rows. Row counts are confirmed later.
     if (!this.#isProven && (result.rowsAffected === 0 || columns.length > 0)) {
       await this.#prove(transaction, run, call);
     }
@@ -292,7 +292,7 @@ class LocalStream implements LinkStream {
     try {
       return await call.race(new Promise((resolve) => node.confirm(epoch, resolve)));
     } catch (error) {
-      // The statement has already run on this thread, so a write must be reported as sent.
+      // The statement has already run on this thread, so report a write as possibly executed (`sent`).
       if (!(error instanceof NotAnswered) || isRead(run)) throw error;
       throw new NotAnswered(error.message, true, error.ended);
     }
@@ -374,7 +374,7 @@ class LocalStream implements LinkStream {
   }
 }
 
-/** Returns the changes of a transaction that has changed nothing yet. */
+/** Builds an empty set of changes for the transaction that the leader has described in `lent`. */
 function nothingOf(lent: string): TransactionChanges {
   const { turn, epoch, sequence, counters: texts } = JSON.parse(lent);
   const [lastInsertRowid, changes, totalChanges] = texts.map(BigInt);

@@ -14,14 +14,14 @@ import type { ReadFrom } from '../types.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import type { Link, Place } from './link.ts';
 
-/** Number of refusals that are retried at once. Further retries use backoff. */
+/** Number of retries without delay after a redirect to the leader or a failed connection. Later ones back off. */
 const IMMEDIATE_RETRIES = 2;
 
 /** Describes work for a node: where it may run, and whether it may be retried on another node. */
 export interface Task {
-  /** False only if the task certainly changes nothing. Then it may always be repeated. */
+  /** True if the task may change data. A task that certainly changes nothing is always safe to retry. */
   readonly write: boolean;
-  /** 'leader' is also set for tasks that only the leader can do. */
+  /** The node that should run the task. Writes and other leader-only tasks set 'leader'. */
   readonly readFrom: ReadFrom | undefined;
   /** Returns false once the caller has seen a part of the result. Omitted if the caller never sees partial results. */
   readonly repeatable?: (() => boolean) | undefined;
@@ -75,7 +75,7 @@ export class Dispatcher {
     return readFrom === 'any' ? this.#tracker.pick(failed) : undefined;
   }
 
-  /** Returns why the attempt has failed if the task may be repeated. Otherwise throws the error for the caller. */
+  /** Decides whether to retry a failed attempt: returns its error to retry, or throws the error for the caller. */
   #judge(error: unknown, task: Task, link: Link | undefined, call: Call): Error {
     if (error instanceof NotAnswered) {
       if (link?.closed) this.#tracker.onLost(link.address);
@@ -108,7 +108,7 @@ function mayRepeat(error: QuorateError, write: boolean): boolean {
   return error.code === 'NOT_LEADER' || (error.retryable && error.outcome === 'rolled-back');
 }
 
-/** Whether statements of a failed script stay in effect. Such a script can neither count as undone nor be repeated. */
+/** Whether a failed multi-statement script has left changes. It must not be retried or reported as rolled back. */
 function hasEffects(error: QuorateError): boolean {
   return (failureDetails(error)?.statementsInEffect ?? 0) > 0;
 }

@@ -17,10 +17,10 @@ import { NotAnswered } from '../errors.ts';
 import type { RowsHandler, Run } from './link.ts';
 
 /**
- * Decides a request's priority, and how much of the connection's request window it may use. 'free': its transaction is
- * open and cannot be blocked, since it has the turn to write or only reads. 'begun': its transaction is open, and may
- * have to wait for the turn to write. 'writer': it may wait for that turn, and has no open transaction. 'reader': it
- * waits for no transaction.
+ * Priority class of a request, which also limits its share of the requests in flight on a connection.
+ * - 'free': in a transaction that cannot block, because it holds the write lock or only reads
+ * - 'begun': in a transaction that may still have to wait for the write lock
+ * - 'writer' and 'reader': outside a transaction; only a writer may have to wait for the write lock
  */
 export type SenderKind = 'free' | 'begun' | 'writer' | 'reader';
 
@@ -59,7 +59,7 @@ export interface Pending {
   end(result: FinalResponse | Error): void;
 }
 
-/** The server answers by the deadline. Its answer may take this much longer to arrive. */
+/** Time that the client waits beyond a request's deadline for the server's own answer, which has the outcome. */
 const ANSWER_GRACE_MS = 250;
 const NOTHING = (): void => undefined;
 
@@ -81,7 +81,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly answer = this.#answer.promise;
   readonly sender: Sender;
   senderKind: SenderKind;
-  /** Returns the message, given the number of the request. */
+  /** Encodes the request with the id that it is given when it is sent. */
   readonly encode: (request: number) => Uint8Array;
   readonly call: Call;
   /** Number of the request; 0 = not sent. */
@@ -90,7 +90,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly #run: Run | undefined;
   readonly #handler: RowsHandler | undefined;
   readonly #readers: ExtensionRowsReader[] = [];
-  /** The call's previous `explain`, which is restored when the request has finished waiting in the queue. */
+  /** Saved value of `call.explain`, which is replaced while the request is queued and restored when it is sent. */
   #explainBefore: (() => string) | undefined;
   #grace: Timer | undefined;
   /** Number of row batches that were delivered to the caller but not yet consumed. */
@@ -184,7 +184,7 @@ export class Exchange implements Pending, Waiter, EndListener {
       else this.#port.send({ type: 'cancel', request: this.request });
       return;
     }
-    // Only the very last batch needs no credit: after a statement's last batch, the next statement's rows may follow.
+    // Each consumed batch lets the server send another (a credit), except the last batch of the last statement.
     const last = reader.ended && statementIndex === run.statements.length - 1;
     const taken = last ? NOTHING : (): void => this.#taken();
     if (!last && this.#untaken++ === 0) this.#since = this.#port.clock.now();
@@ -245,7 +245,7 @@ export class RequestWindow {
     return this.#unanswered.values();
   }
 
-  /** Whether a request of this kind may be sent now. `before` counts those ahead of it; by default its whole queue. */
+  /** Whether a request of this kind may be sent now. `before` is the number of queued requests ahead of it. */
   isFree(kind: SenderKind, before: number = this.#waiting[kind].length): boolean {
     if (before > 0) return false;
     const { size } = this;
@@ -260,7 +260,7 @@ export class RequestWindow {
     if (mayWait(pending.senderKind)) this.#writers++;
   }
 
-  /** Drops a request's answers, but counts it as in flight until its final answer, when `end` is called. */
+  /** Discards the answers to a request. It still counts as in flight until its final answer, which calls `end`. */
   ignore(request: number, end: () => void = NOTHING): void {
     const senderKind = this.#unanswered.get(request)?.senderKind ?? 'reader';
     this.#unanswered.set(request, { until: 0, senderKind, rows: NOTHING, end });

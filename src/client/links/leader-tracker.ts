@@ -12,7 +12,7 @@ import type { LeaderClaim, Link, LinkEvents, LinkMember } from './link.ts';
 import { LinkPool, type LinkPoolOptions } from './pool.ts';
 import { SearchFailures } from './search-failures.ts';
 
-/** If a server has not answered for this long, the next one is asked, too. */
+/** During a search for the leader, the next server is asked if the previous one has not answered within this time. */
 const STAGGER_MS = 100;
 /** Time limit of one round of the search for a leader among all known servers. */
 const ROUND_MS = 3_000;
@@ -36,7 +36,7 @@ export class LeaderTracker implements LinkEvents {
   readonly local: string | undefined;
   /** Links to nodes that are known to be in the same cluster as the node in this process. */
   readonly #trusted = new WeakSet<Link>();
-  /** Last known id and member list of the node in this process. Kept because that node may be stopping. */
+  /** Last known id and member list of the node in this process, for use when that node no longer answers. */
   #own: { readonly id: NodeId; readonly members: readonly LinkMember[] } = { id: 0n, members: [] };
   #learned: readonly string[] = [];
   /** Address of the server that is believed to be the leader. Only `#follow` changes it. */
@@ -99,10 +99,10 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Keeps the client of a node in that node's cluster. A member's address may belong to another cluster by now, whose
-   * leader would accept this client's writes. So a remote node is used only if the local node lists it as a member, or
-   * the other way round. A local node that knows no members yet accepts any node, since it is about to join the servers
-   * that it was given (M20). Throws NotAnswered if the remote node belongs to another cluster.
+   * Throws NotAnswered if a remote node is in a different cluster than the node in this process. A member's address may
+   * have been reused by another cluster, whose leader would accept our writes. The check passes if either node lists
+   * the other as a member. It also passes if the local node has no members yet, since it is about to join the
+   * configured servers (M20).
    */
   async #checkCluster(link: Link, call: Call): Promise<void> {
     try {
@@ -126,7 +126,7 @@ export class LeaderTracker implements LinkEvents {
 
   /** Called when a server reports which node it takes for the leader. */
   onClaim(link: Link, claim: LeaderClaim): void {
-    // Ignore a server that may belong to another cluster. It is asked again once its membership has been checked.
+    // Ignore reports from a server until it is known to belong to this cluster. A search asks it again later.
     if (!this.#trusts(link)) return;
     this.#refused.delete(link.address);
     if (claim.self) this.#setCurrent(link.address);
@@ -294,7 +294,7 @@ export class LeaderTracker implements LinkEvents {
     try {
       const link = await this.link(address, call);
       const claim = await link.leaderClaim(call);
-      // A plain dqlite answer is always fresh. The extension's claim is cached, so a recent NOT_LEADER overrides it.
+      // An extension link returns a cached claim of leadership, so distrust it just after a NOT_LEADER answer.
       const stale =
         link.protocol === 'extension' &&
         this.#deadlines.clock.now() < (this.#refused.get(address) ?? 0);
@@ -315,7 +315,7 @@ export class LeaderTracker implements LinkEvents {
       const members = await link.members(call);
       if (members.length > 0) this.#learned = members.map((member) => member.address);
     } catch {
-      // The known list stays, and is requested again from the next leader.
+      // Keep the old member list. It is requested again when the leader changes.
     } finally {
       call.finish();
     }

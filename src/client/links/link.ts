@@ -5,7 +5,7 @@ import type { ExecutedBy, ReadFrom, RowForm, StatementInfo } from '../types.ts';
 
 export type { StatementResult, StatementText } from '../../common/wire/index.ts';
 
-/** Receives rows as they arrive. `taken` lets the server send more. */
+/** Receives batches of rows as they arrive. The handler calls `taken` to let the server send another batch. */
 export type RowsHandler = (
   statementIndex: number,
   columns: readonly string[],
@@ -15,7 +15,7 @@ export type RowsHandler = (
 
 /** Receives the answer to a request that returns one text. */
 export class TextAnswer {
-  /** '' = the request has returned no row. */
+  /** First value of the first row; '' if the request has returned no row. */
   text = '';
   readonly rows =
     (): RowsHandler =>
@@ -30,11 +30,11 @@ export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | '
   /** Called for each attempt. If missing, the rows are dropped. */
   readonly rows?: (() => RowsHandler) | undefined;
   /**
-   * Returns false once rows of an attempt have reached the caller. Omitted if rows reach the caller only at the end of
-   * the request.
+   * Returns whether the request may still be retried, which ends once the caller has seen rows. Omitted if the caller
+   * gets the rows only when the request is complete.
    */
   readonly repeatable?: (() => boolean) | undefined;
-  /** False only if the request certainly changes nothing. If undefined, its SQL texts decide. */
+  /** Whether the request may change data. If undefined, this is derived from its SQL. */
   readonly write?: boolean | undefined;
 }
 
@@ -71,7 +71,7 @@ export interface StreamOptions {
   readonly idleMs: number;
 }
 
-/** A sequence of statements that share one SQLite connection at the server. The stream ends when `place` closes. */
+/** A sequence of statements on one SQLite connection at the server. It ends with its network link (`place`). */
 export interface LinkStream {
   readonly place: Place;
   readonly closed: boolean;

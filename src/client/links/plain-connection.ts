@@ -13,7 +13,7 @@ import { plainFailure } from './plain-failure.ts';
 
 /** Version 1 of dqlite's protocol (client-protocol.md §1). */
 export const HANDSHAKE = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
-/** Each byte of the marker that ends a batch of rows if more batches follow. */
+/** A batch of rows ends with a marker made of this byte if more batches follow. */
 const ROWS_MORE = 0xee;
 
 interface Waiting {
@@ -135,7 +135,7 @@ export function isType<R extends { readonly type: string }, T extends R['type']>
   return response.type === type;
 }
 
-/** Dials until the call ends. A connection that is established after that is closed. Throws NotAnswered. */
+/** Connects, or throws NotAnswered if that fails or the call ends first. A late connection is closed. */
 export async function dialWithin(
   dial: () => Promise<Connection>,
   address: string,

@@ -10,7 +10,7 @@ const OWN_CODE = /^(SCHEMA_[A-Z_]+|DDL_REFUSED|RESERVED_TABLE): /;
 
 const NOT_LEADER: ReadonlySet<number> = new Set([10250, 8202]);
 const LEADERSHIP_LOST: ReadonlySet<number> = new Set([10506, 8458]);
-/** SQLite's text for a finished statement. In a C node's failure it means that only the replication has failed. */
+/** Message of SQLITE_DONE. A C dqlite node fails with it if the statement succeeded but its replication failed. */
 const RAN_TO_ITS_END = 'no more rows available';
 const ERROR = 1;
 const BUSY = 5;
@@ -20,8 +20,8 @@ const NOT_FOUND = 12;
 const LAST_OF_SQLITE = 26;
 
 /**
- * Returns a Failure of plain dqlite as QuorateError (client-protocol.md §10). `committing`: the request may have
- * committed something when the leadership was lost, so that its outcome is unknown.
+ * Converts a Failure response of dqlite's protocol to a QuorateError (client-protocol.md §10). Pass `committing` for a
+ * request that may commit: a loss of leadership then makes its outcome unknown.
  */
 export function plainFailure(
   code: number,

@@ -34,8 +34,8 @@ import {
 
 const IDLE_MAX = 8;
 /**
- * A connection that was idle for longer is not used again, because a network device may have forgotten it, and the
- * request would get lost.
+ * Maximum idle time of a connection that is reused. A firewall or NAT may have dropped an older connection, and the
+ * request would be lost.
  */
 const IDLE_MS = 20_000;
 /** A node that has not answered a request for this long may be dead, or just running a long statement. */
@@ -159,7 +159,7 @@ export class PlainLink implements Link {
     });
   }
 
-  /** Runs work on a connection of its own. */
+  /** Runs `work` with exclusive use of a pooled connection, which is closed if `work` fails. */
   async #lend<T>(database: string, call: Call, work: (on: OpenDatabase) => Promise<T>): Promise<T> {
     const session = await this.acquire(database, call);
     try {
@@ -237,7 +237,7 @@ class PlainStream implements LinkStream {
   readonly #options: StreamOptions;
   /** The stream's connection, which is acquired when the first statement runs. */
   #opening: Promise<OpenDatabase> | undefined;
-  /** Ends this transaction's turn in the client's queue of write transactions. Set once it has got the turn. */
+  /** Lets this client's next write transaction begin. Set once this transaction has reached the head of the queue. */
   #endTurn: (() => void) | undefined;
   #session: OpenDatabase | undefined;
   #closed = false;
@@ -271,7 +271,7 @@ class PlainStream implements LinkStream {
 
   async #run(run: Run, call: Call): Promise<RunEnd> {
     const { database } = this.#options;
-    // Only a stream that starts with this statement queues. Other write transactions fail at once if the node is busy.
+    // Queue only transactions that start with BEGIN IMMEDIATE. Other writers fail at once if the database is locked.
     if (this.#opening === undefined && run.statements[0].sql === 'begin immediate') {
       this.#endTurn = await this.place.takeTurn(database, call);
     }
@@ -341,7 +341,7 @@ class Order {
   /** Ends the running task, so that the next one can start. */
   end: () => void = () => undefined;
 
-  /** Waits within the call until all earlier tasks have ended. Returns a function that ends this one. */
+  /** Waits for all earlier tasks, or until the call ends. Returns a function that lets the next task start. */
   async take(call: Call): Promise<() => void> {
     const before = this.#last;
     const own = withResolvers<void>();

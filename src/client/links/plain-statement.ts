@@ -18,7 +18,7 @@ const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'RE
 const NO_COLUMNS = 'not an error';
 const RETURNING = /\breturning\b/i;
 
-/** Where the statements of one run are executed, and who receives their rows. */
+/** The connection, request and row handler that all statements of one request share. */
 interface PlainRun {
   readonly connection: PlainConnection;
   /** Whether the node is C dqlite 1.11 or older, to which writes must not be sent as Query (client-protocol.md §13). */
@@ -115,7 +115,7 @@ export async function runPlain(
 
 async function runBatch(plain: PlainRun): Promise<StatementResult[]> {
   const { mode = 'write', statements } = plain.run;
-  // Refuse writes here: the server does not know that the batch is read-only, and a lost connection makes it retry.
+  // The client must enforce read-only mode: dqlite has none, and a retried batch would repeat a hidden write.
   if (mode === 'read') {
     for (const statement of statements)
       refuseWrites({ kind: 'statement', statements: [statement] });

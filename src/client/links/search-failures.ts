@@ -14,7 +14,7 @@ const SYSTEM: Readonly<Record<string, string>> = {
 
 /** Records for each server why the search for a leader failed there. Used in the error message of a waiting call. */
 export class SearchFailures {
-  /** By address. `refusal` is the TLS error, if there is one, that makes further attempts useless. */
+  /** The last failure for each server address. `refusal` is set for TLS errors, which a retry cannot fix. */
   readonly #failures = new Map<string, { reason: string; refusal?: QuorateError | undefined }>();
 
   /** Records that a server could not be reached or did not answer. */

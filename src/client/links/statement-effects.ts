@@ -10,11 +10,11 @@ import {
 } from '../../common/sql/index.ts';
 import type { DatabaseRequest, Run } from './link.ts';
 
-/* Predicts the effects of SQL without a server. In case of doubt, it counts as a write that leaves connection state. */
+/* Predicts from SQL text what a statement does. Unclear statements count as writes that change connection state. */
 
 type Texts = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
 
-/** False only when a request surely changes nothing. */
+/** Whether a request may change data. Returns true in case of doubt. */
 export function mayWrite({ kind, mode, statements }: Texts): boolean {
   if (kind === 'statement') return !surelyReadOnly(statements[0].sql);
   return kind !== 'dry-run' && mode !== 'read';
@@ -34,9 +34,9 @@ export function isRead({ kind, statements: [{ sql }] }: Texts): boolean {
 
 export type TransactionEnd = 'commit' | 'rollback';
 
-/** How a request ends its transaction; undefined = it does not. With both, commit wins: a part takes effect. */
+/** Whether a request commits or rolls back its transaction; undefined = neither. Doing both counts as a commit. */
 export function transactionEnd({ kind, statements }: Texts): TransactionEnd | undefined {
-  // The only request about the schema within a transaction is the one that completes a migration.
+  // A schema request inside a transaction always completes a migration, and so commits.
   if (kind === 'schema') return 'commit';
   let end: TransactionEnd | undefined;
   for (const { sql } of statements) {
@@ -128,7 +128,7 @@ export function checkLone(sql: string): void {
   );
 }
 
-/** Whether a single statement changes the meaning of later ones on its connection, or asks about earlier ones. */
+/** Whether a statement sets connection state, such as a pragma, or reads it, such as last_insert_rowid(). */
 export function concernsConnection(sql: string): boolean {
   if (!SUSPECT.test(sql)) return false;
   const words = wordsOf(sql);

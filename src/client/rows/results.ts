@@ -45,7 +45,7 @@ export class StatementResultSet implements ResultSet {
     this.columnTypes = [...result.columnTypes];
     this.rows = rows;
     this.rowsAffected = result.rowsAffected;
-    // For statements that insert nothing, the server repeats the connection's last id.
+    // Hide the row id if nothing changed, since the server then repeats the id of an earlier insert.
     this.lastInsertRowid = result.rowsAffected > 0 ? result.lastInsertRowid : undefined;
     this.index = index;
     this.executedBy = executedBy;
@@ -94,7 +94,7 @@ export function rowFactory(columns: readonly string[], form: RowForm): RowFactor
   return factory;
 }
 
-/** Prototypes of all rows, by which a row is recognised without a visible mark. */
+/** The prototypes of all result rows, so that `isRow` can recognise a row without a marker property. */
 const prototypes = new WeakSet<object>();
 
 export function isRow(value: object): boolean {
@@ -136,7 +136,7 @@ function newPlainFactory(columns: readonly string[]): RowFactory {
       if (hasSetter) setOwn(row, names[i], values[i]);
       else row[names[i]] = values[i];
     }
-    // The overloads of `types.ts` give callers the type of plain rows; internal code treats them as rows.
+    // Internal code uses the type `Row` for both forms. The public overloads give callers the type `PlainRow`.
     return row as unknown as Row;
   };
 }

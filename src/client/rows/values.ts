@@ -69,7 +69,7 @@ function describeType(value: unknown): string {
 export function toParameters(args: Args | undefined): ExtensionParameters {
   if (args === undefined) return NO_PARAMETERS;
   if (Array.isArray(args)) {
-    // A loop, because `map` would skip the holes of a sparse array. The result is also allocated at its final size.
+    // Use a loop, because `map` would skip the holes of a sparse array instead of refusing them as undefined.
     const values = new Array<Value>(args.length);
     for (let i = 0; i < args.length; i++) values[i] = toValue(args[i], i);
     return { kind: 'positional', values };
@@ -87,8 +87,8 @@ export function toParameters(args: Args | undefined): ExtensionParameters {
 }
 
 /**
- * Also accepts objects without a prototype, objects of another realm (`node:vm`, and test runners that use it), and
- * rows of a result.
+ * Whether a value can hold named parameters: an object literal, also from another realm (`node:vm`, some test runners),
+ * an object without a prototype, or a result row.
  */
 function isPlainObject(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
@@ -174,7 +174,7 @@ function refuseMissing(
   }
 }
 
-/** Whether a placeholder has a value. The key `a` binds only the first of `:a` and `@a`; the other needs its prefix. */
+/** Whether `given` has a value for a placeholder. A name without prefix, `a`, binds only the first of `:a` and `@a`. */
 function takeName(given: Set<string>, name: string): boolean {
   const byBareName = given.delete(name.slice(1));
   return byBareName || given.has(name);

@@ -20,9 +20,9 @@ export interface PendingStatus {
   readonly attempts: number;
   /** Error of the last attempt. */
   readonly error: string;
-  /** For a backfill: rows done in this pass. */
+  /** Number of rows that a backfill migration has processed in its current pass over the table. */
   readonly done: number;
-  /** True if no running program knows the migration, because its release was stopped while applying it. */
+  /** True if the program that began the migration was stopped, and no running program has the migration. */
   readonly leftBehind?: boolean | undefined;
   /** Result of a trial on a copy of the data, made while older code blocks the migration; absent = not tried. */
   readonly trial?: Trial | undefined;
@@ -52,7 +52,7 @@ export interface NamespaceStatus {
   readonly controls: Readonly<Record<string, string>>;
 }
 
-/** The area that a check of `Schema.verify` covers. */
+/** The kinds of checks that `Schema.verify` makes. */
 export type FindingKind =
   | 'history'
   | 'migrations'

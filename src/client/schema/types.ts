@@ -49,8 +49,8 @@ export interface SchemaPolicy {
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
     | undefined;
   /**
-   * Like `lagging`, for older code on a member that has been silent for `waitMs`. The leader reports silence only from
-   * 15 000 ms on, and a new leader restarts the count. Clients that are silent for a minute never block a migration.
+   * Like `lagging`, but for older code on a node that has been unreachable for `waitMs`, at least 15 000 ms. A new
+   * leader restarts the count. A client that has been unreachable for a minute never blocks a migration.
    */
   readonly absent?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
@@ -67,7 +67,7 @@ export interface SchemaDecision {
   readonly reason?: string | undefined;
 }
 
-/** The migration to reach, and a signal that ends the wait. */
+/** Options of `Schema.up` and `Schema.wait`: the migration to reach, and a signal that aborts the wait. */
 export interface SchemaGoal {
   /** Name of a migration. Default: all. */
   readonly to?: string | undefined;
@@ -99,7 +99,7 @@ export interface Schema extends AsyncDisposable {
    * SCHEMA_EPOCH_GAP, MIGRATION_OUT_OF_ORDER, the error of a failed migration, CLOSED.
    */
   ready(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
-  /** Whether this program is ready to replace an older one, as of the last check of the migration state. */
+  /** Whether this program can take over traffic in a rolling upgrade, as of the last check of the migration state. */
   readonly readiness: Readiness;
   /** The migration state that the database reported at the last check, one report for each namespace. */
   readonly reports: readonly NamespaceReport[];
@@ -129,8 +129,8 @@ export interface Schema extends AsyncDisposable {
   /** Checks that the database is as its migrations made it; reads all of it. Throws QuorateError. */
   verify(): Promise<readonly Finding[]>;
   /**
-   * Stops all further migrations until `release`. The database records this participant as the author of the decision,
-   * as it does for the methods below.
+   * Pauses all migrations until `release` is called. Like the other decisions, such as `exclude` and `finalize`, the
+   * hold is recorded in the database with this program as its author.
    */
   hold(decision?: SchemaDecision): Promise<void>;
   release(decision?: SchemaDecision): Promise<void>;

@@ -30,7 +30,7 @@ export abstract class ExecutorBase implements Executor {
   abstract describe(sql: string, options: CallOptions): Promise<StatementInfo>;
   /** Starts a call. The call ends when this executor is closed, if not earlier. */
   abstract begin(options: CallOptions, timeoutMs?: number): Call;
-  /** Counterpart of `begin`. */
+  /** Releases a call that `begin` has started. */
   abstract finish(call: Call): void;
   protected abstract keyed(
     key: string,
@@ -68,7 +68,7 @@ export abstract class ExecutorBase implements Executor {
     try {
       let collected: CollectedRows[] | undefined;
       const rows = (): RowsHandler => {
-        // Each attempt has its own list, so that late rows of an abandoned attempt are ignored.
+        // Each retry collects rows in a new list, so that late rows of an earlier attempt are ignored.
         const own: CollectedRows[] = [];
         collected = own;
         return (statementIndex, columns, values, taken) => {

@@ -27,7 +27,7 @@ export class PreparedStatement<R extends object> implements Prepared<R> {
     return this.#owner.given(this.sql, () => Promise.reject(closedError('prepared statement')));
   }
 
-  // These four methods are arrow functions, since programs pass them around without their object.
+  // Arrow functions keep `this`, so programs can pass `describe`, `execute`, `all` and `first` as callbacks.
   readonly describe = (options: CallOptions = {}): Promise<StatementInfo> => {
     if (this.#disposed) return this.#refuse();
     return this.#owner.given(this.sql, async () => {

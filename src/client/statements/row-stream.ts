@@ -14,7 +14,7 @@ const STREAM_NEXT_MS = 30_000;
 interface Arrived {
   readonly columns: readonly string[];
   readonly rows: Value[][];
-  /** Lets the server send more. */
+  /** Marks the batch as consumed, which lets the server send another. */
   readonly taken: () => void;
 }
 
@@ -81,7 +81,7 @@ interface Source {
   carryOut(run: Run, call: Call): Promise<unknown>;
 }
 
-/** Delivers rows on request. Several readers may share the stream: each row goes to one of them, in order. */
+/** The iterator behind `stream()`. If several readers share it, each row goes to exactly one of them, in order. */
 export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   readonly #source: Source;
   readonly #text: StatementText;
@@ -147,7 +147,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   /** Waits for rows or the end. If the stream fails, rejects for all waiting readers. */
   async #nextArrival(call: Call): Promise<void> {
     const ready = this.#arrivals.ready();
-    // Ignore the end of the call here: the running request fails with the same reason, which readers then get.
+    // A timeout or abort is ignored here, since the running request reports the same error to the readers.
     await call.sleep(STREAM_NEXT_MS, ready).catch(() => undefined);
     const hasOwnLimit = this.#options.timeoutMs !== undefined;
     if (this.#arrivals.isEmpty && !this.#arrivals.isOver && !hasOwnLimit) {

@@ -38,7 +38,7 @@ export class BatchParts {
     return this.#statements.slice(first, Math.max(end, first + 1));
   }
 
-  /** Call this when a request has succeeded. */
+  /** Records that a request has succeeded after `ms`, which decides the size of the next request. */
   took(part: readonly StatementText[], ms: number): void {
     this.#fastestMs = Math.min(this.#fastestMs, ms);
     const isShort = ms < this.#fastestMs + LONG_MS;

@@ -8,7 +8,7 @@ const innermost = new AsyncLocalStorage<CallQueue>();
 
 interface Turn {
   readonly name: () => string;
-  /** True if nothing else may run at the same time. */
+  /** True if the call needs exclusive use of the connection, as a savepoint does. */
   readonly alone: boolean;
   begin: () => void;
 }
@@ -52,14 +52,14 @@ export class CallQueue {
   /** The queue for a call that is made now: the queue of the savepoint whose function is calling, or else this one. */
   get here(): CallQueue {
     let queue = this.#origin;
-    // A worker or a timer may outlive the savepoint in which it was started.
+    // Skip savepoints that were released: a timer or task started inside one may still make calls afterwards.
     while (queue !== this && queue.#released) queue = queue.#outer ?? this;
     return queue;
   }
 
   /**
-   * The queue of the savepoint, nested in this queue, in whose async context the current call is made. Returns this
-   * queue if there is no such savepoint.
+   * The queue of the innermost savepoint that the caller runs in, found by async context. Returns this queue if the
+   * caller is in no savepoint nested inside it.
    */
   get #origin(): CallQueue {
     const place = innermost.getStore();
@@ -69,7 +69,7 @@ export class CallQueue {
     return this;
   }
 
-  /** True if the call comes from the function of an open savepoint, which may wait for the call. */
+  /** True if the caller runs inside the function of an open savepoint. */
   get isEnclosed(): boolean {
     for (let queue: CallQueue = this.here; queue.#outer !== undefined; queue = queue.#outer) {
       if (!queue.closed) return true;
@@ -93,14 +93,14 @@ export class CallQueue {
       if (this.#waiting.length === 0 && this.#mayBegin(turn)) this.#running.add(turn);
       else {
         await this.#wait(turn, call);
-        // The call stays in `#waiting` until it has resumed. Otherwise a call made in between would overtake it.
+        // Dequeue the call only now that it runs again. Otherwise a new call could overtake it while it wakes up.
         this.#waiting.shift();
         this.#running.add(turn);
         this.#wakeFirst();
       }
       return await work();
     } catch (error) {
-      // A failure after the commit has begun makes the commit fail, unless the program aborted the call itself.
+      // If a commit is already waiting for this call, the commit must fail too, unless the program aborted the call.
       const isMissed = this.#closedBy !== '' && call.ended?.code !== 'ABORTED';
       if (isMissed) this.blame(`${name()} failed after it: ${String(error)}`);
       throw error;
@@ -180,7 +180,7 @@ export class CallQueue {
     this.#flaw = '';
   }
 
-  /** Call this after `close` when the savepoint succeeds. New calls wait for its release, and then run outside it. */
+  /** Marks the savepoint as successful, after `close`. Later calls from its function run in the outer queue. */
   release(): void {
     this.#released = true;
   }
@@ -198,8 +198,8 @@ export class CallQueue {
   }
 
   /**
-   * Call this after `close`. Waits for earlier calls, which the program has not awaited. Throws TX_UNFINISHED if that
-   * mattered: one of those calls has failed, or its async task has made further calls.
+   * Waits for the calls that were still running at `close`, which the program has not awaited. Throws TX_UNFINISHED if
+   * one of them fails, or if the code that made it goes on to make another call.
    */
   async settle(call: Call): Promise<void> {
     if (this.idle) return;

@@ -19,12 +19,12 @@ const WAITS_FOR_TRANSACTION =
 const WAITS_FOR_ROLLBACK = 'what was begun on this connection before is still being rolled back';
 
 /**
- * One SQLite connection at one node, which takes the place of the whole cluster. Requests that a database would route
- * to the best node all run here, one after another. They are never retried elsewhere, because settings, temporary
- * tables and counters exist only on this connection.
+ * The SQLite connection behind `Database.connection()`, at one node. All its requests run there, one after another.
+ * They are never retried on another node, because settings, temporary tables and counters exist only on this
+ * connection.
  *
- * With each answer, the server says whether a transaction is open. If a call gets no answer, any transaction that it
- * may have begun is rolled back, and nothing else runs until the server has confirmed the rollback.
+ * Each answer of the server says whether a transaction is open. If a call gets no answer, any transaction that it may
+ * have begun is rolled back, and nothing else runs until the server has confirmed the rollback.
  */
 export class HeldConnection implements Place {
   readonly address: string;
@@ -33,7 +33,7 @@ export class HeldConnection implements Place {
   readonly #deadlines: Deadlines;
   readonly #idleMs: number;
   readonly #rollback: Run;
-  /** Replaces the client's own dispatcher. */
+  /** Runs every task on this connection. Used instead of the client's dispatcher, which would choose a node. */
   readonly dispatcher: Pick<Dispatcher, 'run'> = {
     run: (task, call, attempt) => this.#perform(task, call, attempt),
   };
@@ -41,7 +41,7 @@ export class HeldConnection implements Place {
   #begun = false;
   /** Number of calls that the server has not answered. */
   #running = 0;
-  /** For each task with exclusive use of the connection: a promise of its end, and a text for calls that time out. */
+  /** The transactions and rollbacks that block other calls: a promise of each one's end, and a timeout message. */
   readonly #holders = new Map<Promise<void>, string>();
   #lost: QuorateError | undefined;
 
@@ -126,15 +126,15 @@ export class HeldConnection implements Place {
   }
 
   #undo(): void {
-    // Calls already sent would run inside the transaction. Close the connection, so that those calls fail too.
+    // If other calls are in flight, they would run inside the unwanted transaction. Closing makes them fail.
     if (this.#running > 0) this.destroy();
     else this.#rollBack();
   }
 
   #isLoss({ code, retryable }: QuorateError, run: Run): boolean {
     if (code !== 'TX_ABORTED') return code === 'NOT_LEADER' || code === 'STREAM_NOT_FOUND';
-    // TX_ABORTED without a transaction means that the connection is lost. Within a transaction, the program still sends
-    // ROLLBACK or COMMIT; the connection is lost only if that fails because the node has lost leadership.
+    // Outside a transaction, TX_ABORTED means that the connection is lost. Inside one, the connection counts as lost
+    // only when the program's COMMIT or ROLLBACK fails because the node is no longer the leader.
     return !this.#begun || (retryable && transactionEnd(run) !== undefined);
   }
 

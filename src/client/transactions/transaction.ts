@@ -56,7 +56,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
 
   begin(options: CallOptions, timeoutMs?: number): Call {
     const { owner, defaults, limit } = this.#server.settings;
-    // An option that is undefined must not replace the signal of the transaction.
+    // Drop undefined options, so that `signal: undefined` does not override the transaction's signal.
     const given = Object.entries(options).filter(([, value]) => value !== undefined);
     return owner.begin({ signal: defaults.signal, ...Object.fromEntries(given) }, timeoutMs, limit);
   }
@@ -122,7 +122,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const { ending } = server;
     if (ending !== undefined) {
       if (this.#calls.isEnclosed) {
-        // A pending commit is waiting for this savepoint, so waiting for it would deadlock. Make the commit fail.
+        // A commit is waiting for the caller's savepoint, so awaiting the commit would deadlock. Make it fail instead.
         server.calls.blame('rollback() came after it');
         return;
       }
@@ -134,7 +134,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
       // The rollback ignores the transaction's signal, since an aborted transaction is rolled back too.
       await this.#control('rollback', { signal: NEVER, timeoutMs: ROLLBACK_MS });
     } catch {
-      // The server rolls back when the stream ends.
+      // ROLLBACK has failed, so close the stream, which also makes the server roll back.
       server.close();
     }
   }

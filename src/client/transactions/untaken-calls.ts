@@ -41,7 +41,7 @@ export class UntakenCalls {
     return this.#calls.size;
   }
 
-  /** Records a call that was made in the queue `place`. Returns the promise that the program gets for `result`. */
+  /** Tracks a call of the transaction or savepoint `place`. Returns a copy of `result` that notices being awaited. */
   note<T>(name: () => string, place: CallQueue, result: Promise<T>): Promise<T> {
     const call: UntakenCall = { name, place, failure: undefined };
     const taken = (): void => {
@@ -53,7 +53,7 @@ export class UntakenCalls {
         call.failure = { error };
         reject(error);
       };
-      // Pass `resolve` directly, as the only listener of `result`. Otherwise stack traces would not reach the caller.
+      // V8's async stack traces reach the caller only if `resolve` is passed directly, as the sole listener.
       void result.then(resolve, failed).then(() => {
         if (call.failure === undefined) taken();
       });
@@ -63,8 +63,8 @@ export class UntakenCalls {
   }
 
   /**
-   * Throws TX_UNFINISHED if a call has failed unnoticed, unless its savepoint was undone or the program cancelled the
-   * call itself.
+   * Throws TX_UNFINISHED if a call has failed and the program has not awaited it. Calls that the program aborted, and
+   * calls in a savepoint that was rolled back, are exempt.
    */
   async check(end: string, call: Call): Promise<void> {
     // Yield once, since a call that was made just now may still fail before it is sent. A timeout is ignored here
