@@ -210,7 +210,8 @@ export interface Executor<D extends object = Row> {
   ): Promise<R | undefined>;
   /**
    * Returns rows one after another, all from one version of the database. Memory stays bounded, however many there are.
-   * Leaving the loop early ends the statement on the server.
+   * Leaving the loop early ends the statement on the server. The call's `timeoutMs` limits the whole stream; without
+   * it, the database's `timeoutMs` limits each wait for more rows.
    * @example for await (const row of db.stream('select * from log')) console.log(row);
    */
   stream<R extends object = D>(statement: Statement): AsyncIterableIterator<R>;

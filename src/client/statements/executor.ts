@@ -25,6 +25,8 @@ import { announced, STATEMENTS } from './statement-channel.ts';
 
 /** Calls that database, session and transaction have in common. Each subclass decides where they run. */
 export abstract class ExecutorBase implements Executor {
+  /** Options of the database. */
+  abstract readonly defaults: CallOptions;
   abstract runOf(request: DatabaseRequest, options: CallOptions): Run;
   protected abstract perform(run: Run, call: Call): Promise<RunEnd>;
   abstract describe(sql: string, options: CallOptions): Promise<StatementInfo>;

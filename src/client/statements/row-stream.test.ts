@@ -201,3 +201,44 @@ test('a stream with a time limit waits that long for the first rows of a large s
   const stream = cluster.client.database('d').stream('select n', [], { timeoutMs: 60_000 });
   expect((await cluster.clock.until(stream.next())).value).toEqual({ n: 1 });
 });
+
+test.each([60_000, Number.POSITIVE_INFINITY])(
+  'a stream waits longer than 30 s for rows if its database has the time limit %d',
+  async (timeoutMs) => {
+    const cluster = new FakeCluster();
+    cluster.a.onRequest = (request, peer) => {
+      if (request.type !== 'run') return;
+      cluster.clock.after(45_000, () => peer.rows(request.request, ['n'], [[1]]));
+    };
+    const stream = cluster.client.database('d', { timeoutMs }).stream('select n');
+    expect((await cluster.clock.until(stream.next())).value).toEqual({ n: 1 });
+  },
+);
+
+test.each(['database', 'session', 'transaction'] as const)(
+  'a stream of a %s fails if no rows come within the time limit of the database',
+  async (kind) => {
+    const cluster = new FakeCluster();
+    cluster.a.onRequest = (request, peer) => {
+      const isBegin = request.type === 'run' && request.statements[0].sql === 'begin';
+      if (isBegin) peer.end(request.request, { inTransaction: true });
+    };
+    const database = cluster.client.database('d', { timeoutMs: 2_000 });
+    const transaction = await cluster.clock.until(database.transaction('read'));
+    const stream = { database, session: database.session(), transaction }[kind].stream('select n');
+    await expect(cluster.clock.until(stream.next())).rejects.toMatchObject({
+      code: 'TIMEOUT',
+      message: expect.stringContaining('no rows within 2000 ms'),
+    });
+  },
+);
+
+test('a stream whose rows keep coming may last longer than the time limit of its database', async () => {
+  const cluster = new FakeCluster();
+  serveBatches(cluster, 5);
+  const stream = cluster.client.database('d', { timeoutMs: 2_000 }).stream('select n');
+  for (let n = 0; n < 10; n++) {
+    expect((await cluster.clock.until(stream.next())).value).toEqual({ n });
+    await cluster.clock.advance(1_000);
+  }
+});

@@ -6,9 +6,9 @@ import type { DatabaseRequest, RowsHandler, Run, StatementText } from '../links/
 import { rowFactory, rowsAs } from '../rows/results.ts';
 import type { CallOptions, RowForm } from '../types.ts';
 
-/** If the caller sets no limit, a stream may last this long while rows are being read. */
+/** Time limit of a whole stream whose call has no `timeoutMs`, unless its database has a longer one. */
 const STREAM_MS = 24 * 60 * 60 * 1000;
-/** If the caller sets no limit, a reader waits this long for the next batch of rows. */
+/** Time that a reader waits for the next batch of rows if neither the call nor its database has `timeoutMs`. */
 const STREAM_NEXT_MS = 30_000;
 
 interface Arrived {
@@ -75,6 +75,7 @@ export class Arrivals {
 
 /** Runs the statement of a stream. */
 interface Source {
+  readonly defaults: CallOptions;
   begin(options: CallOptions, timeoutMs: number): Call;
   finish(call: Call): void;
   runOf(request: DatabaseRequest, options: CallOptions): Run;
@@ -106,10 +107,15 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     return this;
   }
 
+  /** The database's `timeoutMs` limits each wait for rows, not the whole stream, whose length depends on its reader. */
+  get #nextMs(): number {
+    return this.#source.defaults.timeoutMs ?? STREAM_NEXT_MS;
+  }
+
   #start(): Call {
     const source = this.#source;
     const options = this.#options;
-    const call = source.begin(options, options.timeoutMs ?? STREAM_MS);
+    const call = source.begin(options, options.timeoutMs ?? Math.max(STREAM_MS, this.#nextMs));
     const statements = [this.#text] as const;
     const run = source.runOf({ kind: 'statement', statements, ...this.#arrivals.request }, options);
     this.#form = run.form;
@@ -148,10 +154,10 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   async #nextArrival(call: Call): Promise<void> {
     const ready = this.#arrivals.ready();
     // A timeout or abort is ignored here, since the running request reports the same error to the readers.
-    await call.sleep(STREAM_NEXT_MS, ready).catch(() => undefined);
+    await call.sleep(this.#nextMs, ready).catch(() => undefined);
     const hasOwnLimit = this.#options.timeoutMs !== undefined;
     if (this.#arrivals.isEmpty && !this.#arrivals.isOver && !hasOwnLimit) {
-      const text = `no rows within ${STREAM_NEXT_MS} ms: give a slow stream the option timeoutMs`;
+      const text = `no rows within ${this.#nextMs} ms: give a slow stream the option timeoutMs`;
       call.end(new QuorateError('TIMEOUT', text, { retryable: true }));
     }
     await ready;

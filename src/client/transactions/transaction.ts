@@ -54,6 +54,10 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     return !this.#server.isOpen || this.#server.calls.closed || this.#calls.closed;
   }
 
+  get defaults(): CallOptions {
+    return this.#server.settings.owner.defaults;
+  }
+
   begin(options: CallOptions, timeoutMs?: number): Call {
     const { owner, defaults, limit } = this.#server.settings;
     // Drop undefined options, so that `signal: undefined` does not override the transaction's signal.
