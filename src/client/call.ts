@@ -111,16 +111,7 @@ export class Call implements Limited {
     return new Promise<T>((resolve, reject) => {
       const listener: EndListener = { callEnded: (reason) => reject(notSent(reason)) };
       this.listen(listener);
-      promise.then(
-        (value) => {
-          this.listeners.delete(listener);
-          resolve(value);
-        },
-        (error: unknown) => {
-          this.listeners.delete(listener);
-          reject(error);
-        },
-      );
+      promise.then(resolve, reject).then(() => this.listeners.delete(listener));
     });
   }
 

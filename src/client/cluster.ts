@@ -1,5 +1,6 @@
 import {
   hexadecimal,
+  ignore,
   type Member,
   matchesDatabase,
   type NodeId,
@@ -19,7 +20,7 @@ import {
 } from './errors.ts';
 import { ExtensionLink } from './links/extension-link.ts';
 import type { Place } from './links/link.ts';
-import { dialWithin, PlainConnection } from './links/plain-connection.ts';
+import { PlainConnection } from './links/plain-connection.ts';
 import { membershipError } from './membership-error.ts';
 import { checkOptions } from './options.ts';
 import { parseStatusReport } from './status-report.ts';
@@ -72,8 +73,7 @@ export class ClusterHandle implements Cluster {
     request: ClientRequest,
     call: Call,
   ): Promise<Extract<ClientResponse, { type: T }>> {
-    const dial = () => this.#context.pool.dial(address);
-    const connection = new PlainConnection(await dialWithin(dial, address, call));
+    const connection = new PlainConnection(await this.#context.pool.dialWithin(address, call));
     try {
       return await connection.expect(type, request, call, true);
     } finally {
@@ -92,18 +92,13 @@ export class ClusterHandle implements Cluster {
     });
   }
 
-  async leader(options: CallOptions = {}): Promise<Member | undefined> {
+  leader(options: CallOptions = {}): Promise<Member | undefined> {
     const find = async (call: Call): Promise<Member | undefined> => {
       const { address, nodeId } = await this.#context.tracker.leader(call);
       const members = await this.#membersAt(address, call);
       return members.find((each) => each.id === nodeId || sameAddress(each.address, address));
     };
-    try {
-      return await this.#within(options, find, LEADER_MS);
-    } catch (error) {
-      if (error instanceof QuorateError && error.code === 'TIMEOUT') return undefined;
-      throw error;
-    }
+    return this.#within(options, find, LEADER_MS).catch(ignore('TIMEOUT'));
   }
 
   databases(pattern?: string, options: CallOptions = {}): Promise<string[]> {

@@ -9,7 +9,7 @@ const TOKEN = /^1\.([0-9a-z]{1,11})(-?)$/;
  */
 export class Position {
   /** Newest log index that the session has seen. Only this class changes it. */
-  index: LogIndex;
+  index: LogIndex = logIndex(0);
   /**
    * `untold` is the number of results so far that had no log index. The first `#covered` of them are known to be
    * included in `index`, because a later linearizable read has returned an index.
@@ -17,9 +17,16 @@ export class Position {
   untold = 0;
   #covered = 0;
 
-  constructor(index: LogIndex = logIndex(0), isKnown = true) {
-    this.index = index;
-    if (!isKnown) this.untold = 1;
+  /** Continues the position of an earlier session if its token is given. Throws INVALID_TOKEN. */
+  constructor(token?: string) {
+    if (token === undefined) return;
+    const [, digits = '', unknown] = TOKEN.exec(token) ?? [];
+    const index = Number.parseInt(digits, 36);
+    if (!Number.isSafeInteger(index)) {
+      throw new QuorateError('INVALID_TOKEN', 'not the token of a session');
+    }
+    this.index = logIndex(index);
+    if (unknown === '-') this.untold = 1;
   }
 
   get isKnown(): boolean {
@@ -41,15 +48,4 @@ export class Position {
       if (before > this.#covered) this.#covered = before;
     }
   }
-}
-
-/** Returns the position of a token. Throws INVALID_TOKEN. */
-export function parsePosition(token: string | undefined): Position {
-  if (token === undefined) return new Position();
-  const match = TOKEN.exec(token);
-  const index = match === null ? Number.NaN : Number.parseInt(match[1], 36);
-  if (!Number.isSafeInteger(index)) {
-    throw new QuorateError('INVALID_TOKEN', 'not the token of a session');
-  }
-  return new Position(logIndex(index), match?.[2] === '');
 }

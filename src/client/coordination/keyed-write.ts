@@ -1,6 +1,7 @@
 import { fromHexadecimal, hexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
+import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { invalidArgument, withOutcome } from '../errors.ts';
 import type { StatementText } from '../links/link.ts';
@@ -44,22 +45,13 @@ const KEEP_COUNTERS = KEEP.replace(
 const COUNTED = /^\s*(?:insert|replace|update|delete)\b(?![\s\S]*\breturning\b)/i;
 
 /** The fields of a statement's result that are stored with the write's key, as JSON. */
-interface KeptResult {
-  readonly columns: string[];
-  readonly columnTypes: string[];
+interface KeptResult extends Omit<StatementResult, 'lastInsertRowid'> {
   readonly rows: Packed[][];
-  readonly rowsAffected: number;
   readonly lastInsertRowid: string;
 }
 
 /** An empty result, returned for the fence statement (the check that a lock is still held). */
-const NOTHING: KeptResult = {
-  columns: [],
-  columnTypes: [],
-  rows: [],
-  rowsAffected: 0,
-  lastInsertRowid: '0',
-};
+const NOTHING: KeptResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
 
 /** An SQL value in JSON. JSON has no 64-bit integers, blobs or infinite numbers, so these are wrapped in objects. */
 type Packed =

@@ -30,7 +30,7 @@ test('a cancelled BEGIN whose follower is catching up leaves no transaction behi
   const place: Partial<Place> = {
     protocol: 'extension',
     address: '127.0.0.1:9001',
-    openStream: () => leader as LinkStream,
+    openStream: () => ({ ...leader, place }) as LinkStream,
   };
   const options = { database: 'app', readOnly: false, idleMs: 0 };
   const transactions = new InProcessTransactions(node as InProcessNode);

@@ -70,7 +70,7 @@ export class InProcessTransactions {
   openStream(place: Place, options: StreamOptions): LinkStream {
     const stream = place.openStream(options);
     if (options.readOnly || place.protocol !== 'extension') return stream;
-    return new LocalStream(this, stream, options, sameAddress(place.address, this.node.address));
+    return new LocalStream(this, stream, options);
   }
 
   keep(database: string, turn: KeptTurn): void {
@@ -123,13 +123,8 @@ class LocalStream implements LinkStream {
    */
   #turning: Promise<void> | undefined;
 
-  constructor(
-    owner: InProcessTransactions,
-    stream: LinkStream,
-    options: StreamOptions,
-    isOwn: boolean,
-  ) {
-    this.#isOwn = isOwn;
+  constructor(owner: InProcessTransactions, stream: LinkStream, options: StreamOptions) {
+    this.#isOwn = sameAddress(stream.place.address, owner.node.address);
     this.#owner = owner;
     this.#stream = stream;
     this.#options = options;

@@ -134,25 +134,3 @@ export function isType<R extends { readonly type: string }, T extends R['type']>
 ): response is Extract<R, { type: T }> {
   return response.type === type;
 }
-
-/** Connects, or throws NotAnswered if that fails or the call ends first. A late connection is closed. */
-export async function dialWithin(
-  dial: () => Promise<Connection>,
-  address: string,
-  call: Call,
-): Promise<Connection> {
-  call.check();
-  const dialled = dial();
-  try {
-    return await call.race(dialled);
-  } catch (error) {
-    if (!(error instanceof NotAnswered)) {
-      throw new NotAnswered(`cannot reach ${address}`, false, undefined, error);
-    }
-    dialled.then(
-      (connection) => connection.destroy(),
-      () => undefined,
-    );
-    throw error;
-  }
-}

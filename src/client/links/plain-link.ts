@@ -21,7 +21,7 @@ import type {
   RunEnd,
   StreamOptions,
 } from './link.ts';
-import { dialWithin, PlainConnection } from './plain-connection.ts';
+import { PlainConnection } from './plain-connection.ts';
 import { execSql, runPlain } from './plain-statement.ts';
 import {
   checkLone,
@@ -47,7 +47,7 @@ interface PlainNode {
   readonly address: string;
   /** Whether the node is C dqlite 1.11 or older, which does not answer unknown requests at all. */
   readonly old: boolean;
-  dial(): Promise<Connection>;
+  dial(call: Call): Promise<Connection>;
 }
 
 /** A connection with an open database, and its state as far as the client knows it. */
@@ -123,7 +123,7 @@ export class PlainLink implements Link {
       if (this.#clock.now() - session.idleSince < IDLE_MS) return session;
       session.connection.destroy();
     }
-    const opened = this.closed ? undefined : await this.watched(dialWithin(dial, address, call));
+    const opened = this.closed ? undefined : await this.watched(dial(call));
     if (opened === undefined || this.closed) {
       opened?.destroy();
       throw new NotAnswered(`the connection to ${address} is closed`, false);
@@ -308,7 +308,7 @@ class PlainStream implements LinkStream {
     if (this.#closed) return;
     this.#closed = true;
     const release = (session: OpenDatabase): void => {
-      this.place.release(session, this.#running === 0 && !session.inTransaction);
+      this.place.release(session, this.#running === 0);
       this.#endTurn?.();
     };
     this.#opening?.then(release, () => undefined);

@@ -95,8 +95,13 @@ export class LinkPool {
   }
 
   async #plain(address: string, old: boolean): Promise<PlainLink> {
-    const node = { address, old, dial: () => this.dial(address) };
-    return new PlainLink(node, await node.dial(), this.#events, this.#options.deadlines.clock);
+    const node = { address, old, dial: (call: Call) => this.dialWithin(address, call) };
+    return new PlainLink(
+      node,
+      await this.dial(address),
+      this.#events,
+      this.#options.deadlines.clock,
+    );
   }
 
   /**
@@ -129,6 +134,21 @@ export class LinkPool {
     if (localServer !== undefined && sameAddress(localServer.address, address))
       return localServer.dial();
     return network.dial(address, Math.min(DIAL_MS, LIMITS.handshakeMs));
+  }
+
+  /** Like `dial`, but throws NotAnswered if that fails or the call ends first. A late connection is closed. */
+  async dialWithin(address: string, call: Call): Promise<Connection> {
+    call.check();
+    const dialled = this.dial(address);
+    try {
+      return await call.race(dialled);
+    } catch (error) {
+      if (!(error instanceof NotAnswered)) {
+        throw new NotAnswered(`cannot reach ${address}`, false, undefined, error);
+      }
+      dialled.then((connection) => connection.destroy()).catch(() => undefined);
+      throw error;
+    }
   }
 
   close(): void {

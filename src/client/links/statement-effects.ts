@@ -1,12 +1,11 @@
 import { QuorateError } from '../../common/base/index.ts';
 import {
   firstKeyword,
-  isBlank,
+  piecesOf,
   splitStatements,
   statementStart,
   surelyReadOnly,
   TRANSACTION_CONTROL,
-  tokens,
 } from '../../common/sql/index.ts';
 import type { DatabaseRequest, Run } from './link.ts';
 
@@ -97,8 +96,7 @@ const COUNTERS: ReadonlySet<string> = new Set(['last_insert_rowid', 'changes', '
 
 /** Returns the tokens of the SQL in lower case, without whitespace and comments. */
 function wordsOf(sql: string): string[] {
-  const words = [...tokens(sql)].filter((token) => !isBlank(token));
-  return words.map(({ start, end }) => sql.slice(start, end).toLowerCase());
+  return Array.from(piecesOf(sql), ({ text }) => text.toLowerCase());
 }
 
 /** Whether a statement may leave state on its connection: a pragma, an attached database or a temporary object. */

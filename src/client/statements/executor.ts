@@ -19,7 +19,7 @@ import type {
   StatementInfo,
   TransactionMode,
 } from '../types.ts';
-import { PreparedStatement } from './prepared.ts';
+import { prepared } from './prepared.ts';
 import { RowStream } from './row-stream.ts';
 import { announced, STATEMENTS } from './statement-channel.ts';
 
@@ -187,7 +187,7 @@ export abstract class ExecutorBase implements Executor {
   }
 
   prepare<R extends object = Row>(sql: string): Prepared<R> {
-    return new PreparedStatement<R>(sql, this);
+    return prepared<R>(sql, this);
   }
 }
 

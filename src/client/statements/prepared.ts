@@ -1,6 +1,6 @@
 import { closedError } from '../errors.ts';
 import { resultAs } from '../rows/results.ts';
-import type { Args, CallOptions, Executor, Prepared, ResultSet, StatementInfo } from '../types.ts';
+import type { CallOptions, Executor, Prepared, StatementInfo } from '../types.ts';
 
 interface Owner extends Executor {
   given<T>(sql: string, run: () => Promise<T>): Promise<T>;
@@ -8,49 +8,35 @@ interface Owner extends Executor {
 }
 
 /**
- * A prepared statement, which stores only its SQL. Servers cache the compiled form for each connection, so the
+ * Returns a prepared statement, which stores only its SQL. Servers cache the compiled form for each connection, so the
  * statement holds nothing open and survives a change of leader. Its methods return the owner's promises unwrapped,
- * because a transaction tracks whether the program awaits them.
+ * because a transaction tracks whether the program awaits them. They do not use `this`, since programs pass them as
+ * callbacks.
  */
-export class PreparedStatement<R extends object> implements Prepared<R> {
-  readonly sql: string;
-  readonly #owner: Owner;
-  #info: StatementInfo | undefined;
-  #disposed = false;
-
-  constructor(sql: string, owner: Owner) {
-    this.sql = sql;
-    this.#owner = owner;
-  }
-
-  #refuse(): Promise<never> {
-    return this.#owner.given(this.sql, () => Promise.reject(closedError('prepared statement')));
-  }
-
-  // Arrow functions keep `this`, so programs can pass `describe`, `execute`, `all` and `first` as callbacks.
-  readonly describe = (options: CallOptions = {}): Promise<StatementInfo> => {
-    if (this.#disposed) return this.#refuse();
-    return this.#owner.given(this.sql, async () => {
-      this.#info ??= await this.#owner.describe(this.sql, options);
-      return this.#info;
-    });
+export function prepared<R extends object>(sql: string, owner: Owner): Prepared<R> {
+  let info: StatementInfo | undefined;
+  let isDisposed = false;
+  const refuse = (): Promise<never> =>
+    owner.given(sql, () => Promise.reject(closedError('prepared statement')));
+  return {
+    sql,
+    describe(options = {}) {
+      if (isDisposed) return refuse();
+      return owner.given(sql, async () => {
+        info ??= await owner.describe(sql, options);
+        return info;
+      });
+    },
+    execute: (args, options) =>
+      isDisposed ? refuse() : resultAs(owner.execute(sql, args, options)),
+    all: (args, options) => (isDisposed ? refuse() : owner.query<R>(sql, args, options)),
+    first: (args, options) => (isDisposed ? refuse() : owner.first<R>(sql, args, options)),
+    stream(args, options) {
+      if (isDisposed) throw closedError('prepared statement');
+      return owner.stream<R>(sql, args, options);
+    },
+    [Symbol.dispose]() {
+      isDisposed = true;
+    },
   };
-
-  readonly execute = (args?: Args, options?: CallOptions): Promise<ResultSet<R>> =>
-    this.#disposed ? this.#refuse() : resultAs(this.#owner.execute(this.sql, args, options));
-
-  readonly all = (args?: Args, options?: CallOptions): Promise<R[]> =>
-    this.#disposed ? this.#refuse() : this.#owner.query<R>(this.sql, args, options);
-
-  readonly first = (args?: Args, options?: CallOptions): Promise<R | undefined> =>
-    this.#disposed ? this.#refuse() : this.#owner.first<R>(this.sql, args, options);
-
-  stream(args?: Args, options?: CallOptions): AsyncIterableIterator<R> {
-    if (this.#disposed) throw closedError('prepared statement');
-    return this.#owner.stream<R>(this.sql, args, options);
-  }
-
-  [Symbol.dispose](): void {
-    this.#disposed = true;
-  }
 }
