@@ -92,7 +92,7 @@ test('a misspelt option is reported once, wherever it is, and fails no call', as
   expect(told).toEqual(names.map((name) => `there is no option ${name}, so it has no effect`));
 });
 
-test('existing options are not reported', async () => {
+test('valid option names cause no warning', async () => {
   const told: string[] = [];
   const cluster = new FakeCluster({}, { warn: ({ message }) => void told.push(message) });
   const db = cluster.client.database('d', { consistency: 'linearizable', integers: 'auto' });

@@ -184,7 +184,7 @@ test('of two backups with the same name, only one is written', async () => {
   expect(await setting.names()).toEqual(['app.sqlite']);
 });
 
-test('answers of the node other than a database', async () => {
+test('a backup fails if the node has no such database, or answers with something other than a dump', async () => {
   const none = setUp();
   await none.clock.advance(0);
   const failure = { type: 'failure', code: 1002, message: 'database does not exists' } as const;

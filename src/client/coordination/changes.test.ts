@@ -31,7 +31,7 @@ test('changes are reported in order, on any node, and can continue after the las
     }
   }));
 
-test('a listener may come before the first table of the database', () =>
+test('a listener may start before the database has a table', () =>
   story(90, async (world) => {
     const database = world.client('a').database('app');
     const changes = database.changes();
@@ -77,7 +77,7 @@ test('a live query yields its rows again when they have changed, until its table
     await expect(listening).rejects.toThrow('no such table: item');
   }));
 
-test('waiting listeners end with the database, or with their signal', () =>
+test('waiting listeners end when the database is closed, or their signal is aborted', () =>
   story(94, async (world) => {
     const database = world.client('a').database('app');
     await database.execute('create table item (x)');
@@ -95,7 +95,7 @@ test('waiting listeners end with the database, or with their signal', () =>
     await ends;
   }));
 
-test('writes directly after the call are reported, even if the listener asks later', () =>
+test('writes right after changes() are reported, even if the iterator is first read later', () =>
   story(95, async (world) => {
     const database = world.client('a').database('app');
     await database.execute('create table task (id integer primary key)');
@@ -131,7 +131,7 @@ test.each([
   ['item', 'drop table item'],
   ['shown', 'drop view shown'],
   ['later', 'create table later (x)'],
-])('a listener to %s hears of: %s', (name, sql) =>
+])('a listener to %s is notified of: %s', (name, sql) =>
   story(96, async (world) => {
     const database = world.client('a').database('app');
     await database.batch(MADE);
@@ -202,7 +202,7 @@ test('a loop can be left while it waits', () =>
     }
   }));
 
-test('a live query that may read any copy shows each change', () =>
+test('a live query with consistency local shows each change', () =>
   story(99, async (world) => {
     const database = world.client('writer').database('app');
     await database.batch(['create table item (n)', 'insert into item values (0)']);

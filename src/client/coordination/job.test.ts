@@ -10,7 +10,7 @@ interface Run {
   readonly token: number;
 }
 
-test('a job runs in one copy at a time, never twice for the same time, and continues when its copy dies', () =>
+test('a job runs in one instance of the program at a time, never twice for the same time, and continues when that instance dies', () =>
   story(71, async (world) => {
     const runs: Run[] = [];
     const copies = ['a', 'b', 'c'].map((who) => {
@@ -43,7 +43,7 @@ test('a job runs in one copy at a time, never twice for the same time, and conti
     expect(tokens).toEqual([...tokens].sort((a, b) => a - b));
   }));
 
-test('the error of a run is reported, and its time does not come again', () =>
+test('the error of a run is reported, and the run is not repeated', () =>
   story(72, async (world) => {
     const database = world.client('a').database('app');
     const failures: unknown[] = [];
@@ -103,7 +103,7 @@ test('a run may close its own job, and a job continues after a failing onError o
     expect(told.slice(0, 2)).toEqual(['closed', 'other']);
   }));
 
-test('a clock set back by more than a thousand times starts none of them again', () =>
+test('setting the clock back by more than a thousand intervals repeats no run', () =>
   story(78, async (world) => {
     const { scheduler } = world;
     const database = world.client('a').database('app');

@@ -79,7 +79,7 @@ test('no write is lost or doubled when leaders die, and none has an unknown outc
     expect(rows.map(({ amount }) => amount)).toEqual(Array.from({ length: 300 }, (_, i) => i));
   }));
 
-test('the next holder of a lock can repeat a write with a key, and equal values are equal', () =>
+test('the next holder of a lock can repeat a write with a key, also with bigints for numbers or reordered names', () =>
   story(84, async (world) => {
     const [one, two] = [world.client('a').database('app'), world.client('b').database('app')];
     await one.execute(TABLE);

@@ -43,7 +43,7 @@ test('a lock has one holder at a time, each with a higher token, and leaves noth
     expect(await copies[0].query('select token from done')).toHaveLength(6);
   }));
 
-test('a process that stood still has lost its lock: its writes are refused, and it is told (FENCE)', () =>
+test('a process that stood still has lost its lock: its writes are refused, and its signal is aborted (FENCE)', () =>
   story(62, async (world) => {
     const [frozen, other] = [program(world, 'a'), program(world, 'b')];
     await withTable(other.database);
@@ -102,7 +102,7 @@ test('a lock without waiting time is taken if it is free; otherwise the error na
     for (const database of [one, one]) expect(await attempt(database)).toBe('taken');
   }));
 
-test('a write that was not awaited is refused after the function of its lock', () =>
+test('a write through a lock is refused after the lock’s function has returned', () =>
   story(63, async (world) => {
     const { database } = program(world, 'a');
     await withTable(database);
@@ -171,7 +171,7 @@ test('tables of locks, jobs and keys do not count as a change of the schema', ()
     });
   }));
 
-test('the end of the database aborts the holder, and the lock is free at once', () =>
+test('closing the database aborts the holder, and the lock is free at once', () =>
   story(66, async (world) => {
     const [closed, other] = [program(world, 'a').database, program(world, 'b').database];
     const working = closed.lock('l', {}, async ({ signal }) => {
@@ -184,7 +184,7 @@ test('the end of the database aborts the holder, and the lock is free at once', 
     expect(await other.lock('l', { timeoutMs: 1_000 }, async () => 'free')).toBe('free');
   }));
 
-test('a lock that arrives while the database is being closed is free at once, and its function does not begin', () =>
+test('a lock that is granted while the database is being closed is released at once, and its function does not run', () =>
   story(70, async (world) => {
     const other = program(world, 'other').database;
     await withTable(other);
@@ -204,7 +204,7 @@ test('a lock that arrives while the database is being closed is free at once, an
     }
   }));
 
-test('programs that start after the death of a holder know how long it has been silent', () =>
+test('programs that start after a holder has died know how long it has sent no heartbeat', () =>
   story(69, async (world) => {
     const dead = program(world, 'a');
     const never = dead.database.lock('l', {}, () => new Promise<void>(() => undefined));
@@ -224,7 +224,7 @@ test('programs that start after the death of a holder know how long it has been 
     expect(answers).toEqual(['TIMEOUT', 'free']);
   }));
 
-test('waiting programs are served in order, even beside a copy that takes the lock again at once', () =>
+test('waiting programs are served in order, even if one program takes the lock again at once', () =>
   story(70, async (world) => {
     const busy = program(world, 'a').database;
     const order: string[] = [];

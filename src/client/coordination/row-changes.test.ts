@@ -41,7 +41,7 @@ test('old and new rows are reported in order on any node, and can continue after
     expect(rest[1].index).toBeGreaterThan(rest[0].index);
   }));
 
-test('with after: 0 all rows come first, and the last one says where to continue', () =>
+test('with after: 0 all existing rows come first, and the last one has the index to resume from', () =>
   story(192, async (world) => {
     const database = world.client('a').database('app');
     await database.batch(['create table item (id)', 'insert into item values (1), (2)']);
@@ -71,7 +71,7 @@ test('a listener that returns too late is told so, and its table must exist', ()
     expect(() => database.changes({ rows: ['item'], after: -1 })).toThrow('after: -1');
   }));
 
-test('an index stays equal to its table through killed leaders, migrations and restarts of its own', () =>
+test('a copy built from row changes stays equal to its table through killed leaders, migrations and restarts of the listener', () =>
   story(194, async (world) => {
     const writer = world.client('writer').database('app');
     const listener = world.client('listener').database('app');

@@ -39,7 +39,7 @@ test.each([
   expect(times.filter((time) => !time.endsWith(at))).toEqual(moved);
 });
 
-test('a time that clocks skip at midnight comes on the next day, and not before', () => {
+test('a job whose time is skipped by a clock change at midnight runs on the next day, and not before', () => {
   const schedule = scheduleOf({ every: '1d', at: '23:30', timeZone: 'America/Nuuk' });
   const { last, next } = schedule.around(Date.UTC(2026, 2, 29, 1, 10));
   const times = [last, next].map((time) => shown('America/Nuuk', time));

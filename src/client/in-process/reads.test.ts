@@ -63,7 +63,7 @@ async function warm(): Promise<{ cluster: FakeCluster; neighbour: Neighbour }> {
 const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('a read in the process', () => {
-  test('runs after the question for what it must see, and reports that index', async () => {
+  test('runs after it has got a read index, and reports that index', async () => {
     const { cluster, neighbour } = await warm();
     neighbour.current = undefined;
     const reading = cluster.client.database('app').execute('SELECT n FROM t WHERE id = ?', [3]);
@@ -87,7 +87,7 @@ describe('a read in the process', () => {
     expect(cluster.statements).toEqual([]);
   });
 
-  test('of a weaker level asks nobody, and a session waits at the node for what it has seen', async () => {
+  test('needs no read index with consistency local or session, and goes to the node if the session is ahead of the replica', async () => {
     const { cluster, neighbour } = await warm();
     const database = cluster.client.database('app');
     await cluster.clock.until(database.query('SELECT 1', [], { consistency: 'lease' }));
@@ -124,7 +124,7 @@ describe('a read in the process', () => {
     expect(cluster.statements).toHaveLength(6);
   });
 
-  test('that is declined runs at a server, and so do the next 64 with its text', async () => {
+  test('that is declined runs at a server, and so do the next 64 with the same SQL', async () => {
     const { cluster, neighbour } = await warm();
     const database = cluster.client.database('app');
     neighbour.declines = true;
@@ -140,7 +140,7 @@ describe('a read in the process', () => {
     expect(neighbour.queries).toHaveLength(3);
   });
 
-  test('without a confirmation is left to a server', async () => {
+  test('that gets no read index is sent to a server', async () => {
     const { cluster, neighbour } = await warm();
     neighbour.current = undefined;
     const reading = cluster.client.database('app').query('SELECT 1');

@@ -36,7 +36,7 @@ function takeTurns(server: FakeServer): { inFlightMax: number } {
   return seen;
 }
 
-test('many transactions that wait for their turn leave places for the one that has it', async () => {
+test('many transactions that wait for the write lock leave request slots for the one that holds it', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 8 });
   const seen = takeTurns(cluster.a);
   const db = cluster.client.database('d');
@@ -51,7 +51,7 @@ test('many transactions that wait for their turn leave places for the one that h
   expect(seen.inFlightMax).toBeLessThan(8);
 });
 
-test('transactions without enough time left are told what to do', async () => {
+test('transactions that time out in a long queue of writers get an error with advice', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 8 });
   takeTurns(cluster.a);
   const db = cluster.client.database('d');
@@ -71,7 +71,7 @@ test('transactions without enough time left are told what to do', async () => {
   }
 });
 
-test('the same holds for transactions of held connections, even if their beginning is not awaited', async () => {
+test('transactions on many held connections all finish, even if their BEGIN is not awaited', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 8 });
   takeTurns(cluster.a);
   const db = cluster.client.database('d');

@@ -128,7 +128,7 @@ test.each([
   },
 );
 
-test('a refusal as not leader with unknown outcome is not repeated', async () => {
+test('a NOT_LEADER error with an unknown outcome is not retried', async () => {
   const cluster = new FakeCluster();
   cluster.a.onRequest = (request, peer) => {
     if (request.type === 'run')
@@ -272,7 +272,7 @@ test('a write that waits for a transaction of its own caller says so at its time
   await cluster.clock.until(transaction.rollback());
 });
 
-test('a leader behind a dead connection is found in the end', async () => {
+test('a leader is found even if the old connection to it is half-open', async () => {
   const cluster = new FakeCluster();
   cluster.lead(undefined);
   const db = cluster.client.database('d');
@@ -283,7 +283,7 @@ test('a leader behind a dead connection is found in the end', async () => {
   expect(cluster.a.connections).toBe(2);
 });
 
-test('the outcome that the server reports at the time limit is used', async () => {
+test('a write that times out has the outcome that the server reports', async () => {
   const cluster = new FakeCluster();
   cluster.a.onRequest = (request, peer) => {
     if (request.type !== 'cancel') return;
@@ -298,7 +298,7 @@ test('the outcome that the server reports at the time limit is used', async () =
   expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'rolled-back' });
 });
 
-test('the server learns the time limit', async () => {
+test('a request carries its time limit to the server', async () => {
   const cluster = new FakeCluster();
   const db = cluster.client.database('d', { timeoutMs: 7_000 });
   await cluster.clock.until(db.execute(INSERT));
@@ -308,7 +308,7 @@ test('the server learns the time limit', async () => {
   expect(run.deadlineMs).toBeLessThanOrEqual(7_000);
 });
 
-test('an aborted call ends at once and frees its place at the server', async () => {
+test('an aborted call ends at once and frees its request slot at the server', async () => {
   const cluster = new FakeCluster();
   cluster.a.onRequest = () => undefined;
   const db = cluster.client.database('d');
@@ -463,7 +463,7 @@ test('limits for the age of data are sent with local reads only', async () => {
   });
 });
 
-test('a leader that is cut off is left as soon as another one is known', async () => {
+test('the client leaves a partitioned leader as soon as another leader is known', async () => {
   const cluster = new FakeCluster();
   const db = cluster.client.database('d');
   await cluster.clock.until(db.execute(INSERT));
@@ -477,7 +477,7 @@ test('a leader that is cut off is left as soon as another one is known', async (
   expect(await failed).toMatchObject({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown' });
 });
 
-test('a busy node that answers Hello late is not mistaken for a plain one', async () => {
+test('a busy node that answers Hello late is not mistaken for a C node', async () => {
   const cluster = new FakeCluster({}, { servers: ['a:1'] });
   cluster.a.delayMs = 2_500;
   const db = cluster.client.database('d');
@@ -485,7 +485,7 @@ test('a busy node that answers Hello late is not mistaken for a plain one', asyn
   expect(cluster.a.statements).toEqual([INSERT]);
 });
 
-test('calls that wait for a place are not overtaken', async () => {
+test('calls that wait for a request slot are not overtaken', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 1 });
   const db = cluster.client.database('d');
   const order: number[] = [];
@@ -499,7 +499,7 @@ test('calls that wait for a place are not overtaken', async () => {
   expect(order.slice(0, 20)).toEqual(Array.from({ length: 20 }, (_, i) => i));
 });
 
-test('a question to an unreachable node ends with CONNECTION_LOST', async () => {
+test('a request to an unreachable node ends with CONNECTION_LOST', async () => {
   const cluster = new FakeCluster();
   const admin = cluster.client.cluster;
   for (const question of [() => admin.status('z:1'), () => admin.digest('z:1', 'd')]) {

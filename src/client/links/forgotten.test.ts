@@ -21,7 +21,7 @@ describe.each([5_000, 300_000])(
     test.each([
       ['a read', 'select 1'],
       ['a write', INSERT],
-    ])('%s is sent once, on a new one', async (_, sql) => {
+    ])('%s is sent once, on a new connection', async (_, sql) => {
       const { cluster, db, start } = await forgotten(quietMs);
       await cluster.clock.until(db.execute(sql));
       expect(cluster.clock.now() - start).toBeLessThan(5_000);
@@ -30,7 +30,7 @@ describe.each([5_000, 300_000])(
       );
     });
 
-    test('a transaction is begun on a new one', async () => {
+    test('a transaction is begun on a new connection', async () => {
       const { cluster, db, start } = await forgotten(quietMs);
       await cluster.clock.until(db.transaction((tx) => tx.execute(INSERT)));
       expect(cluster.clock.now() - start).toBeLessThan(5_000);
@@ -38,7 +38,7 @@ describe.each([5_000, 300_000])(
   },
 );
 
-test('a write that follows a pause of this process is sent once, on a new one', async () => {
+test('a write that follows a pause of this process is sent once, on a new connection', async () => {
   const { cluster, db } = await forgotten(0);
   cluster.clock.pause(5_000);
   await cluster.clock.until(db.execute(INSERT));
@@ -55,7 +55,7 @@ test('a read that was running when the connection was forgotten is repeated', as
   expect(cluster.clock.now() - start).toBeLessThan(5_000);
 });
 
-test('a write that was running then learns before its time limit that its outcome is unknown', async () => {
+test('a write that was running when the connection was forgotten gets an unknown outcome before its time limit', async () => {
   const cluster = new FakeCluster();
   const db = cluster.client.database('d');
   await cluster.clock.until(db.execute(INSERT));
@@ -66,7 +66,7 @@ test('a write that was running then learns before its time limit that its outcom
   expect(cluster.clock.now() - start).toBeLessThan(15_000);
 });
 
-test('an idle living connection is kept', async () => {
+test('an idle connection that still works is kept', async () => {
   const cluster = new FakeCluster();
   const db = cluster.client.database('d');
   await cluster.clock.until(db.execute(INSERT));

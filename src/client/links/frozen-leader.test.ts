@@ -46,7 +46,7 @@ test('a transaction learns that it was rolled back, and can begin again', async 
   expect(error).toMatchObject({ code: 'CONNECTION_LOST', outcome: 'rolled-back', retryable: true });
 });
 
-test('a living former leader keeps its requests', async () => {
+test('requests at a former leader continue if it still answers', async () => {
   const cluster = new FakeCluster();
   const answers: (() => void)[] = [];
   cluster.a.onRequest = (request, peer) => {

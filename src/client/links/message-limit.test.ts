@@ -22,7 +22,7 @@ test('a write too large for a message is refused alone, and nothing of it is sen
   expect(at.a.connections).toBe(1);
 });
 
-test('the same holds for every kind of call', async () => {
+test('queries, batches, scripts and describe are also refused if they are too large for a message', async () => {
   const at = cluster(1500);
   const db = at.client.database('d');
   const comment = `/* ${'x'.repeat(2000)} */`;

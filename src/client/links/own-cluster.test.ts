@@ -57,7 +57,7 @@ describe('the client of a node whose leader’s address now belongs to another c
   });
 });
 
-test('a member that its node does not know yet is used if it knows that node', async () => {
+test('a leader that the local node does not list yet is used if it lists the local node', async () => {
   const cluster = clientOfB();
   cluster.b.members = ['x:1', 'b:1'];
   cluster.a.members = ['x:1', 'b:1', 'a:1'];

@@ -102,13 +102,13 @@ test.each(['failure', 'silent'] as const)(
   },
 );
 
-test('a statement that C has completed but not replicated has an unknown outcome', () => {
+test('a statement that a C node has completed but not replicated has an unknown outcome', () => {
   const error = plainFailure(1, 'no more rows available', true);
   expect(error).toMatchObject({ code: 'LEADERSHIP_LOST', outcome: 'unknown', retryable: false });
   expect(plainFailure(1, 'no more rows available', false).outcome).toBeUndefined();
 });
 
-test('a refusal of a Quorate node for reasons that C does not have keeps its code', () => {
+test('an error code of Quorate that C dqlite does not have survives the plain protocol', () => {
   const error = plainFailure(1, 'SCHEMA_UNDECLARED: sessions must declare', false);
   expect(error).toMatchObject({ code: 'SCHEMA_UNDECLARED', outcome: 'rolled-back' });
   expect(error.message).toBe('sessions must declare');
@@ -174,7 +174,7 @@ test('a connection that was idle for long is not used again, since the network m
   expect(sqlOf(cluster.a)).toEqual([INSERT, INSERT]);
 });
 
-test('several batches of rows; NULL in a column of times', async () => {
+test('rows arrive in several batches, and NULL in a DATETIME column stays NULL', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   asC(cluster, cluster.a, (request) =>
     request.type === 'query-sql'
@@ -342,7 +342,7 @@ test('a held connection is a single connection with settings of its own', async 
   expect(cluster.a.plainRequests.filter(({ type }) => type === 'open')).toHaveLength(2);
 });
 
-test('10506 to a write: the outcome is unknown and it is not repeated', async () => {
+test('LEADERSHIP_LOST (10506) for a write: the outcome is unknown, and the write is not repeated', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   asC(cluster, cluster.a, (request) =>
     request.type === 'exec-sql'
@@ -358,7 +358,7 @@ test('10506 to a write: the outcome is unknown and it is not repeated', async ()
   expect(sqlOf(cluster.a)).toEqual([INSERT]);
 });
 
-test('10506 within a transaction: rolled back; at its COMMIT: unknown', async () => {
+test('LEADERSHIP_LOST (10506) within a transaction means rolled back; at its COMMIT, unknown', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   let losing = 'insert 1';
   asC(cluster, cluster.a, (request) =>
@@ -373,7 +373,7 @@ test('10506 within a transaction: rolled back; at its COMMIT: unknown', async ()
   expect(await failure(cluster, run())).toMatchObject({ outcome: 'unknown', retryable: false });
 });
 
-test('after a refusal a new leader is looked for, even if a connection in use was refused', async () => {
+test('NOT_LEADER on a reused connection starts a search for the new leader', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   asC(cluster, cluster.a);
   const db = cluster.client.database('d');
@@ -394,7 +394,7 @@ test('RETURNING is refused if it would not be replicated', async () => {
   expect(sqlOf(cluster.a)).toEqual([]);
 });
 
-test('a read-only transaction itself refuses writes', async () => {
+test('the client refuses writes in a read-only transaction', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   asC(cluster, cluster.a);
   const db = cluster.client.database('d');
@@ -452,7 +452,7 @@ test('without a leader the answer is undefined', async () => {
   expect(await cluster.clock.until(cluster.client.cluster.leader())).toBeUndefined();
 });
 
-test('failures of plain dqlite as errors', () => {
+test('failures of plain dqlite are converted to errors with codes and outcomes', () => {
   expect(plainFailure(1, 'no such table: t', true)).toMatchObject({
     code: 'SQLITE_ERROR',
     rawCode: 1,
@@ -481,7 +481,7 @@ test('a refused change of the membership has its code, and is sent once', async 
   expect(asked).toBe(1);
 });
 
-test('after a failed statement that has ended the transaction, the next one does not run alone', async () => {
+test('after a failed statement that has ended the transaction, the next one does not run in autocommit mode', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   let isOpen = false;
   asC(cluster, cluster.a, (request) => {

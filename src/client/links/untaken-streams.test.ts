@@ -36,7 +36,7 @@ async function crowded() {
   return { cluster, db, streams, cancelled };
 }
 
-test('an unread stream gives its place to a waiting call, the oldest stream first', async () => {
+test('an unread stream gives its request slot to a waiting call, the oldest stream first', async () => {
   const { cluster, db, streams, cancelled } = await crowded();
   await cluster.clock.until(db.execute(INSERT));
   expect(cancelled).toHaveLength(1);
@@ -59,7 +59,7 @@ test('while nobody waits, a stream may stay unread', async () => {
   expect(cancelled).toEqual([]);
 });
 
-test('a call that ends before that names the obstacle', async () => {
+test('a call that times out behind unread streams names them in its error', async () => {
   const { cluster, db } = await crowded();
   const error = await failure(cluster, db.execute(INSERT, [], { timeoutMs: 1000 }));
   expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'rolled-back' });

@@ -131,7 +131,7 @@ test('a committed write with unreadable rows reports that it is committed', asyn
   expect(cluster.statements).toHaveLength(1);
 });
 
-test('a result as JSON', async () => {
+test('toJSON converts a result to plain data', async () => {
   const cluster = new FakeCluster();
   cluster.a.onRequest = (request, peer) => {
     const batch = rowBatch(['a', 'b', 'c'], [[1, BIG, new Uint8Array([255, 0])]]);
@@ -257,7 +257,7 @@ test('no column of a plain row is lost, whatever its name', () => {
   );
 });
 
-test('plain rows for a database, a transaction and a call', async () => {
+test('the option rows: plain works for a database, a transaction and a call', async () => {
   const cluster = new FakeCluster();
   cluster.a.onRequest = (request, peer) => {
     if (request.type !== 'run') return;

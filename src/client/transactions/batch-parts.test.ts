@@ -23,7 +23,7 @@ const INSERT = 'insert into item values (?, ?)';
 const repeat = (count: number, statement: BatchStatement) =>
   Array.from({ length: count }, () => statement);
 
-test('statements are sent together as far as each could run alone', () => {
+test('statements are combined into one request only within the limits of a single statement', () => {
   const short: BatchStatement = [INSERT, [1, 'x']];
   expect(sizes(repeat(1_000, short), () => 1)).toEqual([1, 8, 64, 512, 415]);
   // A server that is far away.

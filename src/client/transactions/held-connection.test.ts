@@ -142,7 +142,7 @@ test('COMMIT reports that the server has ended the transaction, and the connecti
   await cluster.clock.until(connection.execute('select 1'));
 });
 
-test('a transaction of the API that cannot begin does not disturb the one that blocks it', async () => {
+test('a transaction() that cannot begin does not disturb the open transaction of the connection', async () => {
   const cluster = new FakeCluster();
   obey(cluster, ({ request, statements: [{ sql }] }, peer) => {
     if (sql !== 'begin immediate') return false;
@@ -158,7 +158,7 @@ test('a transaction of the API that cannot begin does not disturb the one that b
   expect(cluster.a.statements).toEqual([FIRST, 'begin', 'begin immediate', 'commit']);
 });
 
-test('a transaction of the API has the connection for itself', async () => {
+test('transaction() has exclusive use of the connection', async () => {
   const cluster = new FakeCluster();
   obey(cluster);
   const connection = await hold(cluster);

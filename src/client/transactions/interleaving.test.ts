@@ -232,13 +232,13 @@ async function check(groups: readonly (readonly Name[])[]): Promise<void> {
   expect({ heard, rows: await rows() }).toEqual({ heard: model.heard, rows: model.rows });
 }
 
-test('any two calls together', async () => {
+test('any two calls of a transaction may run concurrently', async () => {
   for (const a of NAMES) {
     for (const b of NAMES) await check([[a, b], ['commit']]);
   }
 });
 
-test('any calls in any order, in groups (M12)', async () => {
+test('any groups of concurrent calls of a transaction may follow each other in any order (M12)', async () => {
   const name = fc.constantFrom(...NAMES);
   const group = fc.array(name, { minLength: 1, maxLength: 5 });
   await fc.assert(
@@ -290,7 +290,7 @@ async function compete(
   if (isCommitted && result.status === 'rejected') expect(result.reason.outcome).toBeUndefined();
 }
 
-test('two tasks at their own pace, which may not be awaited', async () => {
+test('two async tasks may share a transaction at any pace, whether or not they are awaited', async () => {
   const call = fc.record({
     name: fc.constantFrom(...NAMES),
     turns: fc.integer({ min: 1, max: 12 }),

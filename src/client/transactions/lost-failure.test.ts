@@ -95,7 +95,7 @@ test.each(FAILING)('%s: a handled failure does not prevent the commit', async (_
   expect(cluster.a.statements.at(-1)).toBe('commit');
 });
 
-test('a call that fails before anything is sent, directly before the commit', async () => {
+test('a call that fails before it is sent prevents a commit that follows directly', async () => {
   const cluster = start();
   const db = cluster.client.database('d');
   const tx = await cluster.clock.until(db.transaction('write'));

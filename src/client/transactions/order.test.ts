@@ -11,7 +11,7 @@ async function opened(
   return cluster.clock.until(cluster.client.database('d').transaction('write', options));
 }
 
-test('a rollback does not overtake statements that wait for a free place on the connection', async () => {
+test('a rollback does not overtake statements that wait for a request slot on the connection', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 2 });
   obey(cluster.a);
   const tx = await opened(cluster);
@@ -168,7 +168,7 @@ test('a task started in a savepoint may continue with the transaction afterwards
   ]);
 });
 
-test('a task started in a savepoint does nothing more if the end of the savepoint fails', async () => {
+test('a task started in a savepoint can run no more statements if releasing the savepoint fails', async () => {
   const cluster = new FakeCluster();
   let goOn = (): void => undefined;
   const waited = new Promise<void>((resolve) => {

@@ -309,7 +309,7 @@ test('COMMIT as text ends the transaction', async () => {
   expect((await failure(cluster, tx.execute('insert 1'))).code).toBe('TX_CLOSED');
 });
 
-test('a transaction that the server ended with an answer is rolled back, not closed by its owner', async () => {
+test('if an answer says that no transaction is open, the commit fails with TX_ABORTED', async () => {
   const cluster = new FakeCluster();
   obey(cluster.a, ({ request, statements: [{ sql }] }, peer) => {
     if (sql !== 'select 1') return false;
