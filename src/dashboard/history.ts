@@ -17,7 +17,7 @@ export interface Sample {
   /** 99th percentile of the commit latency, in ms. */
   readonly commitMs: number | undefined;
   readonly readMs: number | undefined;
-  /** By address. */
+  /** Values of each member, by its address. */
   readonly members: ReadonlyMap<string, MemberSample>;
 }
 

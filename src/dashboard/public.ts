@@ -66,7 +66,7 @@ export interface PastMeasurements {
 }
 
 export interface ActivityReport {
-  /** Newest last. */
+  /** The node's recent log messages, the newest last. */
   readonly events: readonly LogRecord[];
   readonly slowStatements: readonly SlowStatement[];
 }
@@ -138,7 +138,7 @@ export interface SqlReport {
 export interface SqlQuestion {
   readonly database: string;
   readonly sql: string;
-  /** Reads the data of this node, even without a leader. */
+  /** Whether to read from this node's replica, which works even without a leader. */
   readonly local: boolean;
   /** Returns SQLite's plan for each statement instead of its rows. */
   readonly isPlan: boolean;
@@ -150,7 +150,7 @@ export interface WaitReport {
   readonly migration: string;
   readonly why: string;
   readonly who: readonly string[];
-  /** Commands that end the wait. */
+  /** Command lines that an operator can run to unblock the migration. */
   readonly commands: readonly string[];
 }
 
@@ -171,7 +171,7 @@ export interface MigrationsReport {
   readonly participants: readonly ParticipantReport[];
   readonly pending: readonly { readonly name: string; readonly kind: string }[];
   readonly waits: readonly WaitReport[];
-  /** Newest first. */
+  /** Applied migrations, the newest first. */
   readonly applied: readonly {
     readonly name: string;
     readonly kind: string;

@@ -37,13 +37,13 @@ export function newestMembers(answers: Iterable<Answer>): readonly Member[] {
 
 /** The leader of a cluster, as its nodes name it. */
 export interface Leader {
-  /** Undefined if only C nodes answer. */
+  /** The leader's id; undefined if only C dqlite nodes answer, since they do not report it. */
   readonly id: NodeId | undefined;
   /** The leader's own status; undefined if it is a C dqlite node or does not answer. */
   readonly state: NodeStatusReport | undefined;
 }
 
-/** Undefined = there is no leader. */
+/** Returns the leader according to the nodes' answers; undefined if there is none. */
 export function leaderOf({ members, answers }: Asked): Leader | undefined {
   const states = statesOf(answers.values());
   const leaders = states.filter(({ role }) => role === 'leader');

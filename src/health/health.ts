@@ -21,7 +21,7 @@ export interface ClusterHealth extends Verdict {
 /** A member that lags by more entries is reported. A smaller lag is caught up in moments, even under load. */
 const LAG_MAX = 10_000;
 
-/** Tolerated clock skew; answers can be seconds apart. A member with more would write wrong times as leader. */
+/** Tolerated clock skew, since answers can arrive seconds apart. A leader with more would write wrong timestamps. */
 const CLOCK_MS = 10_000;
 
 export function judge({ members, answers }: Asked): ClusterHealth {
@@ -62,8 +62,8 @@ function shownOptions(states: readonly NodeStatusReport[]): string {
 }
 
 /**
- * Whether the leader has heard from a majority. Until a newly elected leader has, it is no sign of trouble that it
- * lists a member as silent. That phase is short, since a leader without a majority steps down.
+ * Whether the leader has heard from a majority. Before that, a newly elected leader lists healthy members as silent
+ * too. The phase is short, since a leader without a majority steps down.
  */
 function hasHeardMajority({ members, followers }: NodeStatusReport): boolean {
   const voters = members.filter(({ role }) => role === 'voter');

@@ -95,7 +95,7 @@ export class Access {
 
   /** Whether this host name is safe from DNS rebinding: no other site can pass its page off as one of this port. */
   #isOwnName(host: string, socket: IncomingMessage['socket']): boolean {
-    // Any name is safe if tokens are required, or with TLS, where the name must be in the certificate.
+    // Any host name is safe if the port requires tokens, or uses TLS, whose certificate must match the name.
     if (this.#digests !== undefined || 'encrypted' in socket || isNumber(host)) return true;
     return this.#names.includes(host);
   }

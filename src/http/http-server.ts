@@ -52,7 +52,7 @@ export interface HttpServerOptions extends HttpOptions, NodeAccess {
   readonly secure: SecureContextOptions | undefined;
   /** Names of the port besides IP addresses: HOST, HOST:PORT or a URL. */
   readonly names: readonly string[];
-  /** Undefined = no dashboard. */
+  /** Options of the dashboard; undefined = the port serves no dashboard. */
   readonly page?: DashboardOptions | undefined;
 }
 
@@ -145,7 +145,7 @@ export class HttpServer {
     });
   }
 
-  /** HOST:PORT on which it listens. */
+  /** HOST:PORT on which the server listens. */
   get address(): string {
     const address = this.#server.address();
     if (address === null || typeof address === 'string') return '';

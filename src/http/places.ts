@@ -12,7 +12,7 @@ export class Places {
     this.#maxPerClient = maxPerClient;
   }
 
-  /** Counts one more for this client; `leave` undoes that. Returns false if a limit is reached. */
+  /** Counts a connection or stream of this client until `leave`. Returns false if a limit is reached. */
   enter(client: string): boolean {
     const here = this.#perClient.get(client) ?? 0;
     if (this.#taken >= this.max || here >= this.#maxPerClient) return false;

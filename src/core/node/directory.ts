@@ -25,7 +25,7 @@ export interface DirectoryFacts {
   /** True if the directory has entries or a snapshot. A vote request can leave a member with a term but neither. */
   readonly hasEntries: boolean;
   readonly members: readonly Member[];
-  /** True if the founding configuration is the newest. If this node is the founder, it has always been alone. */
+  /** True if the members never changed since the cluster was founded, so a founding node has always been alone. */
   readonly isFounding: boolean;
   readonly isRestored: boolean;
 }
@@ -35,7 +35,7 @@ export class FoundDirectory {
   readonly calls: MachineCalls;
   readonly restore: SnapshotRestore;
   readonly #disk: Disk;
-  /** undefined = the directory must be read again. */
+  /** The log as it was read; undefined if the directory has changed since and must be read again. */
   log: LoadedDirectory | undefined;
 
   private constructor(disk: Disk, machine: Port<ToMachine, FromMachine>, tracker: WorkTracker) {
@@ -44,7 +44,7 @@ export class FoundDirectory {
     this.restore = new SnapshotRestore(this.calls, 'loading the databases', tracker);
   }
 
-  /** The directory must stay locked until `Node.start`. Throws like `findLog`; FORMAT_UNSUPPORTED for newer entries. */
+  /** Reads a directory, which must stay locked until `Node.start`. Throws like `findLog`, and FORMAT_UNSUPPORTED. */
   static async read(
     disk: Disk,
     machine: Port<ToMachine, FromMachine>,
@@ -60,7 +60,7 @@ export class FoundDirectory {
     const recovered = must(this.log, 'a directory that was not read');
     const { members, changedAt } = newestConfiguration(recovered);
     const isRestored = recovered.lastIndex >= FIRST_RESTORED_INDEX;
-    // A recovered cluster begins with its configuration in the recovery's snapshot.
+    // After `quorate recover` or a restore, the founding configuration is the one in the snapshot.
     const isRecovered = isRestored && changedAt === recovered.snapshot?.index;
     return {
       hasEntries: recovered.lastIndex > 0,
@@ -83,7 +83,7 @@ function requireReadable({ path }: Disk, { entries, firstIndex, state }: Recover
   const applied = (state?.index ?? 0) - firstIndex + 1;
   try {
     for (const { type, data } of entries.slice(Math.max(0, applied))) {
-      // A command without data was already checked while the log was loaded, and its data was left on disk.
+      // Skip commands whose data was left on disk: the log loader has already checked those.
       if (type === 'command' && data.length > 0) requireKnownCommand(data);
     }
   } catch (cause) {

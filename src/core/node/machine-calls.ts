@@ -13,7 +13,7 @@ type Question = Extract<ToMachine, { readonly id: number }>;
 type Reply = Extract<FromMachine, { readonly id: number }>;
 type ReplyOf<K> = Extract<Reply, { readonly kind: K }>;
 
-/** A pinned state of all databases, or of one. Read it to the end or release it. */
+/** A pinned state of all databases, or of one. The caller must read all its pages or call `releaseCut`. */
 export type Cut = ReplyOf<'cut'>;
 
 /** Request-response calls to the SQL thread. */
@@ -22,7 +22,7 @@ export class MachineCalls {
   readonly #waiting = new IdTable<{ resolve(reply: Reply): void; reject(error: Error): void }>();
   #id = 0;
   #failed: Error | undefined;
-  /** Messages other than answers that arrived before there was a node. */
+  /** Messages from the SQL thread, other than replies, that are buffered until `attach` is called. */
   readonly #early: FromMachine[] = [];
 
   /** Receives messages from the port until `attach`. */
@@ -86,12 +86,12 @@ export class MachineCalls {
     return (await this.ask('statistics', question)).statistics;
   }
 
-  /** Pins all databases. The caller picks `id` (`nextId`) so it can release early; the answer then says `missing`. */
+  /** Pins all databases. The caller passes an id from `nextId`, so it can cancel; the reply then says `missing`. */
   cut(id: number): Promise<Cut> {
     return this.ask('cut', { kind: 'cut', id });
   }
 
-  /** Unpins a cut. Pass `stored` if the page file now holds the whole cut: it says where the new pages were written. */
+  /** Releases a pinned state. If the page file now holds all of that state, `stored` lists where its new pages are. */
   releaseCut(id: number, stored?: readonly StoredPages[]): void {
     this.post({ kind: 'release-cut', id, stored });
   }

@@ -13,7 +13,7 @@ export const UNKNOWN: Fate = { state: 'unknown' };
 export class OutcomeQuery {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Only `settle` changes it. */
+  /** The entry's outcome; undefined until `settle` sets it. */
   fate: Fate | undefined;
   #seen: Fate | undefined;
   readonly #askers: ((fate: Fate) => void)[] = [];
@@ -29,7 +29,7 @@ export class OutcomeQuery {
     else answer(this.fate);
   }
 
-  /** An entry with this term was committed at `index`. This is not trusted yet (see `OutcomeTracker.commit`). */
+  /** Records the term of the entry committed at `index`. The result is provisional (see `OutcomeTracker.commit`). */
   see(term: Term): void {
     const fate: Fate = term === this.term ? { state: 'published', index: this.index } : DROPPED;
     assert(

@@ -83,14 +83,14 @@ export class PendingChanges {
     const { calls, consensus, epochs } = this.#node;
     const id = calls.nextId();
     const isDrained = epochs.led;
-    // When this resolves, no transaction is open and everything is sealed, until `resume`.
+    // After the drain, no transaction is open and all changes are proposed. None begins until `resume` is sent.
     if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs: TRANSFER_GRACE_MS });
     this.isTransferring = true;
     try {
       await this.#run((tag) => consensus.step({ kind: 'transfer', target, tag }));
     } finally {
       this.isTransferring = false;
-      // Listeners were told that there is no leader. If this node goes on leading, nothing else corrects that.
+      // Listeners were told of no leader during the transfer. After a failed one, only this event corrects that.
       this.#node.emit({ kind: 'leader', leader: this.#node.leaderHint });
       if (isDrained) calls.post({ kind: 'resume', id });
     }

@@ -9,13 +9,13 @@ const BEHIND = 100;
 
 interface Waiter {
   readonly index: LogIndex;
-  /** undefined = cancelled. */
+  /** The callback; undefined once the wait is cancelled. */
   run: (() => void) | undefined;
 }
 
-/** Callbacks that wait until a growing index (of applied entries) has reached a value (AGE). */
+/** Callbacks that wait until the applied index reaches a given value (AGE). */
 export class IndexWaiters {
-  /** By index, ascending; equal ones in the order of their arrival. */
+  /** Waiters sorted by index; those with the same index are in order of arrival. */
   readonly #waiters: Waiter[] = [];
   index: LogIndex;
   readonly #onWait: () => void;
@@ -107,7 +107,7 @@ export class Replica {
     this.#node = node;
   }
 
-  /** `published` = the entry is a seal of this leader, whose pages the machine already has. */
+  /** Handles a committed entry. `published` = this leader made the entry, so its pages need no applying. */
   commit(index: LogIndex, entry: Entry, published: boolean): void {
     this.outcomes.commit(index, entry.term, this.#node.raft.term);
     this.applyQueue.push(index, entry, published);
@@ -138,11 +138,11 @@ export class Replica {
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     if (committed - index < BEHIND) return;
     const { work } = this.#node.options.recorder;
-    // The total leaves out entries committed later, or the progress would never reach its end.
+    // The total of the progress report is fixed now. If it grew with later commits, it would never be reached.
     this.#catchUp ??= work.begin('applying the log', 'entries', committed - index);
   }
 
-  /** Called when machine and disk have adopted a snapshot of the leader. */
+  /** Called when a snapshot from the leader is both on disk and loaded into the state machine. */
   installed(info: SnapshotInfo): void {
     this.outcomes.snapshot(info.index, info.term);
     this.applyQueue.resume(info.index);

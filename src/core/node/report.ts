@@ -4,7 +4,7 @@ import type { MachineStatistics } from '../machine/index.ts';
 import type { NodeStatus } from './contract.ts';
 import type { NodeParts } from './node-parts.ts';
 
-/** `machine` undefined = the SQL thread has never answered. */
+/** Returns the node's measurements. `machine` is undefined if the SQL thread has never sent its statistics. */
 export function nodeReport(
   parts: NodeParts,
   status: NodeStatus,

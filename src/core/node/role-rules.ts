@@ -8,12 +8,12 @@ export interface MemberState extends Member {
 }
 
 export interface RoleTargets {
-  /** Odd, at least 3. */
+  /** Wanted number of voters: odd, and at least 3. */
   readonly voters: number;
   readonly standBys: number;
 }
 
-/** Give `role` to the first of `candidates` that accepts it, then ask again. */
+/** One step of a role adjustment: the caller gives `role` to the first of `candidates` that accepts it. */
 export interface RoleChange {
   readonly role: Role;
   readonly candidates: readonly NodeId[];
@@ -34,7 +34,7 @@ export function adjustRoles(
   const lostVoters = having('voter', false);
   const lostStandBys = having('stand-by', false);
   if (members.length < 3) {
-    // go-dqlite makes these members spares. Stand-bys keep receiving the log, so the data is never on one disk only.
+    // Below three members, go-dqlite demotes the others to spares. Stand-bys get the log, so they keep a second copy.
     const others = [...voters, ...lostVoters].filter((member) => member.id !== leader);
     return change('stand-by', [...others, ...spares]);
   }

@@ -38,7 +38,7 @@ export interface ConnectionOptions extends SessionContext {
 
 /** Callbacks through which the server counts a connection against its limits on clients. */
 export interface Admission {
-  /** Called until it returns true. See `SessionOutput.admit`. */
+  /** Asks whether the connection may use databases. Not called again once it has returned true. */
   admit(): boolean;
   /** Called once, when the connection is closed or has been handed over. */
   released(): unknown;
@@ -175,7 +175,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       this.#isGreeted = true;
       this.isLegacy = version === PROTOCOL_VERSION_LEGACY;
     } else {
-      // STARTING_QUESTION asks whether the node is still starting. It is not, so close without logging.
+      // STARTING_QUESTION is a probe for nodes that are still starting. This node has started, so close silently.
       this.end(version === STARTING_QUESTION ? '' : `protocol version ${version}`);
     }
   }

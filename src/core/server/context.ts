@@ -8,7 +8,7 @@ export interface SessionOutput {
   /** Sends whole messages or parts of one. The bytes must not change afterwards. Ignored once the connection ends. */
   send(chunks: readonly Uint8Array[]): void;
   readonly isAdmitted: boolean;
-  /** Asks for permission to use databases. If it is granted, the connection counts as a client's until it ends. */
+  /** Asks for permission to use databases. Once admitted, the connection counts against the limits on clients. */
   admit(): boolean;
   readonly isLegacy: boolean;
   /** Whether the client speaks the extension, whose messages may be sent at any time. */
@@ -55,7 +55,7 @@ export const TOO_MANY_CONNECTIONS =
   'this node has reached its limit of client connections, in total or from one address: close idle ones. The ' +
   'log of the node lists the clients';
 
-/** With this many unsent bytes, the client is too slow: no plain request starts, and no more rows are requested. */
+/** Unsent bytes at which a client counts as slow: its dqlite requests wait, and no more rows are fetched for it. */
 export const OUTPUT_HIGH_BYTES = 256 * 1024;
 /** With this many unsent bytes nothing more is read from the connection. */
 export const OUTPUT_STOP_BYTES = 4 * 1024 * 1024;

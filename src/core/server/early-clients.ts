@@ -17,7 +17,7 @@ const HEARD_BYTES = 64 * 1024;
  */
 export class EarlyClients {
   readonly #clock: Clock;
-  /** By connection: a function that returns the bytes received so far and releases the connection. */
+  /** Waiting connections, each with a function that cancels its timeout and returns the bytes received so far. */
   readonly #waiting = new Map<Connection, () => Uint8Array>();
 
   constructor(clock: Clock) {

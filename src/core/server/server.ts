@@ -124,7 +124,7 @@ export class Server {
     );
   }
 
-  /** Ends the oldest idle guest of the host with the most guests. Members and administrators finish before that. */
+  /** Closes one connection without database access: the oldest idle one of the host that has the most of them. */
   #dismissGuest(): void {
     const perHost = new Map<string, ClientConnection[]>();
     for (const [client, host] of this.#guests) {

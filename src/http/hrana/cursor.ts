@@ -36,7 +36,7 @@ async function* stepEntries(
   const arrivals = new Arrivals();
   const abort = new AbortController();
   const statements = [bound(statement)];
-  // Column types arrive only when the statement ends. For a small result that happens at once.
+  // Column types arrive only when the statement ends, which for a small result is before its rows are sent.
   let types: readonly string[] | undefined;
   const ended = stream.run({ kind: 'statement', statements, ...arrivals.request }, abort.signal);
   void ended

@@ -40,7 +40,7 @@ export class SocketSession {
   readonly #streams = new Map<number, SocketStream>();
   readonly #cursors = new Map<number, Promise<SocketCursor>>();
   #token: string | undefined;
-  /** Undefined before hello. */
+  /** Rights of the client's token; undefined until its `hello` message is accepted. */
   #rights: Rights | undefined;
   #checkedAt = 0;
   /** The check of a token that is under way. Messages that arrive meanwhile wait for it. */
@@ -65,7 +65,7 @@ export class SocketSession {
       this.#isHeard = true;
     });
     socket.on('close', () => this.#ended());
-    // The connection ends after this event. The code of the close tells the client what was wrong.
+    // Errors need no handling: `ws` closes the connection, with a close code that tells the client the reason.
     socket.on('error', () => undefined);
   }
 

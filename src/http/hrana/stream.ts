@@ -218,7 +218,7 @@ export class SqlStream {
     return lastOf(result);
   }
 
-  /** Does the same as `run` for a client that may only read: as a read, or in a transaction with `query_only`. */
+  /** Runs a statement for a read-only client: as a read batch, or inside a transaction under `PRAGMA query_only`. */
   async #read(request: DatabaseRequest, options: CallOptions): Promise<StatementResult> {
     const [{ sql }] = request.statements;
     if (!this.#isOpen && !TRANSACTION_CONTROL.has(firstKeyword(sql))) {
@@ -311,7 +311,7 @@ function makesState(sql: string): boolean {
   return leavesState(sql) && firstKeyword(sql) !== 'DETACH';
 }
 
-/** Only the last statement of a request comes from the client. */
+/** Returns the result of the client's statement, which is the last: `run` may put a PRAGMA before it. */
 function lastOf(results: readonly StatementResult[]): StatementResult {
   return results[results.length - 1];
 }

@@ -9,7 +9,7 @@ import {
 import { loadStarts } from '../../log/index.ts';
 import { probePeer } from './probe.ts';
 
-/** Longer than a running node takes to answer. */
+/** Time limit for asking the member's listed address, in ms. A running node answers well within this time. */
 const ASK_MS = 2_000;
 
 /**
@@ -31,7 +31,7 @@ export async function checkNotCloned(
   const answer = await probePeer(asked, { id, address, start: undefined });
   if (answer.kind !== 'quorate' || answer.id !== id) return;
   // The old address may now belong to a node of another cluster with the same id (founders of C clusters all share one
-  // id). That node is no clone, which its directory's different `birth` shows.
+  // id). That node is not a clone: its directory has another `birth`, the random id chosen at its first start.
   const start = await loadStarts(disk, id);
   const other = answer.who?.start;
   if (start !== undefined && other !== undefined && start.birth !== other.birth) return;

@@ -54,13 +54,13 @@ export class ClusterName {
     this.offer();
   }
 
-  /** Asks the leader for the name, which its snapshot may have compacted away. Throws if a Quorate leader is silent. */
+  /** Asks the leader for the cluster name, which its snapshot lacks. Throws if a Quorate leader does not answer. */
   async ask(leader: LeaderHint): Promise<void> {
     if (this.name !== '') return;
     const { otherMembers, members } = this.#node;
     const answer = await otherMembers.ask(leader.address);
-    // A joining node does not know yet whether its leader is a C node, so it accepts silence. That is safe: the node
-    // has no stale answers from members, and creates no name until all members have said that they have none.
+    // A joining node accepts a silent leader, which may be a C node. No second cluster name can result: this node has
+    // no old answers from members, and creates a name only after all members have reported that they have none.
     const mayBeSilent = members.length === 0 || otherMembers.isC(leader.id);
     if (answer.kind === 'unreachable' || (answer.kind === 'silent' && !mayBeSilent)) {
       throw new Error('the leader does not tell the name of the cluster');
@@ -80,9 +80,7 @@ export class ClusterName {
     this.#isStored = true;
   }
 
-  /**
-   * Prepares a name for this node's next leadership, or withdraws it. Call this when a member has identified itself.
-   */
+  /** Gives Raft a cluster name to propose if elected, or withdraws it. Call this when a member identifies itself. */
   offer(): void {
     const { options, members, otherMembers, consensus } = this.#node;
     const { id, random } = options;

@@ -36,7 +36,7 @@ export class PeerDialler {
     const isMember = this.#node.isMember(id);
     const elsewhere = isMember ? await this.#search(id, address) : undefined;
     if (elsewhere === undefined && isMember && this.#warn(id, address, found)) {
-      // Connect anyway, so that the node there finds out who takes it for a member and logs a warning too.
+      // Send Connect to the wrong node anyway, so that it learns of the mix-up and logs a warning too.
       this.#introduce(connection).end();
     } else connection.destroy();
     if (elsewhere !== undefined) return elsewhere;
@@ -55,7 +55,7 @@ export class PeerDialler {
     const { answer, connection } = await greet({ ...asked, answerMs }, oldCopyCheck.question);
     const isOlder = otherMembers.met(address, answer);
     const who = answer.kind === 'quorate' ? answer.who : undefined;
-    // Only a node with the expected id is rejected here. `open` handles other ids, with a warning.
+    // Reject a node that has the expected id but is in another cluster. `open` warns about unexpected ids.
     const isForeign = who?.id === id && cluster.differs(who.cluster);
     if (isOlder || isForeign) {
       connection.destroy();

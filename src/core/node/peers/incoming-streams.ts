@@ -47,7 +47,7 @@ interface HearingNode extends Omit<SendingNode, 'snapshots'> {
 /** All raft streams that peers opened to this node. */
 export class IncomingStreams {
   readonly #node: HearingNode;
-  /** Oldest first. */
+  /** Open streams, the oldest first. */
   readonly #streams = new Set<IncomingStream>();
 
   constructor(node: HearingNode) {
@@ -147,7 +147,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     return !cluster.isForeign(id) && (raft.knows(id, address) || transport.mayBeAt(id, address));
   }
 
-  /** Checks whether to accept a non-member. A yes lasts for the connection, a no for one election timeout. */
+  /** Checks whether to accept a non-member. A refused sender is disconnected after one election timeout. */
   async #ask(): Promise<void> {
     const { raft, options, timers, consensus } = this.#node;
     const role = await askRole(this.#node, this.from);
@@ -185,7 +185,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   }
 
   #warn(): void {
-    // No warning while waiting to join: messages meant for the previous member at this address must not stop the node.
+    // A node that waits to join gets messages meant for the previous member at its address. The sender is not at fault.
     if (!this.#node.isMember(this.#node.options.id)) return;
     this.#node.notice.say(NOT_HEARD, { peer: this.from.id, address: this.from.address });
   }

@@ -24,7 +24,7 @@ export class MemberMemory {
     return this.#remembered.get(id);
   }
 
-  /** Records a member's start and abilities. A lower start count than known means an old directory: ignored. */
+  /** Records a member's start and abilities. Ignores a start count below the known one, which shows an old copy. */
   found({ id, start, abilities }: Pick<WhoAnswer, 'id' | 'start' | 'abilities'>): void {
     if (start === undefined) return;
     const known = this.#remembered.get(id);
@@ -33,13 +33,13 @@ export class MemberMemory {
     } else {
       const isNewer = start.starts > known.start.starts;
       if (start.starts < known.start.starts || (!isNewer && abilities === known.abilities)) return;
-      // Keep the known start if the counts are equal: an old copy of the directory may have reached the same count.
+      // With equal start counts, keep the known record: the new one may come from an old copy of the directory.
       this.#remembered.set(id, { ...known, start: isNewer ? start : known.start, abilities });
     }
     this.#write(true);
   }
 
-  /** Clears a silent member's abilities, as it may be a C node now. Keeps what could reveal an old directory. */
+  /** Clears the abilities of a silent member, which may now run C dqlite. Keeps its start and acknowledgements. */
   doubt(id: NodeId): void {
     const known = this.#remembered.get(id);
     if (known === undefined || known.abilities === 0n) return;

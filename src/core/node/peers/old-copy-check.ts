@@ -41,11 +41,11 @@ export class OldCopyCheck {
   /** For each member, the mark (a random id chosen at startup) of its current process, if known. */
   readonly #marks = new Map<NodeId, bigint>();
   /**
-   * Nodes that have asked this process who it is, each with the random mark of its start. These nodes reach this
-   * process, not a clone, at the member's address. This node's log may be too old to list them as members.
+   * Nodes that have sent a Who request to this process, each with the random id of its own start. A request proves that
+   * its sender reaches this process and not a clone. This node's log may be too old to list the senders as members.
    */
   readonly #askers = new Map<NodeId, bigint | undefined>();
-  /** Restarted members that have not yet been sent our record of their earlier start. That record is kept for now. */
+  /** Answers of restarted members. Each is recorded only after that member was sent our record of its last start. */
   readonly #untold = new Map<NodeId, WhoAnswer>();
   #isInDoubt = false;
   /** Answers from other nodes since this node began to suspect that its directory is old. */
@@ -71,7 +71,7 @@ export class OldCopyCheck {
     if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#enterDoubt();
   }
 
-  /** Whether node `id` has asked this process who it is. Only then could `id` later spot an old copy of this node. */
+  /** Whether node `id` has sent Who to this process. The answer lets `id` detect an old copy of this node later. */
   wasAskedBy(id: NodeId): boolean {
     return this.#askers.has(id);
   }
@@ -174,7 +174,7 @@ export class OldCopyCheck {
     consensus.step({ kind: 'restarted', peer: id });
   }
 
-  /** Records a member's new start only after it was sent the previous one, which may show that its directory is old. */
+  /** Records a member's new start, but only after the member got our old record, to check its directory against. */
   #remember(answer: WhoAnswer): void {
     const { id, start } = answer;
     if (this.#askers.get(id) !== start?.mark) {
@@ -207,7 +207,7 @@ export class OldCopyCheck {
     const { options, notice } = this.#node;
     const { id, address, logger } = options;
     this.#answers.set(witness.id, witness);
-    // A sole voter continues, since no other node can lead. Non-voters may hold entries that it has overwritten.
+    // A sole voter is not quarantined, since no other node can lead. It may overwrite entries that non-voters hold.
     if (this.#others.every(({ role }) => role !== 'voter')) {
       this.#answers.clear();
       notice.say(
@@ -253,7 +253,7 @@ export class OldCopyCheck {
     return this.#others.filter(({ id }) => !this.#answers.has(id) || !this.#askers.has(id));
   }
 
-  /** This node's listed address, if not its actual one. The original may run there, and this node be a clone. */
+  /** The address listed for this node, if it runs at another one. It may then be a clone of the node running there. */
   get #otherAddress(): string | undefined {
     const { id, address } = this.#node.options;
     const own = this.#members.find((member) => member.id === id);
@@ -279,12 +279,12 @@ export class OldCopyCheck {
     notice.say(raft.isOnlyVoter ? ALONE : text, { id });
   }
 
-  /** Ends the quarantine once all others have answered. `debt` is their highest term and the newest voter's log. */
+  /** Ends the quarantine once all others have answered, passing Raft their highest term and the newest voter's log. */
   #settle(): void {
     const others = this.#others;
     const { options, raft, consensus } = this.#node;
     const { id, logger } = options;
-    // A sole voter stays quarantined: what it committed alone may conflict with others' entries, even in one term.
+    // A sole voter stays quarantined: entries it committed alone may conflict with other members' of the same term.
     if (this.#settling || raft.isOnlyVoter || this.#missing.length > 0) return;
     if (this.#otherAddress !== undefined) return;
     const told = others.flatMap((member) => this.#answers.get(member.id) ?? []);
@@ -305,7 +305,7 @@ export class OldCopyCheck {
       this.#timer?.cancel();
       logger('info', 'all members have reported their logs: this node takes part again', { id });
       consensus.step({ kind: 'readmit', debt });
-      // Settling recorded a new start, which the other members do not know yet.
+      // `OwnStarts.settle` has recorded a new start of this node, so tell the other members about it.
       this.#askers.clear();
       this.#askAll();
     });

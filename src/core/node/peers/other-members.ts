@@ -31,7 +31,7 @@ interface KnownMember {
 }
 
 export interface AskingNode extends NodeContext {
-  /** Knowledge from before this node was restarted. */
+  /** Facts about the other members that survive a restart of this node. */
   readonly memory: MemberMemory;
   readonly oldCopyCheck: {
     readonly question: WhoQuestion;
@@ -87,7 +87,7 @@ export class OtherMembers {
     return ((this.last(id)?.abilities ?? 0n) & ability) === ability;
   }
 
-  /** Whether a node has said what it is, or was silent when it was asked. */
+  /** Whether the member has been asked which software it runs, and has either answered or timed out. */
   isKnown(id: NodeId): boolean {
     return (this.last(id)?.make ?? 'unknown') !== 'unknown';
   }
@@ -214,7 +214,7 @@ export class OtherMembers {
     if (answer.kind === 'quorate' && answer.who) this.#node.answered(answer.who, address);
   }
 
-  /** Schedules the next question. A Quorate node that may just be hanging gets longer before it counts as a C node. */
+  /** Schedules the next Who request. A silent Quorate node may only hang, so it gets time before counting as C. */
   #plan(other: OtherMember): void {
     const { options, timers, oldCopyCheck } = this.#node;
     const { isCertain, make, silences } = other.known;

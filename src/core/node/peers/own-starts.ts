@@ -12,7 +12,7 @@ const NO_DEBT = { term: 0, lastTerm: 0, lastIndex: 0 } as Debt;
 export class OwnStarts {
   readonly #node: StartingNode;
   #history: StartHistory;
-  /** Whether this start is on disk. If not, peers must not learn of it, or the next start would contradict them. */
+  /** Whether this start is recorded on disk. Peers must not learn of an unrecorded start, which a restart forgets. */
   #isStored: boolean;
   /** Settles when the last write has ended. Writes are chained, or on a slow disk one could overtake another. */
   #written: Promise<boolean> = Promise.resolve(true);

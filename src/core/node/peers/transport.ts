@@ -22,7 +22,7 @@ const BACKOFF_LAST_MS = 1000;
 /** Limit for data that waits for a connection, or is unsent in it, before messages are dropped. */
 const BUFFER_BYTES = 16 * 1024 * 1024;
 const BUFFER_MESSAGES = 4096;
-/** Shorter messages, such as heartbeats and votes, are always sent. A blocked connection is replaced. */
+/** Messages up to this size, such as votes, are sent even into a full buffer. A stuck connection gets replaced. */
 const SHORT_BYTES = 1024;
 /** A smaller backlog is sent faster than a new connection could be opened, so `shed` keeps the connection. */
 const BACKLOG_BYTES = 1024 * 1024;
@@ -32,7 +32,7 @@ const SILENT_MESSAGES = 3;
 const SILENCE_GROWTH_MAX = 8;
 /** A connection is replaced after this many election timeouts of silence, since it may predate a partition. */
 const SILENT_TIMEOUTS = 3;
-/** Maximum number of connections to non-members, whose messages are also answered. */
+/** Maximum number of outgoing connections to non-members, which are opened to answer their messages. */
 const NON_MEMBERS = 16;
 /** Pauses before probing the leader after a broken connection, in ms. A dying process closes its port a bit later. */
 const GONE_PAUSES_MS = [5, 45, 150];
@@ -146,9 +146,9 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
     ({ type, data }) => type === 'command' && isPartOfTransaction(data),
   );
   if (last < 0) return true;
-  // No snapshot for a member that a new leader has not asked yet: it can most likely read the entries.
+  // Fall back to a snapshot only once the member's software is known: most members can read these entries.
   if (otherMembers.isKnown(to)) snapshots.replaceEntries(logIndex(previousIndex + 1 + last));
-  // The core tries again later.
+  // Report the member as unreachable, so that Raft retries later.
   consensus.step({ kind: 'unreachable', peer: to });
   return false;
 }

@@ -13,17 +13,17 @@ export function hasWritten({ observed }: Answer): boolean {
 export abstract class GatedRequest {
   arrivalIndex: LogIndex = logIndex(0);
   readonly answers: Answer[] = [];
-  /** True if leadership is known to have lasted until after the request's arrival, or if that does not matter. */
+  /** True if this node was still leader after the request arrived, or if the request needs no such proof. */
   confirmed = false;
   asked = false;
-  /** True if the data that the request's answers saw will not be published as they saw it. */
+  /** True if the answers cannot be released as usual, because leadership was lost or could not be confirmed. */
   isLost = false;
 
   /** Sets `confirmed`, because this node still led after the request had arrived. */
   abstract prove(): void;
   /** Sends an answer. `index` is the log index of the data that the answer saw, or of the request's own write. */
   abstract release(answer: Answer, index: LogIndex): void;
-  /** Must confirm that this node still led after the request arrived, and then call `Gate.confirm`. */
+  /** Asks the request to prove that this node still led after its arrival, and then to call `Gate.confirm`. */
   abstract wantsConfirmation(): void;
   /**
    * Final call: all answers have arrived, but the version that they saw was not committed in time. `written` is the
@@ -75,7 +75,7 @@ export class Gate {
     this.#advance(held);
   }
 
-  /** Called when this leader's entries up to `index` are committed. `seal` is the seal that this publishes, if any. */
+  /** Called when this leader's log is committed up to `index`. `seal` = the page changes that become visible. */
   committed(index: LogIndex, seal?: Pick<LiveSeal, 'database' | 'sequence'>): void {
     assert(index >= this.#committed, 'the commit index went back');
     this.#committed = index;
@@ -88,7 +88,7 @@ export class Gate {
     for (const held of waiting) this.#advance(held);
   }
 
-  /** Ends the epoch, so that every waiting answer is either decided or lost. Call this after `SealTracker.end`. */
+  /** Releases or fails every waiting answer, because the leader's epoch has ended. Call `SealTracker.end` first. */
   endEpoch(): void {
     const waiting = [...this.#waiting.values()].flatMap((table) => table.values().flat());
     this.#waiting.clear();

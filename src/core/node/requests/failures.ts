@@ -1,6 +1,6 @@
 import { failure, type LogIndex, type RequestFailure } from '../../../common/base/index.ts';
 
-/** Nothing of the request is in effect: it may be repeated. */
+/** Marks a failure whose request had no effect and may be retried. */
 const REPEATABLE = { retryable: true, outcome: 'rolled-back' } as const;
 
 /** Advice for a write whose outcome is unknown. */
@@ -90,8 +90,8 @@ export function sessionAhead(seen: LogIndex, committed: LogIndex): RequestFailur
 }
 
 /**
- * Adapts the failure of a script whose first `committed` statements are committed (S4). Clients retry automatically
- * after a loss of leadership (S3) but must not retry this script, so the failure must not look like such a loss.
+ * Adapts the failure of a script whose first `committed` statements are committed (S4). The failure must not look like
+ * a loss of leadership, because clients would then retry the script automatically (S3).
  */
 export function afterCommit(failed: RequestFailure, committed: number): RequestFailure {
   const { rawCode, code } = failed;

@@ -15,7 +15,7 @@ import type { ShortReads } from './short-reads.ts';
 const READING: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
 const WRITING: SessionState = { ...READING, transaction: 'write' };
 
-/** An answer, a step needed first (see `ForkAnswer`), or the transaction's end. 'lost' = the transaction is gone. */
+/** Result of a statement: its answer, a step to take first (see `ForkAnswer`), or how the transaction ends. */
 type OwnAnswer =
   | { readonly rows: readonly Uint8Array[]; readonly end: RequestEnd }
   | 'move'
@@ -47,7 +47,7 @@ export class OwnTransaction {
     return this.fork?.hasTurn ? WRITING : READING;
   }
 
-  /** Called when the SQL thread has lent the turn to write. The transaction has then seen the version `observed`. */
+  /** Called when the SQL thread has lent this transaction the write lock, with the database version `observed`. */
   borrowed(database: string, lent: LentVersion, observed: Observed): void {
     this.fork?.grant(lent);
     this.fork ??= must(this.#forks.write(database, lent), 'a lent version of an unknown database');
@@ -72,7 +72,7 @@ export class OwnTransaction {
     if (work.action !== 'statement' && work.action !== 'describe') return 'move';
     if (this.fork === undefined) {
       if (work.action === 'describe') {
-        // Compiling a statement needs no version.
+        // Describing only compiles the statement, so the transaction need not pin a database version yet.
         const answer = this.#shortReads.answer(request);
         return answer === undefined ? 'move' : { rows: [], end: answer.end };
       }

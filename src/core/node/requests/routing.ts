@@ -19,14 +19,14 @@ export type Place = 'machine' | 'reader';
 
 /** The condition for a read to run, or for its answer to leave. */
 export type ReadCondition =
-  /** None: the read uses the version that its transaction holds, or any version is good enough. */
+  /** No condition: the read uses the version that its transaction has pinned, or accepts any version. */
   | 'none'
   | 'minimum-index'
   /** The replica is not older than the caller allows. */
   | 'staleness'
   /** Leadership confirmed by a read round that begins after arrival. */
   | 'read-round'
-  /** As `read-round`, unless a lease holds. */
+  /** Like `read-round`, but without the round while the leader's lease is valid. */
   | 'lease'
   /** The replica has applied the read index fetched from the leader after arrival. */
   | 'leader-index';
@@ -62,7 +62,7 @@ export function route({ request, session, leader, redirectedBy, reached }: Route
   }
   if (place === 'reader') return { place, condition: readCondition(consistency, leader) };
   if (!leader) return NOT_LEADER;
-  // A partitioned leader may lack what the session wrote under a newer leader, so `session` needs `reached` (M6).
+  // A partitioned leader may lack the session's writes, so skip the check only if it has committed them (M6).
   const confirmed = consistency === 'local' || (consistency === 'session' && reached);
   return { place, confirmed };
 }

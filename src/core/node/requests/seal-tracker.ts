@@ -31,14 +31,14 @@ export interface LiveSeal {
   readonly isLast: boolean;
 }
 
-/** Seals of one database in one epoch. Invariant: accepted sequences are 1, 2, 3 … without a gap. */
+/** Seals (batches of page changes) of one database in one epoch. Accepted ones are numbered from 1 without a gap. */
 class DatabaseSeals {
   accepted = 0;
   published = 0;
-  /** Sequence of `indexes[0]`. */
+  /** Sequence number of the seal whose log index is `indexes[0]`. */
   first = 1;
   indexes: LogIndex[] = [];
-  /** After the end of the epoch: accepted but unpublished seals, by sequence. */
+  /** Outcome queries for the seals that were appended but not committed when the epoch ended, by sequence number. */
   readonly undecided = new Map<number, OutcomeQuery>();
 }
 
@@ -59,7 +59,7 @@ export class SealTracker {
     this.#outcomes = outcomes;
   }
 
-  /** The machine leads in `epoch`, after it has applied everything up to `baseIndex`. */
+  /** Begins an epoch. The state machine has applied the log up to `baseIndex`. */
   begin(epoch: number, baseIndex: LogIndex): void {
     assert(this.#current === undefined, () => `epoch ${epoch} begins before the last one ended`);
     assert(!this.#epochs.has(epoch), () => `epoch ${epoch} begins twice`);
@@ -126,7 +126,7 @@ export class SealTracker {
     if (observed.kind === 'published') return { state: 'published', index: observed.index };
     const { database, sequence } = observed;
     const epoch = this.#epochs.get(observed.epoch);
-    // Seals of a forgotten epoch may have been committed.
+    // The epoch is too old to be remembered, so its writes may or may not have been committed.
     if (epoch === undefined) return UNKNOWN;
     if (sequence === 0) return { state: 'published', index: epoch.baseIndex };
     const seals = epoch.databases.get(database);

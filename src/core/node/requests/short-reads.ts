@@ -7,7 +7,7 @@ const TEXT_MAX = 4 * 1024;
 /** Longest value, in bytes or characters, that the consensus thread copies into SQLite. */
 const VALUE_MAX = 16 * 1024;
 
-/** After a batch of just one read, this many reads run without waiting. The next one tries batching again. */
+/** Number of reads that skip batching after a batch held only one read. Batching is then tried again. */
 const ALONE = 16;
 
 /** Answers short reads on the consensus thread, since a round trip to another thread would cost more. */
@@ -41,7 +41,7 @@ export class ShortReads {
     return answer;
   }
 
-  /** Leaves the statement to other threads for a while. */
+  /** Marks a statement as too slow for this thread, so that other threads run it for a while. */
   declined({ sql }: ShortWork): void {
     this.#long.add(sql);
   }

@@ -58,7 +58,7 @@ export function record(
 
 /* Statements that the node itself sends to the SQL thread, for a transaction that has begun elsewhere. */
 
-/** Has no effect, except that the transaction continues on the SQL thread. */
+/** A statement without effect, sent only to move a transaction to the SQL thread. */
 export const GO_ON = statement('SELECT changes()');
 export const COMMIT = statement('COMMIT');
 

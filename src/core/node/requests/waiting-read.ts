@@ -5,8 +5,8 @@ import type { RequestContext, RequestNode } from './request-context.ts';
 import type { ReadCondition } from './routing.ts';
 
 /**
- * Delay before a read that waits for its session's index asks the leader whether that index exists, in ms. Doubles on
- * each retry. Asking also makes the leader broadcast its commit index at once, and sooner from then on.
+ * A read that waits for its session's log index asks the leader after this many ms whether the index exists. The delay
+ * doubles on each retry. Asking also makes the leader broadcast its commit index at once, and sooner from then on.
  */
 const DOUBT_MS = 5;
 /** After this many ms without the entry, a read fails so it can go elsewhere: the replica may be removed or cut off. */
@@ -124,7 +124,7 @@ function awaitNews(context: RequestContext, read: WaitingRead): void {
   const { applied } = context.node.replica;
   const goOn = (): void => {
     read.cancelWait?.();
-    // The answer then tells the client this node's applied index.
+    // Run the read at the current applied index, which the answer reports to the client.
     read.whenApplied(applied.index);
   };
   const cancelLimit = context.at(context.clock.now() + NEWS_MS, goOn);

@@ -13,7 +13,7 @@ export class Checkpointer extends CutTask {
   /** Value of `appliedBytes` when the last checkpoint began. The distance to the next one counts from there. */
   #last = 0;
 
-  /** Makes a checkpoint due. Call this after all data was replaced, or the next start would repeat that work. */
+  /** Makes a checkpoint due now. Call this after loading a snapshot, so that the next start need not load it again. */
   hurry(): void {
     this.#last = Math.min(this.#last, this.appliedBytes - this.#dueBytes);
   }
@@ -42,7 +42,7 @@ export class Checkpointer extends CutTask {
     try {
       cut = await this.cut();
       stored = await this.#store(cut);
-      // A restart cannot use this checkpoint, so make another one due with the next entry.
+      // If a restart cannot use this checkpoint, the next applied entry triggers another one.
       if (log.pages.isUnnamed) this.#last += 1 - this.#dueBytes;
     } catch (error) {
       if (isFull(error)) this.#last += FULL_FACTOR * this.thresholds.checkpointBytes;
@@ -76,7 +76,7 @@ export class Checkpointer extends CutTask {
     for await (const moved of log.pages.move(names)) {
       stored.push(moved);
       if (this.isCancelled) return undefined;
-      // Stop early: writers wait for the memory that finishing frees. The next checkpoint moves the remaining pages.
+      // Stop moving pages: writers wait for memory that only a finished checkpoint frees. The next one continues.
       if (replica.applyQueue.isMemoryFull) break;
       await pause(clock, clock.now() - beganAt);
       beganAt = clock.now();
@@ -91,8 +91,8 @@ export class Checkpointer extends CutTask {
   }
 
   /**
-   * Whether a restart may rely on the state at `index`. That needs a `committed` entry at or after it on disk. A member
-   * catching up cannot trust commits yet (M1) or has not stored them, and a log just after a snapshot has none.
+   * Whether a restart may use a checkpoint at `index`: a committed entry at or after it must be in the log on disk.
+   * That can be false while a member catches up (M1), and right after a snapshot, when the log has no entries.
    */
   #stands(committed: number, index: LogIndex): boolean {
     const { log, raft } = this.node;

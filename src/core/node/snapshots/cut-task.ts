@@ -18,7 +18,7 @@ export abstract class CutTask {
   protected readonly node: CuttingNode;
   protected readonly thresholds: SnapshotThresholds;
   protected running: Promise<void> | undefined;
-  /** No work starts while this is true. */
+  /** While true, no snapshot or checkpoint starts. */
   isCancelled = false;
   /** Id of the pending request to pin the databases. Its answer may have to wait for a large transaction to end. */
   protected asked: number | undefined;

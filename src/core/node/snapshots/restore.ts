@@ -95,7 +95,7 @@ export class SnapshotRestore implements SnapshotSink {
     if (error !== undefined) throw new QuorateError('RESTORE_FAILED', error);
   }
 
-  /** Adopts the content that arrived last if `sound`, and discards it otherwise. Throws RESTORE_FAILED. */
+  /** Switches the state machine to the loaded snapshot if `sound`, or else discards it. Throws RESTORE_FAILED. */
   async finish(sound: boolean): Promise<void> {
     try {
       assert(this.#id !== undefined || !sound, 'a snapshot of which nothing came');

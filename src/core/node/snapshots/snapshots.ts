@@ -157,7 +157,7 @@ export class Snapshots {
     this.#finishInstall(false);
   }
 
-  /** Disk and machine have the snapshot. */
+  /** Completes an installation, once the snapshot is on disk and loaded into the state machine. */
   #installed(info: SnapshotInfo, bytes: number, ms: number): void {
     if (this.#node.stopping) return;
     this.#node.counters.snapshotsInstalled++;

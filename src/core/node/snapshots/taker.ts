@@ -16,7 +16,7 @@ const RETRY_FACTOR = 10;
 export class SnapshotTaker extends CutTask {
   #lastIndex = 0;
   #lastBytes = 0;
-  /** Entries up to this index, and their part of `appliedBytes`, do not count towards the next snapshot. */
+  /** Log index and value of `appliedBytes` from which the thresholds for the next snapshot are counted. */
   #sinceIndex = 0;
   #sinceBytes = 0;
   /** True while the log deletes unneeded files to free disk space. */

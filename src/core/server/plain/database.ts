@@ -162,7 +162,7 @@ export class PlainDatabase {
     };
   }
 
-  /** Stores the counters of the last statement (§8.6). Zeroes from a query are ignored: readers do not know them. */
+  /** Stores the last statement's row count and rowid (§8.6). Ignores a query's zeroes: reader threads lack both. */
   #remember(request: SqlRequest, { results }: Exclude<RequestResult, { kind: 'described' }>): void {
     // Only the results of a batch are encoded, and this protocol has no batches.
     const last = results instanceof Uint8Array ? undefined : results.at(-1);

@@ -68,7 +68,7 @@ export class PlainSession implements AnswerSink {
   #asked: Asked | undefined;
   /** Set once the node has accepted the request. */
   #running: RunningRequest | undefined;
-  /** Row batches that the node has returned and for which it has not yet been given new credit. */
+  /** Number of row batches received from the node and not yet acknowledged with `credit`. */
   #owed = 0;
   #hasRows = false;
   /** Whether an Interrupt has arrived. The client then wants no more rows, only the Empty response. */
