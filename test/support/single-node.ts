@@ -84,14 +84,15 @@ export async function startSingleNode(
     clock: systemClock,
     acceptRaft: (connection, id, from, rest) => node.acceptRaft(connection, id, from, rest),
   });
-  const listening = await server.listen(network, '127.0.0.1:0');
+  const listener = await network.listen('127.0.0.1:0', (connection) => server.accept(connection));
   while (!node.isLeader()) await new Promise((resolve) => setTimeout(resolve, 5));
   return {
     node,
     server,
-    listening,
+    listening: listener.address,
     close: async () => {
-      await server.close();
+      await listener.close();
+      server.close();
       await node.stop();
       reader.close();
       machine.close();

@@ -9,6 +9,7 @@ import {
   hangUp,
   LIMITS,
   type Limits,
+  type Listener,
   utf8,
 } from '../../common/base/index.ts';
 import { sha256, systemClock, TcpNetwork } from '../../common/platform/index.ts';
@@ -70,6 +71,7 @@ afterEach(async () => {
 interface Setup {
   readonly node: FakeNode;
   readonly server: Server;
+  readonly listener: Listener;
   readonly reasons: string[];
   connect(): Promise<RawClient>;
 }
@@ -90,14 +92,17 @@ async function setup(
     acceptRaft: () => undefined,
     ...options,
   });
-  const address = await server.listen(new TcpNetwork(), '127.0.0.1:0');
-  cleanups.push(() => server.close());
+  const listener = await new TcpNetwork().listen('127.0.0.1:0', (each) => server.accept(each));
+  cleanups.push(
+    () => server.close(),
+    () => listener.close(),
+  );
   const connect = async (): Promise<RawClient> => {
-    const client = await RawClient.connect(address);
+    const client = await RawClient.connect(listener.address);
     cleanups.push(() => client.close());
     return client;
   };
-  return { node, server, reasons, connect };
+  return { node, server, listener, reasons, connect };
 }
 
 async function until(condition: () => boolean): Promise<void> {
@@ -361,13 +366,15 @@ describe('ends', () => {
     expect(node.sessions[0].closed).toBe(true);
   });
 
-  test('close ends connections and listening', async () => {
-    const { connect, server } = await setup();
+  test('close ends open connections, and those that arrive until the listener closes', async () => {
+    const { connect, server, listener } = await setup();
     const client = await connect();
     client.send(new Uint8Array([...HELLO_WORD, ...LEADER]));
     await client.next();
-    await server.close();
+    server.close();
     await client.untilClosed();
+    await (await connect()).untilClosed();
+    await listener.close();
     await expect(connect()).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 

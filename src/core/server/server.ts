@@ -1,9 +1,4 @@
-import {
-  type Connection,
-  type Listener,
-  limitNamed,
-  type Network,
-} from '../../common/base/index.ts';
+import { type Connection, limitNamed } from '../../common/base/index.ts';
 import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
 
 /** A drain ends after this many ms without a request. By then, requests sent before it began have arrived. */
@@ -33,21 +28,12 @@ export class Server {
   #admittedCount = 0;
   /** Connections that may not use databases, oldest first, with their hosts. */
   readonly #guests = new Map<ClientConnection, string>();
-  readonly #listeners: Listener[] = [];
   #saidAt = Number.NEGATIVE_INFINITY;
   #closed = false;
   #refusing = false;
 
   constructor(options: ServerOptions) {
     this.#options = options;
-  }
-
-  /** Listens on HOST:PORT and resolves to the bound address. Rejects like `Network.listen`. */
-  async listen(network: Network, address: string): Promise<string> {
-    const listener = await network.listen(address, (connection) => this.accept(connection));
-    if (this.#closed) await listener.close();
-    else this.#listeners.push(listener);
-    return listener.address;
   }
 
   /**
@@ -155,10 +141,9 @@ export class Server {
     }
   }
 
-  /** Stops listening and ends every connection. Requests that run are interrupted and rolled back. */
-  async close(): Promise<void> {
+  /** Ends every connection, and any that is accepted later. Running requests are interrupted and rolled back. */
+  close(): void {
     this.#closed = true;
-    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()));
     for (const client of [...this.connections]) client.destroy();
   }
 }

@@ -195,7 +195,7 @@ export class Cluster {
       await this.until(
         network.listen(address, (connection) => server.accept(likeC(connection, isSilent))),
       );
-    } else await this.until(server.listen(network, address));
+    } else await this.until(network.listen(address, (connection) => server.accept(connection)));
     const { alias } = process;
     if (alias !== undefined) {
       await this.until(network.listen(alias, (connection) => server.accept(connection)));
