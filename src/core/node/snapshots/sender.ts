@@ -27,9 +27,7 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
     await content.close();
     throw error;
   });
-  const drained = watchOutput(connection, (reason) =>
-    isC ? blameSize(reason, contentBytes) : reason,
-  );
+  const drained = watchOutput(connection);
   const work = recorder.work.begin(`sending a snapshot to ${address}`, 'bytes', contentBytes);
   try {
     const [head] = encodeRaftMessage({
@@ -48,7 +46,8 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
       if (!isWanted) throw new QuorateError('LEADERSHIP_LOST', 'leadership is over');
       connection.write(chunk);
       const ownMs = clock.now() - beganAt;
-      await drained();
+      const closed = await drained();
+      if (closed !== undefined) throw isC ? blameSize(closed, contentBytes) : closed;
       free.push(chunk.buffer);
       work.advance(chunk.length);
       await pause(clock, ownMs);
@@ -87,12 +86,9 @@ function blameSize(closed: Error, contentBytes: number): Error {
 
 /**
  * Returns a function that resolves once all written data has been handed to the operating system. If the connection has
- * closed, that function throws `explain(reason)`.
+ * closed, that function resolves to the reason.
  */
-function watchOutput(
-  connection: Connection,
-  explain: (reason: Error) => Error,
-): () => Promise<void> {
+function watchOutput(connection: Connection): () => Promise<Error | undefined> {
   let closed: Error | undefined;
   let wake = (): void => undefined;
   connection.start({
@@ -109,6 +105,6 @@ function watchOutput(
         wake = resolve;
       });
     }
-    if (closed !== undefined) throw explain(closed);
+    return closed;
   };
 }
