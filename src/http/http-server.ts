@@ -5,11 +5,12 @@ import type { SecureContextOptions } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { type Database, findToken, TOKENS_DATABASE } from '../client/index.ts';
 import { codeOf, formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
+import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
 import { changesService } from './changes.ts';
 import type { HttpContext, NodeAccess } from './context.ts';
 import type { DashboardOptions } from './dashboard/call.ts';
-import { Past } from './dashboard/past.ts';
+import { recordPast } from './dashboard/past.ts';
 import { dashboardService } from './dashboard/service.ts';
 import { Exchange } from './exchange.ts';
 import { HttpStreams } from './hrana/http-streams.ts';
@@ -61,7 +62,8 @@ export class HttpServer {
   readonly #server: Server;
   readonly #context: HttpContext;
   readonly #streams: HttpStreams;
-  readonly #past: Past;
+  readonly #past: PastMeasurements[] = [];
+  #stopRecording: (() => void) | undefined;
   readonly #services: Service[];
   #sockets: Promise<WebSocketServer> | undefined;
   readonly #places: Places;
@@ -87,7 +89,6 @@ export class HttpServer {
     };
     this.#places = new Places(limits.connections, limits.connectionsPerAddress);
     this.#streams = new HttpStreams(this.#context);
-    this.#past = new Past(options);
     this.#services = [
       nodeStateService(options),
       changesService(this.#context),
@@ -128,7 +129,7 @@ export class HttpServer {
     const tls = options.secure && (await import('node:https'));
     const server = new HttpServer(options, tls?.createServer);
     await server.#listen(options.address);
-    if (options.page !== undefined) server.#past.start();
+    if (options.page !== undefined) server.#stopRecording = recordPast(options, server.#past);
     return server;
   }
 
@@ -245,7 +246,7 @@ export class HttpServer {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     for (const socket of this.#connections) socket.destroy();
     this.#streams.closeAll();
-    this.#past.stop();
+    this.#stopRecording?.();
     await closed;
   }
 }

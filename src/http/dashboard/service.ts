@@ -1,3 +1,5 @@
+import type { PastMeasurements } from '../../dashboard/public.ts';
+import type { Access } from '../access.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
@@ -6,7 +8,6 @@ import type { Endpoint, Service } from '../service.ts';
 import type { Call, DashboardOptions } from './call.ts';
 import { assignRole, clusterReporter, reportActivity, transferLeadership } from './cluster.ts';
 import { reportMigrations } from './migrations.ts';
-import type { Past } from './past.ts';
 import { reportSql } from './sql.ts';
 import { reportSizes, reportTables } from './tables.ts';
 import { Tickets } from './tickets.ts';
@@ -14,48 +15,46 @@ import { Tickets } from './tickets.ts';
 const ROOT = '/dashboard/';
 const API = `${ROOT}api/`;
 
+type Reply = (exchange: Exchange) => Promise<object>;
+
 /** The dashboard: its page, and the calls that the page makes. */
 export function dashboardService(
   options: DashboardOptions,
-  past: Past,
+  past: readonly PastMeasurements[],
   context: HttpContext,
 ): Service {
   const dashboard = { ...context, ...options };
   const tickets = new Tickets(context.clock);
-  const calling = (call: Call): Endpoint => ({
-    needs: 'node',
-    async answer(exchange) {
+  const calling = (call: Call): Reply => {
+    return async (exchange) => {
       const question = await parseQuestion(exchange);
-      json(exchange, await exchange.whileWaiting((signal) => call(question, dashboard, signal)));
-    },
-  });
-  const endpoints: Readonly<Record<string, Endpoint>> = {
+      return await exchange.whileWaiting((signal) => call(question, dashboard, signal));
+    };
+  };
+  const replies: Readonly<Record<string, Reply>> = {
     cluster: calling(clusterReporter()),
     activity: calling(reportActivity),
-    past: calling(async () => ({ list: past.list })),
+    past: calling(async () => ({ list: past })),
     tables: calling(reportTables),
     sizes: calling(reportSizes),
     migrations: calling(reportMigrations),
     sql: calling(reportSql),
     assign: calling(assignRole),
     transfer: calling(transferLeadership),
-    ticket: {
-      needs: 'node',
-      answer: async (exchange) => json(exchange, { ticket: tickets.issue(exchange.token ?? '') }),
-    },
-    enter: {
-      needs: 'public',
-      answer: async (exchange) => {
-        const token = tickets.redeem((await parseQuestion(exchange)).text('ticket'));
-        if (token === undefined) throw new HttpError(401, 'UNAUTHORIZED', OLD_TICKET);
-        json(exchange, { token });
-      },
+    ticket: async ({ token = '' }) => ({ ticket: tickets.issue(token) }),
+    enter: async (exchange) => {
+      const token = tickets.redeem((await parseQuestion(exchange)).text('ticket'));
+      if (token === undefined) throw new HttpError(401, 'UNAUTHORIZED', OLD_TICKET);
+      return { token };
     },
   };
   return (method, path) => {
     if (method === 'POST' && path.startsWith(API)) {
       const name = path.slice(API.length);
-      return Object.hasOwn(endpoints, name) ? guarded(endpoints[name], context) : undefined;
+      if (!Object.hasOwn(replies, name)) return undefined;
+      // `enter` exchanges a ticket for the token, so its caller has no token yet.
+      const needs = name === 'enter' ? 'public' : 'node';
+      return { needs, answer: (exchange) => answerCall(exchange, replies[name], context.access) };
     }
     if (method !== 'GET') return undefined;
     if (path === '/' || path === '/dashboard') return toPage;
@@ -72,23 +71,14 @@ const toPage: Endpoint = {
 };
 
 /** Accepts calls only from the page itself. Browsers do not let other pages send JSON here, or read the answer. */
-function guarded(endpoint: Endpoint, { access }: HttpContext): Endpoint {
-  return {
-    needs: endpoint.needs,
-    async answer(exchange) {
-      access.checkHost(exchange.request);
-      const { 'content-type': type = '' } = exchange.request.headers;
-      if (!/^application\/json\b/i.test(type)) {
-        throw new HttpError(415, 'BAD_REQUEST', 'the dashboard is asked with JSON');
-      }
-      await endpoint.answer(exchange);
-    },
-  };
-}
-
-/** Throws HttpError if too many answers wait for slow clients. */
-function json(exchange: Exchange, value: object): void {
-  const text = JSON.stringify(value);
+async function answerCall(exchange: Exchange, reply: Reply, access: Access): Promise<void> {
+  access.checkHost(exchange.request);
+  const { 'content-type': type = '' } = exchange.request.headers;
+  if (!/^application\/json\b/i.test(type)) {
+    throw new HttpError(415, 'BAD_REQUEST', 'the dashboard is asked with JSON');
+  }
+  const text = JSON.stringify(await reply(exchange));
+  // Answers that wait for slow clients count against the port's memory.
   if (!exchange.share.take(text.length)) {
     throw new HttpError(503, 'OVERLOADED', 'too many requests and answers are under way');
   }
