@@ -22,7 +22,6 @@ export function rememberDatabase(name: string): void {
   sessionStorage.setItem(DATABASE, name);
 }
 
-/** Returns a link to a view with its parameters. */
 export function linkTo(view: string, values: Readonly<Record<string, string>>): string {
   return `#/${view}?${new URLSearchParams(values)}`;
 }

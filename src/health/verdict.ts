@@ -15,12 +15,10 @@ export interface MemberHealth {
   readonly lag: number | undefined;
   readonly databases: number | undefined;
   readonly logBytes: number | undefined;
-  /** Free bytes on the member's disk. */
   readonly freeBytes: number | undefined;
   /** Total size of the member's databases, and how much of that is in memory. */
   readonly dataBytes: number | undefined;
   readonly dataBytesInMemory: number | undefined;
-  /** Progress of the member's long-running tasks. */
   readonly work: readonly WorkProgress[];
   /** What is wrong, and what to do; undefined = nothing. */
   readonly problem: string | undefined;

@@ -20,7 +20,6 @@ export class Share {
     return true;
   }
 
-  /** Gives back everything that was taken. */
   release(): void {
     this.#memory.left += this.#bytes;
     this.#bytes = 0;

@@ -17,7 +17,6 @@ export interface NodeAccess {
   readonly measurements: () => Promise<NodeMeasurements>;
 }
 
-/** Common context of all services on the port. */
 export interface HttpContext extends NodeAccess {
   readonly access: Access;
   readonly memory: Memory;

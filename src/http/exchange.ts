@@ -9,7 +9,6 @@ import { piecesOf } from './pieces.ts';
 
 export class Exchange {
   readonly request: IncomingMessage;
-  /** Rights of the client. */
   rights: Rights = NO_RIGHTS;
   /** The database that the URL names; '' = the default. */
   database = '';

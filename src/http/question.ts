@@ -8,7 +8,6 @@ const TEXT_MAX = 1024 * 1024;
 /** The JSON object in a request's body. Methods throw HttpError if a field has the wrong form. */
 export class Question {
   readonly #fields: ReadonlyMap<string, unknown>;
-  /** Rights of the token that came with the request. */
   readonly rights: Rights;
 
   constructor(fields: ReadonlyMap<string, unknown>, rights: Rights) {

@@ -23,7 +23,6 @@ export class OutcomeQuery {
     this.term = term;
   }
 
-  /** Calls `answer` once the outcome is known. */
   ask(answer: (fate: Fate) => void): void {
     if (this.fate === undefined) this.#askers.push(answer);
     else answer(this.fate);

@@ -15,7 +15,6 @@ export interface Statement {
   readonly wantsRows: boolean;
 }
 
-/** Returns a statement without arguments. */
 export function bareStatement(sql: string, wantsRows: boolean): Statement {
   return { sql, values: [], named: [], wantsRows };
 }

@@ -291,7 +291,6 @@ export class SocketSession {
   }
 }
 
-/** Removes an entry and returns it. */
 function taken<T>(entries: Map<number, T>, id: number): T | undefined {
   const entry = entries.get(id);
   entries.delete(id);

@@ -74,7 +74,6 @@ export interface Caller {
 export class SqlStream {
   /** Database object of this stream alone, so that closing the stream ends all its calls. */
   readonly database: Database;
-  /** Whether the client may only read. */
   readonly readOnly: boolean;
   #connection: DatabaseConnection | undefined;
   #opening: Promise<DatabaseConnection> | undefined;

@@ -44,7 +44,6 @@ interface HearingNode extends Omit<SendingNode, 'snapshots'> {
   pulse(): void;
 }
 
-/** All raft streams that peers opened to this node. */
 export class IncomingStreams {
   readonly #node: HearingNode;
   /** Open streams, the oldest first. */

@@ -9,7 +9,6 @@ export interface RouteQuestion {
   readonly leader: boolean;
   readonly request: Pick<NodeRequest, 'work' | 'consistency'>;
   readonly session: { readonly readOnly: boolean; readonly state: SessionState } | undefined;
-  /** Threads that have answered `redirect` so far. */
   readonly redirectedBy: readonly Place[];
   /** This node knows that everything the session has seen is committed. */
   readonly reached: boolean;
