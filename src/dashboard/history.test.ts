@@ -25,7 +25,7 @@ function report(at: number, said: number, transactions: number, counts: number[]
   return { ...rest, at, address: 'n2:1', members: [leader] };
 }
 
-test('a follower shows rate and latency of the leader, for the time in which the leader has counted them', () => {
+test('a follower shows the rate and latency of the leader, computed with the timestamps of the leader', () => {
   const first = report(10_000, 10_000, 0, [0, 0, 0, 0]);
   // This node was busy, and its own measurements are of 100 ms later; the leader has counted for 2 s.
   const second = report(10_100, 12_000, 200, [0, 200, 0, 0]);
@@ -35,7 +35,7 @@ test('a follower shows rate and latency of the leader, for the time in which the
   expect(sample?.commitMs).toBeLessThanOrEqual(10);
 });
 
-test('a restarted leader counts from its beginning', () => {
+test('no rate is computed across a restart of the leader', () => {
   const before = report(10_000, 10_000, 5_000, [0, 0, 0, 0]);
   const again = report(12_000, 12_000, 10, [0, 10, 0, 0]);
   const members = again.members.map((member) => ({

@@ -6,7 +6,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test('a tab that is shown again during a question does not ask twice as often afterwards', async () => {
+test('a tab that is shown again during a poll does not poll twice as often afterwards', async () => {
   vi.useFakeTimers();
   const page = Object.assign(new EventTarget(), { hidden: false });
   vi.stubGlobal('document', page);

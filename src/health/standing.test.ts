@@ -34,7 +34,7 @@ test('without a majority it gives the same advice as `quorate status`, and names
   expect(isCertain).toBe(false);
 });
 
-test('a wrong certificate is a certain reason, and does not lead to a recovery', () => {
+test('a wrong certificate is reported as the definite cause, and no recovery is advised', () => {
   const refused = ['127.0.0.1:9001', { kind: 'refused', reason: 'self-signed' }] as const;
   const { why, isCertain } = standing(undefined, {}, [refused, silent(2n)]);
   expect(isCertain).toBe(true);
@@ -61,7 +61,7 @@ test('a member learns that it is a spare, even if it missed its demotion or neve
   expect(standing(withRole('spare'), { memberRole: undefined, members: [] })).toMatchObject(told);
 });
 
-test('a node that still has to join leaves the reason for its wait to others', () => {
+test('a node that has not joined yet gets no diagnosis', () => {
   const waiting = { memberRole: undefined, members: [] };
   expect(standing(MEMBERS.slice(0, 2), waiting).why).toBeUndefined();
   expect(standing(undefined, waiting)).toMatchObject({ isSpare: undefined, why: undefined });
@@ -73,7 +73,7 @@ test('a member that is listed but not reached by the leader says so', () => {
   );
 });
 
-test('a member with a changed address is told where the others look for it; a copy of a living member is not told to remove that', () => {
+test('a member with a changed address is told its listed one, and a clone is not told to remove the original', () => {
   const moved = { address: '127.0.0.1:9009' };
   const text = /looks for it at 127.0.0.1:9003 and not at 127.0.0.1:9009.*cluster remove 3/;
   expect(standing(MEMBERS, moved).why).toMatch(text);

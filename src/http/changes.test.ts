@@ -46,7 +46,7 @@ test('a change is reported to listeners of its table, and to those that return l
   await again.return(undefined);
 });
 
-test('a listener without changes gets signs of life', async () => {
+test('a listener gets keep-alive lines while nothing changes', async () => {
   const heard = events('/quorate/changes');
   await heard.next();
   await expect.poll(() => port.clock.has(15_000)).toBe(true);
@@ -95,7 +95,7 @@ test('a listener is told why no more changes follow', async () => {
   expect((await heard.next()).done).toBe(true);
 });
 
-test('a missing table is the mistake of whoever asks for its rows', async () => {
+test('asking for the rows of a missing table is an error of the client', async () => {
   const response = await fetch(`${port.url}/quorate/changes?rows=nowhere`);
   expect([response.status, await response.json()]).toMatchObject([400, { code: 'NO_SUCH_TABLE' }]);
 });

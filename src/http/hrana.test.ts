@@ -165,7 +165,7 @@ describe('a stream over HTTP', () => {
     expect(late).toMatchObject({ status: 400, json: { code: 'STREAM_EXPIRED' } });
   });
 
-  test('needs a place, and one address gets half of the places', async () => {
+  test('counts against a limit, of which one address may use half', async () => {
     const batons: string[] = [];
     for (let i = 0; i < 4; i++) {
       batons.push((await port.post('/v3/pipeline', { requests: [] })).json.baton);

@@ -49,7 +49,7 @@ test('a lock is taken, renewed, written under and released with its token', asyn
   expect(await ask('GET', '')).toEqual({ status: 200, json: { locks: [] } });
 });
 
-test("a client that goes away while it waits is in nobody else's way", async () => {
+test('a client that disconnects while it waits does not block others', async () => {
   const { json: first } = await port.post('/quorate/locks', { name: 'l' });
   const abort = new AbortController();
   const body = JSON.stringify({ name: 'l' });

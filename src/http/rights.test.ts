@@ -124,7 +124,7 @@ describe('a token that only reads', () => {
     expect(await run('root', 'app', 'select count(*) from t')).toEqual(['1']);
   });
 
-  test('cannot take back in a transaction that it only reads', async () => {
+  test('cannot switch off the read-only mode of a transaction', async () => {
     const tricks = ['pragma query_only = 0', 'explain pragma query_only = 0'];
     for (const sql of tricks) {
       const requests = [
@@ -163,7 +163,7 @@ describe('a token that only reads', () => {
     expect((await ask('rows=t')).status).toBe(403);
   });
 
-  test('cannot go on with the stream of another one', async () => {
+  test('cannot continue the stream of another token', async () => {
     const { json } = await ask('root', 'app', [execute('begin')]);
     const taken = await ask(reader, 'app', [execute('commit')], json.baton);
     expect(taken.json.code).toBe('BATON');
@@ -182,7 +182,7 @@ describe('a token that only reads', () => {
   });
 });
 
-test('a token that was taken back opens nothing any more, also on a WebSocket', async () => {
+test('a revoked token opens nothing any more, also on a WebSocket', async () => {
   const token = await add({ databases: 'app' });
   const [{ name } = { name: '' }] = (await port.cluster.tokens.list()).slice(-1);
   expect(await run(token, 'app', 'select a from t')).toEqual(['1']);
@@ -208,7 +208,7 @@ test('a token that was taken back opens nothing any more, also on a WebSocket', 
   await expect(port.cluster.tokens.remove(`token ${made}`)).rejects.toThrow('there is no token');
 });
 
-test('an open WebSocket writes nothing after its token was taken back', async () => {
+test('an open WebSocket writes nothing after its token was revoked', async () => {
   const socket = await TestSocket.open(`${port.url}/app`);
   socket.send({ type: 'hello', jwt: await add({ databases: 'app' }) });
   await socket.ask({ type: 'open_stream', stream_id: 1 });
@@ -240,7 +240,7 @@ test('a changed text is refused, and so is a name that is taken', async () => {
   await expect(add({ databases: 'app' })).rejects.toMatchObject({ code: 'TOKEN_EXISTS' });
 });
 
-test('where nobody needs a token, one that is shown counts all the same', async () => {
+test('on a port that requires no token, a token that is sent still limits the rights', async () => {
   const token = await open.cluster.tokens.add('try', { databases: 'other' });
   const body = { requests: [] };
   const post = async (path: string, headers?: Record<string, string>) =>

@@ -59,7 +59,7 @@ class World {
   }
 }
 
-test('the first entry after a pause goes at once, those that follow quickly go together', async () => {
+test('the first entry after a pause is sent at once, and those that follow quickly are batched', async () => {
   const world = new World();
   world.commit();
   expect(world.posted).toEqual([1]);
@@ -74,7 +74,7 @@ test('the first entry after a pause goes at once, those that follow quickly go t
   expect(world.posted).toEqual([1, 2, 3, 4]);
 });
 
-test('entries that somebody waits for, and long ones, do not wait', () => {
+test('awaited entries and long entries are not held back for a batch', () => {
   const world = new World();
   world.commit();
   world.commit();
@@ -89,7 +89,7 @@ test('entries that somebody waits for, and long ones, do not wait', () => {
   expect(world.posted).toEqual([1, 2, 3, 4, 5]);
 });
 
-test('what memory is too small for is read from the log when its turn has come', async () => {
+test('entries that do not fit in memory are read from the log later', async () => {
   const world = new World(24);
   world.node.isAwaited = true;
   for (let i = 0; i < 10; i++) world.commit();
@@ -119,7 +119,7 @@ test('a committed entry that the log has lost stops the node', async () => {
   ]);
 });
 
-test('while a checkpoint frees memory only entries that need none go', () => {
+test('while memory is full, barriers are passed on and commands are held back', () => {
   const world = new World();
   world.applyQueue.isMemoryFull = true;
   world.node.isAwaited = true;

@@ -38,7 +38,7 @@ describe('one node', () => {
     expect((await cluster.execute(1n, 'SET a 2')).result.kind).toBe('done');
   });
 
-  test('takes no snapshot of what it is only replaying', async () => {
+  test('takes no snapshot while it replays its log', async () => {
     await cluster.start(1n, 'bootstrap');
     // More than the machine is sent at a time.
     const long = 'x'.repeat(500_000);
@@ -55,7 +55,7 @@ describe('one node', () => {
     expect(Number(name.split('-')[2])).toBeGreaterThan(60);
   });
 
-  test('knows after a restart how large its last snapshot was, and lets the log grow as much', async () => {
+  test('remembers the size of its last snapshot after a restart, and takes the next after as much log', async () => {
     cluster.snapshot = { logBytes: 1000, trailing: 5 };
     await cluster.start(1n, 'bootstrap');
     await cluster.execute(1n, `SET a ${'x'.repeat(500_000)}`);
@@ -145,7 +145,7 @@ describe('three nodes', () => {
     expect(cluster.node(3n).leaderHint()).toEqual({ id: 1n, address: '10.0.0.1:9000' });
   });
 
-  test('a leader knows how old it is: an idle one serves bounded local reads, one that is cut off refuses them', async () => {
+  test('an idle leader serves local reads with a staleness limit, and a partitioned one refuses them', async () => {
     await cluster.three();
     await cluster.execute(1n, 'SET a 1');
     await cluster.run(5_000);
@@ -161,7 +161,7 @@ describe('three nodes', () => {
     expect((await cluster.execute(1n, 'SELECT a', lax)).rows).toBe('1');
   });
 
-  test('a bound shorter than the way to the leader and back is kept by asking, on the leader too', async () => {
+  test('a staleness limit shorter than a round trip is met by getting a read index, on the leader too', async () => {
     await cluster.three();
     await cluster.execute(1n, 'SET a 1');
     const now = { consistency: 'local', maxStalenessMs: 0, timeoutMs: 2_000 } as const;
@@ -171,7 +171,7 @@ describe('three nodes', () => {
     }
   });
 
-  test('a write on a follower is refused with the leader, nothing executed', async () => {
+  test('a write on a follower is not executed, and the refusal names the leader', async () => {
     await cluster.three();
     const failure = failureOf(await cluster.execute(2n, 'SET a 1'));
     expect(failure).toMatchObject({
@@ -216,7 +216,7 @@ describe('three nodes', () => {
     expect(any.rows).toBe('1');
   });
 
-  test('a client that waits for news hears of the next entry, or after a while that there is none', async () => {
+  test('a long poll is answered at the next entry, or after a timeout without one', async () => {
     await cluster.three();
     const written = await cluster.execute(1n, 'SET a 1');
     const index = written.result.kind === 'done' ? written.result.index : logIndex(0);
@@ -246,7 +246,7 @@ describe('three nodes', () => {
     },
   );
 
-  test('a session waits for what it has seen where nobody can say whether it will come', async () => {
+  test('a session read on a partitioned follower waits for the entries of its session', async () => {
     await cluster.three();
     const written = await cluster.execute(1n, 'SET a 1');
     const index = written.result.kind === 'done' ? written.result.index : logIndex(0);
@@ -318,7 +318,7 @@ describe('three nodes', () => {
     expect(cluster.process(1n).machine?.epoch).toBe(undefined);
   });
 
-  test('a lease spares rounds on a leader that others have answered lately, and no C node may be among the members (M7)', async () => {
+  test('a lease saves read rounds if a majority has answered recently and no member may be a C node (M7)', async () => {
     cluster.heartbeatMs = 80;
     await cluster.three();
     await cluster.run(500);
@@ -368,7 +368,7 @@ describe('three nodes', () => {
     expect(failureOf(await cluster.until(late))).toMatchObject({ retryable: true });
   });
 
-  test('a program in the process is told what its reads must see, once that is published there', async () => {
+  test('an in-process client gets a read index once the node has applied the log up to it', async () => {
     await cluster.three();
     const told = (id: bigint, level: 'linearizable' | 'lease' = 'linearizable') =>
       new Promise<number | undefined>((resolve) => {
@@ -424,7 +424,7 @@ describe('three nodes', () => {
     expect(await cluster.until(cluster.node(2n).handover())).toBe(true);
   });
 
-  test('what is told of the leader while leadership is handed over is put right afterwards', async () => {
+  test('listeners learn the leader again after a transfer of leadership has ended', async () => {
     await cluster.three();
     await cluster.execute(1n, 'SET a 1');
     for (const [from, to, dead] of [
@@ -478,7 +478,7 @@ describe('three nodes', () => {
     await cluster.when(() => cluster.process(3n).store.published.get('after') === '1');
   });
 
-  test('a member that cannot keep a large database does not get it, and people are told', async () => {
+  test('a database is not sent to a member for which it is too large, and the log says so', async () => {
     cluster.snapshot = { entries: 20, trailing: 2 };
     cluster.answersAsC.add(3n);
     await cluster.three();
@@ -556,7 +556,7 @@ describe('three nodes', () => {
     expect((await cluster.execute(leader, 'SET c 1')).result.kind).toBe('done');
   });
 
-  test('a voter that lost the end of its log elects nobody without it, however often it is restarted (M15)', async () => {
+  test('a voter that lost the end of its log elects no leader that lacks those entries, even after restarts (M15)', async () => {
     await cluster.three();
     await cluster.run(300);
     const stop = async (id: bigint): Promise<void> => {
@@ -585,7 +585,7 @@ describe('three nodes', () => {
     expect((await cluster.execute(1n, 'SELECT a')).rows).toBe('1');
   });
 
-  test('a voter that comes back empty confirms no read before it knows what it is (M15)', async () => {
+  test('a voter that comes back empty confirms no read before it has learned its role (M15)', async () => {
     await cluster.three();
     await cluster.execute(1n, 'SET a 1');
     await cluster.crash(2n);
@@ -671,7 +671,7 @@ describe('deadlines and interrupts', () => {
 });
 
 describe('sessions', () => {
-  test('requests run one after another, and loss of leadership is told once (N7)', async () => {
+  test('requests run one after another, and loss of leadership is reported once (N7)', async () => {
     await cluster.three();
     let lost = 0;
     const session = cluster.node(1n).openSession({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LogMarks } from './committed-log.ts';
 
-test('an entry is marked with a moment within a second after it was committed, whenever it is read', () => {
+test('the time recorded for an entry is within a second after its commit, however late it is read', () => {
   const marks = new LogMarks();
   const committed = new Map<number, number>();
   let time = 1_000_000;

@@ -103,15 +103,15 @@ function doubt(consensus: Consensus): void {
   consensus.step({ kind: 'readmit', debt });
 }
 
-test('a vote leaves when it is durable', async () => {
+test('a vote is sent once it is durable', async () => {
   expect(await votesGranted(() => undefined)).toBe(1);
 });
 
-test('a vote that was being written when a doubt began is never told, also when the doubt ends before that', async () => {
+test('a vote that was being written when a quarantine began is never sent, even if the quarantine ends first', async () => {
   expect(await votesGranted(doubt)).toBe(0);
 });
 
-test('a candidate that asks again after the doubt does not get it either', async () => {
+test('a candidate that asks again after the quarantine does not get that vote either', async () => {
   const votes = await votesGranted((consensus, ask) => {
     doubt(consensus);
     ask();
@@ -122,7 +122,7 @@ test('a candidate that asks again after the doubt does not get it either', async
 test.each([
   ['whose leader has spoken meanwhile goes on following it', true, 'follower'],
   ['that heard nothing stands for election', false, 'candidate'],
-])('a node that had no processor for long, and %s', (_, hasSpoken, role) => {
+])('a node that got no CPU time for long, and %s', (_, hasSpoken, role) => {
   let now = 0;
   const timers: (() => void)[] = [];
   const after = (_ms: number, run: () => void): Timer => {

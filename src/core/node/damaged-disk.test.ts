@@ -4,7 +4,7 @@ import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import { must } from '../../common/base/index.ts';
 import { Cluster } from './testing/cluster.ts';
 
-it('a snapshot that has rotted is replaced when a new member needs it', async () => {
+it('a damaged snapshot is replaced when a new member needs it', async () => {
   const cluster = new Cluster();
   cluster.snapshot = { entries: 20, trailing: 2 };
   const first = await cluster.start(1n, 'bootstrap');
@@ -21,7 +21,7 @@ it('a snapshot that has rotted is replaced when a new member needs it', async ()
   cluster.expectNoneStopped();
 });
 
-it('a member gets a snapshot instead of entries that have rotted', async () => {
+it('a member gets a snapshot instead of damaged entries', async () => {
   const cluster = new Cluster();
   cluster.sql = true;
   cluster.snapshot = { checkpointBytes: 1 };
@@ -44,7 +44,7 @@ it('a member gets a snapshot instead of entries that have rotted', async () => {
   cluster.expectNoneStopped();
 });
 
-it('a leader whose disk lags takes its snapshot when that has what the others have committed', async () => {
+it('a leader with a slow disk takes its snapshot once the committed entries are on that disk', async () => {
   const cluster = new Cluster();
   cluster.snapshot = { entries: 20, trailing: 2 };
   const clock = new ProcessClock(cluster.scheduler);

@@ -96,7 +96,7 @@ beforeEach(() => {
 });
 
 describe('seals that come late from the SQL thread (M2)', () => {
-  test('the first seal of another database, after a refusal and the start of the next epoch', () => {
+  test('a seal of the ended epoch is not proposed, even if it is the first of its database', () => {
     seal(1, 'a', 1);
     decide(logIndex(11));
     epochs.committed(logIndex(11), term(3));
@@ -156,7 +156,7 @@ function hold(observed: Observed): void {
   gate.add(request, answer);
 }
 
-test('a commit publishes before any answer leaves, also one that it only confirms', () => {
+test('a commit is published before any answer is sent, including reads that it only confirms', () => {
   seal(1, 'a', 1);
   decide(logIndex(11));
   // A read of published data: the next commit of this leadership confirms it.
@@ -190,7 +190,7 @@ describe('a seal that takes several entries', () => {
     expect(posted).toEqual(['lead 1', 'publish 1', 'unlead 1', 'a loss: dropped']);
   });
 
-  test('is refused when a member cannot read it; what has begun goes on', () => {
+  test('is refused if a member cannot read it, unless its first entry is already appended', () => {
     maySpan = false;
     seal(1, 'a', 1, false);
     expect(posted).toEqual(['lead 1', 'unlead 1']);
@@ -210,7 +210,7 @@ describe('a seal that takes several entries', () => {
   });
 });
 
-test('what waits for the log to be applied does not begin when the leadership is over, or another one has begun', () => {
+test('an epoch that waits for the log to be applied does not begin once its leadership has ended or was replaced', () => {
   epochs.end();
   last = logIndex(12);
   epochs.begin(term(4));

@@ -48,7 +48,7 @@ describe('a disk that the log itself has filled', () => {
     await write(30);
   });
 
-  it('says so to writers while nothing gives it room, and leads on (S10)', async () => {
+  it('reports DISK_FULL to writers until there is space, and keeps leading (S10)', async () => {
     const node = await cluster.start(1n, 'bootstrap');
     await write(5);
     // Something else has taken all remaining space.
@@ -75,7 +75,7 @@ describe('a disk that the log itself has filled', () => {
     await write(80);
   });
 
-  it('takes a snapshot of the leader in place of what fills it', async () => {
+  it('accepts a snapshot from the leader, which replaces the log', async () => {
     cluster.snapshot = { entries: 10_000, trailing: 2 };
     await cluster.three();
     limit(1n, 2n, 3n);
@@ -89,7 +89,7 @@ describe('a disk that the log itself has filled', () => {
     expect(cluster.node(3n).status().counters.snapshotsInstalled).toBe(1);
   });
 
-  it('leaves the log that is still to be applied after a start', async () => {
+  it('keeps the entries that are still to be applied after a start', async () => {
     cluster.sql = true;
     cluster.snapshot = { entries: 200, checkpointBytes: 4_000_000 };
     await cluster.three();

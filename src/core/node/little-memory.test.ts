@@ -47,7 +47,7 @@ async function join(id: NodeId): Promise<void> {
 }
 
 describe('a new member with less memory than there is data', () => {
-  it('keeps it through a restart, with checkpoint or without', async () => {
+  it('keeps the data through a restart, with or without a checkpoint', async () => {
     await join(2n);
     const expected = await contentOf(1n);
     expect(await contentOf(2n)).toBe(expected);
@@ -66,7 +66,7 @@ describe('a new member with less memory than there is data', () => {
     expect(await contentOf(2n)).toBe(changed);
   });
 
-  it('keeps it in memory when the disk has room for the snapshot alone', async () => {
+  it('keeps the data in memory when the disk has space only for the snapshot', async () => {
     cluster.process(2n).disk.setCapacity(1.6 * ROWS * MEGABYTE);
     await join(2n);
     expect(await contentOf(2n)).toBe(await contentOf(1n));

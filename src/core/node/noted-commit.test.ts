@@ -57,7 +57,7 @@ function change(entryTerm: number, value: string): Entry {
   return { term: term(entryTerm), type: 'command', data: encodeChanges([['a', value]]) };
 }
 
-test('what a leader of dqlite 1.11 calls committed is not relied on after a restart: it can still be lost (M1)', async () => {
+test('the commit index of a dqlite 1.11 leader is not trusted after a restart, since its entries can still be lost (M1)', async () => {
   await cluster.start(2n, 'resume');
   const { commit, term: before } = cluster.node(2n).status();
   await hear(before + 1, commit, [change(before, 'lost')]);
@@ -71,7 +71,7 @@ test('what a leader of dqlite 1.11 calls committed is not relied on after a rest
   expect(cluster.process(2n).store.published.get('a')).toBe('kept');
 });
 
-test('a node that starts alone says how far it is behind of what was committed', async () => {
+test('a node that starts without a leader reports its lag behind the stored commit index', async () => {
   const node = await cluster.start(2n, 'resume');
   const { commit } = node.status();
   expect(commit).toBeGreaterThan(1);
@@ -79,7 +79,7 @@ test('a node that starts alone says how far it is behind of what was committed',
   expect(node.freshness().applied + node.freshness().lag).toBe(commit);
 });
 
-test('a follower is as old as what the leader said last of which it has everything', async () => {
+test('the age of a follower counts from the last commit index of the leader that it has fully applied', async () => {
   const node = await cluster.start(2n, 'resume');
   const { commit, term: before } = node.status();
   const next = before + 1;

@@ -64,7 +64,7 @@ test.each([
   },
 );
 
-test('it waits until the member answers that alone has what it acknowledged (M19)', async () => {
+test('a node on an old copy waits for the only member that has the entries it acknowledged (M19)', async () => {
   await cluster.three();
   await write(1, 5);
   const copy = await copyOf(3n);
@@ -83,7 +83,7 @@ test('it waits until the member answers that alone has what it acknowledged (M19
   await cluster.when(() => cluster.node(3n).status().applied === cluster.node(1n).status().applied);
 });
 
-test('a copy of the directory of another member does not stand for a lost one', async () => {
+test('a copy of the directory of another member cannot replace a lost directory', async () => {
   await cluster.three();
   await write(1, 5);
   await cluster.crash(2n);
@@ -100,7 +100,7 @@ test('a copy of the directory of another member does not stand for a lost one', 
   await cluster.when(() => !cluster.node(3n).status().quarantined);
 });
 
-test('a restart does not end the doubt, nor does a second old copy go unseen (M19)', async () => {
+test('a restart does not end the quarantine, and a second old copy is detected too (M19)', async () => {
   await cluster.three();
   const copy = await copyOf(3n);
   await cluster.crash(1n);
@@ -138,7 +138,7 @@ test('a leader notices a copy that was made while the member ran (M19)', async (
   await expectAll(10);
 });
 
-test('machines that are set back to different moments find their newest log (M19)', async () => {
+test('members that are restored from copies of different ages continue with the newest log (M19)', async () => {
   await cluster.three();
   await write(1, 5);
   const copies = [await copyOf(3n)];
@@ -152,7 +152,7 @@ test('machines that are set back to different moments find their newest log (M19
   await expectAll(15);
 });
 
-test('a founder on a disk from before others joined leads alone only until one of them is heard (M20)', async () => {
+test('a founder on a copy from before others joined leads alone only until one of them answers (M20)', async () => {
   await cluster.start(1n, 'bootstrap');
   await write(1, 2);
   const copy = await copyOf(1n);
@@ -181,7 +181,7 @@ test('a founder on a disk from before others joined leads alone only until one o
   await expectAll(10);
 });
 
-test('ordinary restarts raise no doubt (M19)', async () => {
+test('ordinary restarts cause no quarantine (M19)', async () => {
   await cluster.three();
   for (let round = 0; round < 3; round++) {
     for (const id of [1n, 2n, 3n]) {

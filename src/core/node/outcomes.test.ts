@@ -27,7 +27,7 @@ function* logs(length: number, highest: number, lowest = 1): Generator<Log> {
 }
 
 describe('outcome by commitment (M1)', () => {
-  test('every short history: what is told is what was committed, and only with an entry of the current term above (M1, N5)', () => {
+  test('in every short history, an outcome is reported truly, and only after an entry of the current term is committed (M1, N5)', () => {
     let decided = 0;
     for (const log of logs(4, 3)) {
       for (let index = 1; index <= 4; index++) {
@@ -53,7 +53,7 @@ describe('outcome by commitment (M1)', () => {
     expect(decided).toBeGreaterThan(100);
   });
 
-  test('every snapshot: its last term decides what it can decide (M1)', () => {
+  test('the last term of a snapshot decides an outcome wherever that is possible (M1)', () => {
     for (const log of logs(3, 3)) {
       for (let index = 1; index <= 3; index++) {
         for (let entryTerm = 1; entryTerm <= 3; entryTerm++) {
@@ -71,7 +71,7 @@ describe('outcome by commitment (M1)', () => {
     }
   });
 
-  test('a snapshot below the entry decides nothing; what was seen before it holds', () => {
+  test('a snapshot below the entry decides nothing, and a commit seen before a snapshot still counts', () => {
     const tracker = new OutcomeTracker();
     expect(outcomeOf(tracker, 5, 2, () => tracker.snapshot(logIndex(4), term(2)))).toBe(undefined);
     const seen = new OutcomeTracker();
@@ -82,7 +82,7 @@ describe('outcome by commitment (M1)', () => {
     expect(outcome).toBe('published');
   });
 
-  test('abandoned questions are unknown, also to those who ask later', () => {
+  test('abandoned queries have an unknown outcome, also for callers that ask later', () => {
     const tracker = new OutcomeTracker();
     expect(outcomeOf(tracker, 1, 1, () => tracker.abandon())).toBe('unknown');
     const query = tracker.query(logIndex(1), term(1));

@@ -5,7 +5,7 @@ import { type WorkProgress, WorkTracker } from '../../common/metrics/index.ts';
 import type { ApplyingNode } from './apply-queue.ts';
 import { IndexWaiters, Replica } from './replica.ts';
 
-test('each waits for its own index, in order, unless it was cancelled', () => {
+test('each waiter is called at its own index, in order, unless it was cancelled', () => {
   const ran: string[] = [];
   const waiters = new IndexWaiters(logIndex(5), () => ran.push('waits'));
   const when = (index: number, name: string) =>

@@ -149,7 +149,7 @@ describe('with SQLite', () => {
     expect(await query(leader, 'select count(*) from t')).toEqual([[61]]);
   });
 
-  test('a snapshot that is none is refused before it takes the place of anything (S14)', async () => {
+  test('an invalid snapshot is refused before it replaces anything (S14)', async () => {
     cluster.sql = true;
     cluster.snapshot = { entries: 20, trailing: 2 };
     await cluster.three();

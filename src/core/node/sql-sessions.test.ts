@@ -32,7 +32,7 @@ async function single(): Promise<void> {
 }
 
 describe('sessions', () => {
-  test('a statement that could not begin a transaction leaves nothing that makes reads run in circles', async () => {
+  test('after a statement has failed to begin a transaction, reads are not redirected in circles', async () => {
     await single();
     for (const bad of ['begin nonsense', 'savepoint', 'attach nonsense']) {
       const session = open(1n);
@@ -111,7 +111,7 @@ describe('how often a majority is asked whether this node leads', () => {
     }
   });
 
-  test('transactions on a leader that is cut off are told nothing old, and commit nothing (M6)', async () => {
+  test('transactions on a partitioned leader get no stale data, and commit nothing (M6)', async () => {
     await three();
     const begun = async () => {
       const session = open(1n);
@@ -136,7 +136,7 @@ describe('how often a majority is asked whether this node leads', () => {
     expect(await cluster.until(late)).toMatchObject({ failure: { code: 'NOT_LEADER' } });
   });
 
-  test('a transaction that has changed old rows cannot end well, not even with ROLLBACK (M6)', async () => {
+  test('a transaction that has changed stale rows fails at its end, even with ROLLBACK (M6)', async () => {
     await three();
     const session = open(1n);
     await session.run('begin');
@@ -150,7 +150,7 @@ describe('how often a majority is asked whether this node leads', () => {
     expect(await session.run('rollback')).toMatchObject({ kind: 'failed' });
   });
 
-  test('the proof of a transaction does not count for what follows it in the same text', async () => {
+  test('the leadership check of a transaction does not cover later statements in the same text', async () => {
     await three();
     const session = open(1n);
     await session.run('begin');
@@ -167,7 +167,7 @@ describe('how often a majority is asked whether this node leads', () => {
     expect(result).toMatchObject({ failure: { code: 'LEADERSHIP_LOST' } });
   });
 
-  test('a lease is no proof for a statement of the same transaction that asks for one', async () => {
+  test('a lease does not cover a later statement of the transaction that needs a leadership check', async () => {
     await three();
     const session = open(1n);
     await cluster.execute(1n, 'select * from t');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { FIRST_RESTORED_INDEX } from './founded-directory.ts';
 import { followersOf } from './status.ts';
 
-test('a member without data lacks no more entries than there are, though a recovered log begins far up', () => {
+test('the lag of an empty member is at most the length of the log, although a recovered log starts at a high index', () => {
   const raft = {
     log: { firstIndex: FIRST_RESTORED_INDEX + 1, lastIndex: FIRST_RESTORED_INDEX + 20 },
     followers: [

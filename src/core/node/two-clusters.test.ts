@@ -109,7 +109,7 @@ describe('two clusters stay apart when an address of one is used by the other', 
     await expectApart();
   });
 
-  test('when a majority of the old one is gone: nobody else completes it', async () => {
+  test('when the old one has lost its majority: the node of the new one does not count towards it', async () => {
     await found();
     await cluster.crash(2n);
     await cluster.run(2_000);
@@ -147,7 +147,7 @@ describe('two clusters stay apart when an address of one is used by the other', 
     expect(cluster.process(FOUNDER).warnings).toEqual([]);
   });
 
-  test('who gets messages of the other one is told what to do', async () => {
+  test('a node that gets messages from the other cluster logs what to do', async () => {
     await found();
     await cluster.run(1_000);
     const warnings = cluster.process(FOUNDER).warnings.join();
@@ -192,7 +192,7 @@ class OpenStream implements Connection {
   end(): void {}
 }
 
-describe('who was heard is not, on a stream that is open,', () => {
+describe('messages on an open stream are no longer accepted from a peer', () => {
   test('when it is removed', async () => {
     await cluster.three();
     const stream = new OpenStream();
@@ -213,7 +213,7 @@ describe('who was heard is not, on a stream that is open,', () => {
   });
 });
 
-test('what was sent by a node that is gone is not heard because a member has its address now', async () => {
+test('messages from a node that is gone are not accepted just because a member has its address now', async () => {
   await cluster.three();
   await write(1n, 'a', 'new');
   const { address } = cluster.process(2n);
@@ -297,7 +297,7 @@ test('the lost members of a cluster that was continued with one voter do not tak
   expect(memberIds(1n)).toEqual([1n]);
 });
 
-test('a node whose id and address another cluster used before hears nobody who has fallen behind its own list of members (M20)', async () => {
+test('a node whose id and address another cluster used before ignores senders with an older member list than its own (M20)', async () => {
   await cluster.three();
   await write(1n, 'a', 'old');
   for (const id of [1n, 2n, 3n]) await cluster.crash(id);
@@ -317,8 +317,8 @@ test('a node whose id and address another cluster used before hears nobody who h
   expect(await read([3n, 4n, 5n].find(leads) ?? 0n, 'a')).toBe('new');
 });
 
-describe('a rightful leader that is not in the own configuration yet is heard', () => {
-  test('by a member that slept while all others were replaced (M20)', async () => {
+describe('a legitimate leader that this node does not list yet is accepted', () => {
+  test('by a member that was down while all others were replaced (M20)', async () => {
     await cluster.three();
     await write(1n, 'a', '1');
     await cluster.crash(3n);
@@ -362,7 +362,7 @@ describe('a rightful leader that is not in the own configuration yet is heard', 
   });
 });
 
-test('one voter that becomes two can be cut off from power at any moment', async () => {
+test('a sole voter that promotes a second one may lose power at any moment', async () => {
   for (const ms of [0, 1, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30]) {
     cluster = new Cluster();
     await cluster.start(1n, 'bootstrap');

@@ -194,7 +194,7 @@ describe('limits', () => {
 
   const refused = { type: 'failure', code: 5, message: expect.stringContaining('close idle') };
 
-  test('connections in all: a further one gets no database until there is a place', async () => {
+  test('at the total limit, a further connection gets no database until another one closes', async () => {
     const { connect, server } = await setup({ connections: 2 });
     await greeted(connect);
     const second = await greeted(connect);
@@ -212,7 +212,7 @@ describe('limits', () => {
     expect(await open(await greeted(connect))).toMatchObject(refused);
   });
 
-  test('members and administrators are served while clients use all places', async () => {
+  test('members and administrators are served while clients hold all allowed connections', async () => {
     const peers: bigint[] = [];
     const { connect } = await setup(
       { connections: 1 },
@@ -255,7 +255,7 @@ describe('limits', () => {
     expect(server.connections.size).toBe(256 + 4);
   });
 
-  test('the log says who uses the places, once a minute', async () => {
+  test('the log says which hosts hold the connections, once a minute', async () => {
     const said: string[] = [];
     const clock = new TestClock();
     const logger = (level: string, text: string): void => {
@@ -427,7 +427,7 @@ describe('ends', () => {
     await until(() => ended);
   });
 
-  test('a planned end waits for earlier requests, with a time limit', async () => {
+  test('a planned shutdown waits for earlier requests, with a time limit', async () => {
     const { connect, node, server } = await setup();
     const client = await connect();
     client.send(new Uint8Array([...HELLO_WORD, ...OPEN, ...QUERY]));

@@ -10,7 +10,7 @@ function contextWith(database: () => object): HttpContext {
   return context as HttpContext;
 }
 
-test('a stream that finds no place leaves no database object open', () => {
+test('a stream that is refused at the limit leaves no database object open', () => {
   let open = 0;
   const context = contextWith(() => {
     open++;
@@ -22,7 +22,7 @@ test('a stream that finds no place leaves no database object open', () => {
   expect(open).toBe(0);
 });
 
-test('a stream whose database is refused takes no place', () => {
+test('a stream whose database is refused does not count against the limit', () => {
   const context = contextWith(() => {
     throw new Error('the node is starting');
   });

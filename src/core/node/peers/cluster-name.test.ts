@@ -34,7 +34,7 @@ async function join(id: NodeId, leader: NodeId): Promise<void> {
 }
 
 describe('the name of a cluster', () => {
-  test('begins with it, is the same on all members, and stays through restarts and changes of the leader', async () => {
+  test('is created with the cluster, is the same on all members, and survives restarts and changes of leader', async () => {
     await cluster.three();
     const name = nameOf(1n);
     expect(name).toMatch(/^[0-9a-f]{32}$/);
@@ -47,7 +47,7 @@ describe('the name of a cluster', () => {
     }
   });
 
-  test('outlives the entry that gave it: on who took a snapshot, and on who got one (M20)', async () => {
+  test('survives the compaction of its entry, on nodes that took a snapshot and on nodes that received one (M20)', async () => {
     cluster.snapshot = { entries: 10, trailing: 0 };
     await cluster.three();
     const name = nameOf(1n);
@@ -82,7 +82,7 @@ describe('the name of a cluster', () => {
     },
   );
 
-  test('is another one for each, so that equal ids at equal addresses do not make two clusters one (M20)', async () => {
+  test('differs between clusters, so that equal ids at equal addresses do not merge two clusters (M20)', async () => {
     await cluster.three();
     await cluster.execute(1n, 'SET a old');
     const old = nameOf(1n);

@@ -59,7 +59,7 @@ describe('entries of large transactions', () => {
     ]);
   });
 
-  test('wait for the answer of who was not asked yet', () => {
+  test('are held back until the member has reported its abilities', () => {
     expect(isReadable(node, append(UNKNOWN, parts))).toBe(false);
     expect(events.splice(0)).toEqual(['withheld from 4']);
   });

@@ -25,22 +25,22 @@ async function told(happens: (cluster: Cluster) => void, peer: NodeId = 1n): Pro
   return gone;
 }
 
-test('a process that has ended is gone, and that is told once', async () => {
+test('a leader whose process has ended is reported as gone, once', async () => {
   expect(await told((cluster) => cluster.network.kill(LEADER))).toEqual([1n]);
 });
 
-test('one whose port closes a little later than its connections, too', async () => {
+test('a leader whose port closes a little later than its connections is reported as gone too', async () => {
   const late = (cluster: Cluster): void => {
     cluster.scheduler.after(20, () => cluster.network.kill(LEADER));
   };
   expect(await told(late)).toEqual([1n]);
 });
 
-test('one that listens, or cannot be reached, is not', async () => {
+test('a leader that listens, or cannot be reached, is not reported as gone', async () => {
   expect(await told(() => undefined)).toEqual([]);
   expect(await told((cluster) => cluster.network.cut(SELF, LEADER))).toEqual([]);
 });
 
-test('nobody asks for a peer that does not lead', async () => {
+test('a peer that does not lead is not probed', async () => {
   expect(await told((cluster) => cluster.network.kill(LEADER), 3n)).toEqual([]);
 });

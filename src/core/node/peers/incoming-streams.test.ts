@@ -82,7 +82,7 @@ test('however many ids are claimed, non-members have a bounded number of streams
   expect([ofMember.isOpen, open(3n).isOpen]).toEqual([true, true]);
 });
 
-test('a stream that has ended counts no more', () => {
+test('a stream that has ended no longer counts against the limit', () => {
   const open = openStreams();
   for (let i = 0; i < 100; i++) {
     const stream = open(2n);
@@ -91,7 +91,7 @@ test('a stream that has ended counts no more', () => {
   }
 });
 
-test('a long message is told of while it arrives, and no more when it is there', () => {
+test('a long message is reported to Raft while it arrives, but not after it is complete', () => {
   const [head, ...payload] = encodeRaftMessage({
     type: 'append-entries',
     term: term(7),

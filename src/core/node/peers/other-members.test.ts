@@ -131,7 +131,7 @@ function who(id: bigint, abilities: bigint): Uint8Array {
 }
 
 describe('the abilities of the members', () => {
-  it('are those that all have said to have', async () => {
+  it('count only if every member has reported them', async () => {
     const world = new World(800);
     let second: readonly Uint8Array[] = [hello(2n)];
     await world.node(2n, () => Buffer.concat(second));
@@ -166,7 +166,7 @@ describe('the abilities of the members', () => {
   it.each<[string, PeerAnswer]>([
     ['an older release', { kind: 'quorate', id: 2n, address: member(2n).address, who: undefined }],
     ['a C node', { kind: 'c' }],
-  ])('are known to be fewer as soon as %s is met where a newer node was', async (_name, older) => {
+  ])('are reduced as soon as %s answers at the address of a newer node', async (_name, older) => {
     const world = new World(800);
     let answer = Buffer.concat([hello(2n), who(2n, 7n)]);
     await world.node(2n, () => answer);
@@ -194,8 +194,8 @@ describe('the abilities of the members', () => {
   });
 });
 
-describe('the kinds of the members', () => {
-  it('are what they were before this node was restarted, also of one that is off; a C node is told from it as soon as it is there', async () => {
+describe('the programs of the members', () => {
+  it('are remembered over a restart, even for a member that is down, until a C node answers in its place', async () => {
     const start = { birth: 1n, starts: 1, mark: 1n };
     const before = { start, acknowledged: logIndex(0), abilities: 3n };
     const world = new World(800, new Map([[2n, before]]));
@@ -247,7 +247,7 @@ describe('the kinds of the members', () => {
     },
   );
 
-  it('are C soon after a leader has met one that is silent where a Quorate node was', async () => {
+  it('count as C soon after a leader finds a silent node at the address of a Quorate node', async () => {
     const world = new World(800);
     let answer: Uint8Array | undefined = Buffer.concat([hello(2n), who(2n, 3n)]);
     await world.node(2n, () => answer);
@@ -264,7 +264,7 @@ describe('the kinds of the members', () => {
     world.stop();
   });
 
-  it('are no more what they were before a restart when they had become silent', () => {
+  it('are unknown after a restart if the member had become silent before', () => {
     const start = { birth: 1n, starts: 1, mark: 1n };
     const before = { start, acknowledged: logIndex(0), abilities: 0n };
     const world = new World(800, new Map([[2n, before]]));
@@ -273,7 +273,7 @@ describe('the kinds of the members', () => {
     world.stop();
   });
 
-  it('are known to a follower as well, which may lead when a C node is off again', async () => {
+  it('are tracked by a follower too, which may become leader while a C node is down', async () => {
     const start = { birth: 1n, starts: 1, mark: 1n };
     const before = { start, acknowledged: logIndex(0), abilities: 3n };
     const world = new World(800, new Map([[2n, before]]));
@@ -320,16 +320,19 @@ describe('the kinds of the members', () => {
   it.each([
     ['a failure', UNKNOWN_REQUEST],
     ['silence', undefined],
-  ])('are C after %s, of which an impatient node warns once (S16)', async (_name, answer) => {
-    const world = new World(800);
-    await world.node(2n, answer);
-    world.otherMembers.configured([member(1n), member(2n)]);
-    world.otherMembers.follow(2n);
-    await world.run(200_000);
-    expect(world.otherMembers.allQuorate).toBe(false);
-    expect(world.log).toEqual(['info', 'warn']);
-    world.stop();
-  });
+  ])(
+    'count as C after %s, and a node with a short election timeout warns once (S16)',
+    async (_name, answer) => {
+      const world = new World(800);
+      await world.node(2n, answer);
+      world.otherMembers.configured([member(1n), member(2n)]);
+      world.otherMembers.follow(2n);
+      await world.run(200_000);
+      expect(world.otherMembers.allQuorate).toBe(false);
+      expect(world.log).toEqual(['info', 'warn']);
+      world.stop();
+    },
+  );
 
   it('are asked again soon after silence, which may have been a node that hung', async () => {
     const world = new World(800);
@@ -348,7 +351,7 @@ describe('the kinds of the members', () => {
     world.stop();
   });
 
-  it('cause no warning when this node is patient enough', async () => {
+  it('cause no warning if the election timeout is long enough for C nodes', async () => {
     const world = new World(3000);
     await world.node(2n, UNKNOWN_REQUEST);
     world.otherMembers.configured([member(1n), member(2n)]);

@@ -57,7 +57,7 @@ function pass(ms: number): void {
 }
 
 describe('a peer', () => {
-  test('is dialled when there is something to say; what waited goes first', async () => {
+  test('is dialled when there is a message, and queued messages are sent first', async () => {
     expect(dials.length).toBe(0);
     peer.send(message(1));
     peer.send(message(2));
@@ -99,7 +99,7 @@ describe('a peer', () => {
     expect(dials.length).toBe(2);
   });
 
-  test('a full connection drops messages instead of growing, but for short ones (N8)', async () => {
+  test('a full connection drops messages instead of growing, except short ones (N8)', async () => {
     peer.send(message(1));
     const connection = new FakeConnection();
     dials[0].resolve(connection);
@@ -173,7 +173,7 @@ describe('a peer', () => {
     expect(await lifetime()).toBe(1);
   });
 
-  test('a connection that opens after the end is closed again', async () => {
+  test('a connection that opens after the peer was closed is closed again', async () => {
     peer.send(message(1));
     peer.close();
     const connection = new FakeConnection();

@@ -175,7 +175,7 @@ function stop(): void {
 const send = (id: NodeId): void =>
   transport.send([{ to: id, address: member(id).address, message: answer }]);
 
-test('answers to thousands of claimed ids are kept for a few of them; members keep their place', async () => {
+test('connections are kept for only a few of thousands of claimed ids, and for all members', async () => {
   serve('n2:1', 2n);
   send(2n);
   for (let i = 0; i < 5_000; i++) {
@@ -234,7 +234,7 @@ describe('a connection carries messages', () => {
     },
   );
 
-  test('at the address of another member when the two were exchanged (M20)', async () => {
+  test('to the address of another member when the two have swapped addresses (M20)', async () => {
     const third = serve('n2:1', 3n);
     const second = serve('n3:1', 2n);
     send(2n);
@@ -262,7 +262,7 @@ describe('a connection carries messages', () => {
     },
   );
 
-  test('later for a node that has told its id before: it is slow, and perhaps another one by now', async () => {
+  test('only after a longer wait if a node that sent its id before is silent now', async () => {
     serve('n2:1', 2n);
     send(2n);
     await clock.advance(10);
@@ -291,7 +291,7 @@ test('a connection is closed if a program that is no node answers at the address
   stop();
 });
 
-test('what waits for a member is dropped where an older program has taken its place', async () => {
+test('queued messages for a member are dropped if it now runs an older release', async () => {
   const heard = serve('n2:1', 'c');
   abler = true;
   send(2n);
@@ -305,7 +305,7 @@ test('what waits for a member is dropped where an older program has taken its pl
   stop();
 });
 
-test('nobody is called any more once the node has stopped amid its messages', async () => {
+test('no further peer is dialled if the node stops while it sends a batch of messages', async () => {
   const second = serve('n2:1', 2n);
   const entry = { term: term(1), type: 'command', data: new Uint8Array(17 * 2 ** 20) } as const;
   const previous = { previousIndex: logIndex(0), previousTerm: term(0), commit: logIndex(0) };

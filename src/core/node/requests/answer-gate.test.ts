@@ -86,7 +86,7 @@ function endEpoch(): void {
   gate.endEpoch();
 }
 
-describe('opening', () => {
+describe('releasing answers', () => {
   test('a write leaves when its seal is committed, with its index (N4)', () => {
     const held = hold(10);
     gate.add(held, answer(seen(1, true), DONE));
@@ -118,7 +118,7 @@ describe('opening', () => {
     expect(empty.released).toEqual([['done', 11]]);
   });
 
-  test('what wrote nothing and found everything published needs a confirmation (N4)', () => {
+  test('a read of published data needs a confirmation of leadership (N4)', () => {
     const held = hold(10);
     gate.add(held, answer(published(10), DONE));
     expect(held.released).toEqual([]);
@@ -153,7 +153,7 @@ describe('opening', () => {
     ]);
   });
 
-  test('sequence 0 is what the epoch began with', () => {
+  test('sequence 0 stands for the state at the start of the epoch', () => {
     const held = hold(10, true);
     gate.add(held, answer(seen(0, false), DONE));
     expect(held.released).toEqual([['done', 10]]);
@@ -199,7 +199,7 @@ describe('loss of leadership', () => {
     expect(late.released).toEqual([['done', 11]]);
   });
 
-  test('what wrote nothing may be repeated, whatever it saw', () => {
+  test('a request that wrote nothing may be retried, whatever it saw', () => {
     accept(1, 11);
     const speculative = hold(10);
     const unconfirmed = hold(10);
@@ -210,7 +210,7 @@ describe('loss of leadership', () => {
     expect(unconfirmed.losses).toEqual([undefined]);
   });
 
-  test('the last answer is awaited before a loss is told', () => {
+  test('a loss is reported only after the last answer has arrived', () => {
     accept(1, 11);
     const held = hold(10);
     gate.add(held, answer(seen(1, false), undefined, 100));
@@ -239,7 +239,7 @@ describe('loss of leadership', () => {
 });
 
 describe('bounds', () => {
-  test('tells when it is full and when half of it is free again (N8)', () => {
+  test('the gate reports when it is full, and when half of it is free again (N8)', () => {
     accept(1, 11);
     const one = hold(10);
     const two = hold(10);
@@ -272,7 +272,7 @@ describe('seals (M2)', () => {
     expect(() => seals.commit(logIndex(11), term(4))).toThrow(/in place of the live seal/);
   });
 
-  test('tens of thousands of seals: old indexes are forgotten, never told too low', () => {
+  test('after tens of thousands of seals old indexes are forgotten, but never reported too low', () => {
     for (let sequence = 1; sequence <= 30_000; sequence++) {
       accept(sequence, 10 + sequence);
       seals.commit(logIndex(10 + sequence), term(3));

@@ -134,7 +134,7 @@ const WROTE = {
 } as const;
 const NOT_LEADER = { code: 'NOT_LEADER', message: 'not leader', rawCode: 10250, retryable: true };
 
-test('a script whose first statement is committed is not reported as rolled back when the second one meets the end of leadership', () => {
+test('a script whose first statement is committed is not reported as rolled back if leadership ends during the second', () => {
   const hall = new Hall();
   const sql = 'insert into t values(1); insert into t values(2)';
   const outcome = hall.run({
@@ -155,7 +155,7 @@ test('a script whose first statement is committed is not reported as rolled back
   });
 });
 
-test('a script that wrote nothing before that may be repeated', () => {
+test('a script that wrote nothing before leadership ended may be retried', () => {
   const hall = new Hall();
   const sql = 'select 1; insert into t values(2)';
   const outcome = hall.run({
@@ -170,7 +170,7 @@ test('a script that wrote nothing before that may be repeated', () => {
   });
 });
 
-test('a write whose epoch is remembered no more has an unknown outcome: it may have been committed (M1)', () => {
+test('a write of a forgotten epoch has an unknown outcome: it may have been committed (M1)', () => {
   const hall = new Hall();
   const outcome = hall.run({});
   hall.publish();
@@ -190,7 +190,7 @@ test('a write whose epoch is remembered no more has an unknown outcome: it may h
   });
 });
 
-test('a thread has one request less when that has failed and its session is closed, and not one more when it answers', () => {
+test("the load of a thread falls once when a failed request's session closes, and not again when the thread answers", () => {
   const hall = new Hall();
   const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
   const session = hall.router.openSession({ readOnly: false, ...limits, lost: () => undefined });
@@ -235,7 +235,7 @@ describe('the answer of a statement in a transaction does not leave in time', ()
     return { end: ends[1], isLost, closed: hall.posted.at(-1)?.kind === 'close-session' };
   }
 
-  test('what it has changed is rolled back with the transaction, since its client hears that it has failed', () => {
+  test('its changes are rolled back with the transaction, since the client is told that it failed', () => {
     expect(late([ONE])).toMatchObject({
       end: { inTransaction: false, failure: { code: 'TIMEOUT', outcome: 'rolled-back' } },
       isLost: true,
@@ -259,7 +259,7 @@ describe('the answer of a statement in a transaction does not leave in time', ()
     });
   });
 
-  test('one that it has begun is told of: its client ends it', () => {
+  test('a transaction that the statement began is reported as open, so that the client ends it', () => {
     expect(late([ONE], false)).toMatchObject({ end: { inTransaction: true }, isLost: false });
   });
 });
@@ -289,7 +289,7 @@ describe('a thread was told to interrupt', () => {
   });
 });
 
-describe('a failed write tells its outcome', () => {
+describe('a failed write reports its outcome', () => {
   const BUSY = { code: 'WRITE_QUEUE_TIMEOUT', message: 'locked', rawCode: 5, retryable: true };
   const observed = { ...WROTE, sequence: 0, wrote: false };
 
@@ -308,7 +308,7 @@ describe('a failed write tells its outcome', () => {
     });
   });
 
-  test('a script that fails in the middle: that of the statement that failed, and how many stay in effect', () => {
+  test('a script that fails midway reports the outcome of the failed statement, and how many took effect', () => {
     const hall = new Hall();
     const sql = 'insert into t values(1); insert into u values(2)';
     const outcome = hall.run({
@@ -334,7 +334,7 @@ describe('a failed write tells its outcome', () => {
     });
   });
 
-  test('nothing is said of a statement whose transaction goes on, nor of one in a transaction that had ended before', () => {
+  test('no outcome is reported if the transaction continues, or had ended before the statement', () => {
     const hall = new Hall();
     const session = hall.router.openSession({
       readOnly: false,
@@ -361,7 +361,7 @@ describe('a failed write tells its outcome', () => {
     ]);
   });
 
-  test('a request that no thread had when its time was over or it was interrupted has done nothing', () => {
+  test('a request that times out or is interrupted before a thread gets it has no effect', () => {
     const hall = new Hall();
     const outcome = hall.run({});
     hall.stop();
@@ -378,7 +378,7 @@ describe('a short read', () => {
   const seen = { kind: 'published', index: logIndex(1) } as const;
   const read = request('select 1', { consistency: 'local' });
 
-  test('is answered at once; what is declined goes to another reader and ends there', () => {
+  test('is answered at once, or by a reader thread if this thread declines it', () => {
     const hall = new Hall(true);
     expect(hall.run(read).result).toMatchObject({ kind: 'done', index: 1 });
     hall.declines = true;
@@ -417,7 +417,7 @@ describe('a short read', () => {
     expect(ended).toEqual(Array.from({ length: 61 }, (_, i) => i));
   });
 
-  test('has neither batches nor scripts', () => {
+  test('is never a batch or a script', () => {
     const hall = new Hall(true);
     hall.run({ ...read, work: { action: 'batch', mode: 'read', statements: packed([]) } });
     expect(hall.tries).toBe(0);
@@ -425,7 +425,7 @@ describe('a short read', () => {
   });
 });
 
-test('a transaction of this thread goes on at the SQL thread with what cannot run here, unless the disk is full', () => {
+test('a transaction on the consensus thread moves to the SQL thread when it must, unless the disk is full', () => {
   const hall = new Hall(true);
   const options = { readOnly: false, transactionIdleMs: 50, transactionTotalMs: 0 };
   const session = hall.router.openSession({ ...options, lost: () => undefined });
@@ -446,7 +446,7 @@ test('a transaction of this thread goes on at the SQL thread with what cannot ru
   expect(hall.posted).toMatchObject([{ kind: 'submit', begun: 0, transactionIdleMs: 50 }]);
 });
 
-test('a transaction of this thread is over with the epoch', () => {
+test('a transaction on the consensus thread ends with the epoch', () => {
   const hall = new Hall(true);
   const options = { readOnly: false, transactionIdleMs: 0, transactionTotalMs: 0 };
   const session = hall.router.openSession({ ...options, lost: () => undefined });

@@ -46,7 +46,7 @@ const READ_ELSEWHERE = "select printf('%d', v) from t where id = 1";
 
 const posted = () => cluster.process(1n).posted.splice(0);
 
-test('a transaction that only reads is no business of the SQL thread', async () => {
+test('a transaction that only reads does not use the SQL thread', async () => {
   const reader = client();
   posted();
   expect(await reader.run('BEGIN')).toBe(undefined);
@@ -76,7 +76,7 @@ test.each([READ, READ_ELSEWHERE])(
   },
 );
 
-test('it writes when nobody else has, and what it wrote is seen in it', async () => {
+test('a transaction may begin to write if no other has written meanwhile, and then sees its own writes', async () => {
   const writer = client();
   await writer.run('begin');
   expect(await writer.run(READ)).toBe(10);
@@ -92,7 +92,7 @@ test('it writes when nobody else has, and what it wrote is seen in it', async ()
   expect(await client().run('select count(*) from t')).toBe(2);
 });
 
-test('what is committed and not replicated yet is seen by a transaction that begins, which can write then', async () => {
+test('a new transaction sees commits that are not replicated yet, and may then write', async () => {
   const writer = client();
   const update = cluster.execute(1n, 'update t set v = 50 where id = 1');
   await writer.run('begin');
@@ -104,7 +104,7 @@ test('what is committed and not replicated yet is seen by a transaction that beg
   expect(await client().run(READ)).toBe(51);
 });
 
-test('an error in it ends it no more than in any other', async () => {
+test('a failed statement leaves the transaction open', async () => {
   const reader = client();
   await reader.run('begin');
   expect(await reader.run(READ)).toBe(10);
@@ -117,7 +117,7 @@ test('an error in it ends it no more than in any other', async () => {
   expect(await reader.run('commit')).toBe(undefined);
 });
 
-test('one that takes long keeps what it has seen, and is in the way of nobody', async () => {
+test('a long transaction keeps its version of the database, and blocks nobody', async () => {
   const reader = client();
   await reader.run('begin');
   expect(await reader.run(READ)).toBe(10);
@@ -130,7 +130,7 @@ test('one that takes long keeps what it has seen, and is in the way of nobody', 
   expect(await reader.run(READ)).toBe(11);
 });
 
-test('many at once are served, and leave nothing behind', async () => {
+test('many concurrent transactions are served, and leave nothing behind', async () => {
   const readers = Array.from({ length: 20 }, () => client());
   for (const [i, reader] of readers.entries()) {
     await reader.run('begin');
@@ -145,7 +145,7 @@ test('many at once are served, and leave nothing behind', async () => {
   expect(await client().run(READ)).toBe(30);
 });
 
-test('its client may leave while the SQL thread takes it over', async () => {
+test('a client may disconnect while its transaction moves to the SQL thread', async () => {
   const reader = client();
   await reader.run('begin');
   await reader.run(READ);
@@ -156,7 +156,7 @@ test('its client may leave while the SQL thread takes it over', async () => {
   expect(await client().run(READ)).toBe(7);
 });
 
-test('when it is lost with the leadership, nothing that its client still sends runs outside of it', async () => {
+test('after a transaction is lost with the leadership, its remaining statements do not run outside it', async () => {
   const reader = client();
   await reader.run('begin');
   expect(await reader.run(READ)).toBe(10);
@@ -170,7 +170,7 @@ test('when it is lost with the leadership, nothing that its client still sends r
   expect(await client().run('select count(*) from t')).toBe(2);
 });
 
-test('what a client may not write to, it begins no transaction on, as on the SQL thread', async () => {
+test('a client that may not write to a database cannot begin a transaction there, as on the SQL thread', async () => {
   const control = async (value: string) => {
     const json = JSON.stringify({
       op: 'control',

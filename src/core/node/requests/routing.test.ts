@@ -55,7 +55,7 @@ describe('on the leader', () => {
     expect(ask('select changes()', { consistency: 'local' })).toMatchObject({ confirmed: true });
   });
 
-  test('counters of the session are asked where they live', () => {
+  test('queries for the counters of a session go to the thread that has them', () => {
     expect(ask('select last_insert_rowid()')).toMatchObject({ place: 'machine' });
     expect(ask('select changes ()')).toMatchObject({ place: 'machine' });
   });
@@ -90,7 +90,7 @@ describe('on the leader', () => {
   });
 });
 
-describe('elsewhere', () => {
+describe('on a node that does not lead', () => {
   const follower = { leader: false } as const;
 
   test('reads use the index of the leader; writes are refused', () => {

@@ -10,7 +10,7 @@ function begin() {
   return { clock, ran, add, gathering };
 }
 
-test('a read that is alone runs at once, and one of many waits for those that come with it', () => {
+test('a single read runs at once, and reads that arrive together run as a batch', () => {
   const { clock, ran, add } = begin();
   for (let i = 0; i < 16; i++) add(i);
   expect(ran).toEqual(Array.from({ length: 16 }, (_, i) => i));
@@ -28,7 +28,7 @@ test('a read that is alone runs at once, and one of many waits for those that co
   expect(ran).toEqual([1, 2, 3, 4, 5]);
 });
 
-test('a read that another one brings about is not lost', () => {
+test('a read that is added while a batch runs is not lost', () => {
   const { clock, ran, add, gathering } = begin();
   for (let i = 0; i < 16; i++) add(i);
   gathering.add(() => gathering.add(() => add(17)));

@@ -28,7 +28,7 @@ function machineCalls(): MachineCalls {
   return calls;
 }
 
-it('begins before the log is on the disk, and fills a full disk again only after much more log', async () => {
+it('a checkpoint begins before the log is durable, and after a full disk the next waits for much more log', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const { log } = await openLog(disk.mount());
   const configuration = { members: [{ id: 1n, address: '10.0.0.1:9001', role: 'voter' }] } as const;

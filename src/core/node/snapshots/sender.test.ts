@@ -44,7 +44,7 @@ function sendFrom(
   return sendSnapshot(node as unknown as SendingNode, 2n, '10.0.0.2:9001');
 }
 
-it('a follower that does not answer costs no open file: the snapshot is removed when newer ones are there', async () => {
+it('a follower that does not answer keeps no file open, so an old snapshot can be removed', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const { log } = await openLog(disk.mount(), { segmentBytes: 4096 });
   await log.bootstrap(CONFIGURATION);
@@ -133,7 +133,7 @@ describe('a snapshot above 500 MiB', () => {
     expect(follower.ended).toBe(true);
   });
 
-  it('says so when a C node hangs up, as newer ones do', async () => {
+  it('is named as the cause when a C node disconnects, as newer ones do', async () => {
     await expect(send(new Follower(1000))).rejects.toThrow(/^reset by peer$/);
     await expect(send(new Follower(1000), true)).rejects.toMatchObject({
       code: 'SNAPSHOT_TOO_LARGE',
@@ -141,7 +141,7 @@ describe('a snapshot above 500 MiB', () => {
     });
   });
 
-  it('tells what is wrong with the snapshot, not that the connection was ended for it', async () => {
+  it('reports an error in the snapshot itself, not the closed connection that follows from it', async () => {
     const damaged = new Error('damaged');
     const failing = { ...log, readSnapshot: () => Promise.reject(damaged) };
     await expect(send(new Follower(), false, failing)).rejects.toBe(damaged);

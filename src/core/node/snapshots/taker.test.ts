@@ -112,7 +112,7 @@ function turn(): Promise<void> {
   });
 }
 
-it('a snapshot waits until the disk has what the machine has, also when entries were removed meanwhile (S19)', async () => {
+it('a snapshot waits until the applied entries are on disk, even if entries were removed meanwhile (S19)', async () => {
   const { log, taker, failures, taken } = await ahead();
   await log.persist([{ kind: 'truncate', from: logIndex(4) }]);
   await append(log, 4, 7);
@@ -129,7 +129,7 @@ it('a snapshot waits until the disk has what the machine has, also when entries 
   await log.close();
 });
 
-it('a snapshot that waits for a disk that is full is given up for one of the leader', async () => {
+it('a snapshot that waits for a full disk is cancelled when the leader sends one', async () => {
   const { log, taker, failures, taken } = await ahead();
   await taker.cancel();
   expect(taken()).toBe(0);

@@ -298,7 +298,7 @@ describe('Run', () => {
     expect(at.node.calls.length).toBe(3);
   });
 
-  test('a limit of one still leaves a place for the transaction whose turn it is to write', () => {
+  test('a limit of one request still admits a request of the transaction that holds the write lock', () => {
     const at = SessionHarness.extension({ requestsInFlightPerConnection: 1 });
     for (const id of [1, 2, 3]) at.ask(run(id));
     expect(at.node.calls.length).toBe(2);
@@ -496,7 +496,7 @@ describe('other requests', () => {
     expect(HELLO_WORD.length).toBe(8);
   });
 
-  test('before a planned end new requests are sent elsewhere, and running ones are answered', () => {
+  test('before a planned shutdown new requests are sent elsewhere, and running ones are answered', () => {
     const at = SessionHarness.extension();
     at.ask(openStream(1, 7));
     at.ask(run(2));
