@@ -19,7 +19,7 @@ const FIGURES: Figures = {
   max: 1,
 };
 
-test('all run in turn, and who fails once has no result and stops nobody', async () => {
+test('contestants run in turn; one that fails has no result and does not stop the others', async () => {
   const order: string[] = [];
   const one = (name: string, failsAt: number): Contestant => {
     let runs = 0;
@@ -45,7 +45,7 @@ test('all run in turn, and who fails once has no result and stops nobody', async
   ]);
 });
 
-test('what a run used is that of the operations it counts: not of its warm-up, nor of those in flight at its end', async () => {
+test('the resources of a run exclude its warm-up and the operations in flight at its end', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'contest-'));
   const bytes = 100;
   const insert = async (): Promise<void> => {

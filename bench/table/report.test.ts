@@ -15,7 +15,7 @@ function result(name: string, rates: readonly number[]): Result {
   };
 }
 
-test('a goal is judged by medians against its peer, and who is missing is told with the reason', () => {
+test('a goal is judged by medians against its peer, and a missing contestant is named with the reason', () => {
   const row = {
     id: 'x',
     title: 'x',
@@ -38,7 +38,7 @@ test('a goal is judged by medians against its peer, and who is missing is told w
   expect(outcome([99])).toContain('| 2.5 ms |');
 });
 
-test('of a probe less is better, alone or against a peer', () => {
+test('a lower result of a probe is better, alone or against a peer', () => {
   const probe = (goal: Probe['goal']): Probe => ({
     id: 'x',
     title: 'x',

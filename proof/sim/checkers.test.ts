@@ -113,7 +113,7 @@ describe('invariants of single steps', () => {
     expect(() => invariants.durable(1n, index(3), recovered(1, ['a', 'b'], [1, 1]))).toThrow('DBA');
   });
 
-  test('L7: a machine that distrusts an undamaged log', () => {
+  test('L7: a node that distrusts an undamaged log', () => {
     const invariants = new Invariants();
     const sound = recovered(1, ['a'], [1]);
     invariants.undoubted(1n, sound);

@@ -48,13 +48,13 @@ describe('seeds that have failed in the past', () => {
   });
 });
 
-test('machines that are reset to old disks return', async () => {
+test('computers that are reset to old disks return', async () => {
   const report = await runSeed({ ...platform, seed: 1, hours: 0.005, profileName: 'old-disks' });
   expect(report.faults).toBeGreaterThan(1);
   expect(report.acknowledged).toBeGreaterThan(5);
 });
 
-test('a run ends even if a machine is killed while others wait for its start', async () => {
+test('a run ends even if a computer is killed while others wait for its start', async () => {
   const options = { seed: 5_510_078, hours: 0.008, profileName: 'old-disks' } as const;
   await runSeed({ ...platform, ...options });
 });

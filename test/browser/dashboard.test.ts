@@ -120,7 +120,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.getByText('2 rows').waitFor();
   });
 
-  test('what a setting would do can be explained', async () => {
+  test('a pragma that changes a setting can be explained', async () => {
     await type('EXPLAIN PRAGMA recursive_triggers = 1');
     await button('Run').click();
     await page.getByRole('cell', { name: 'Halt' }).first().waitFor();
@@ -147,7 +147,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.getByRole('cell', { name: '42' }).waitFor();
   });
 
-  test('each view fits on a desk and on a phone, light and dark', async () => {
+  test('each view fits on a desktop and on a phone, light and dark', async () => {
     for (const [size, viewport] of [
       ['desk', DESK],
       ['phone', PHONE],
@@ -191,7 +191,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.locator('.member.leader', { hasText: address }).waitFor();
   });
 
-  test('a member that hangs is named, until it goes on', async () => {
+  test('a member that hangs is named until it responds again', async () => {
     const leader = await stage.leader();
     const frozen = stage.nodes.find((node) => node !== leader && !page.url().startsWith(node.url));
     frozen?.program.signal('SIGSTOP');
@@ -219,7 +219,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     expect(faults).toEqual([]);
   });
 
-  test('the end of its own node is told, with what was known', async () => {
+  test('the page says when its own node has ended, and keeps the last known state', async () => {
     const own = stage.nodes.find(({ url }) => page.url().startsWith(url));
     await own?.program.stop('SIGKILL');
     await page.getByText('what you see is older').waitFor();

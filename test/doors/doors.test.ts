@@ -68,7 +68,7 @@ test(
   TIME,
 );
 
-test('BEGIN IMMEDIATE in an open transaction is refused at every door, as by SQLite', async () => {
+test('BEGIN IMMEDIATE in an open transaction is refused through every interface, as by SQLite', async () => {
   for (const door of [...nativeDoors(node), ...protocolDoors(NODE, HTTP), ...adapterDoors(node)]) {
     await compare(door, fresh(), ['begin', 'begin immediate', 'commit'], count);
   }
@@ -82,7 +82,7 @@ const MISSING = [
   'select "missing" from item',
 ];
 
-test('a column that is missing is no text, except for clients of the protocol of dqlite', async () => {
+test("a missing column in double quotes is not read as a string, except for dqlite's own clients", async () => {
   for (const door of [...nativeDoors(node), ...protocolDoors(NODE, HTTP), ...adapterDoors(node)]) {
     const db = fresh();
     await db.executeMultiple(
@@ -108,7 +108,7 @@ test('a column that is missing is no text, except for clients of the protocol of
   }
 });
 
-test('nor where there is no visit: reads of this copy, prepared statements, scripts', async () => {
+test('a missing column is not read as a string in local reads, prepared statements and scripts either', async () => {
   const db = fresh();
   await db.execute('create table item (name)');
   const [, , , query] = MISSING;

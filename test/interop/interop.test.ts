@@ -160,7 +160,7 @@ describe.skipIf(typeof built === 'string')(
         expect(await next.query('select full_name from user')).toEqual([{ full_name: 'Ada' }]);
       });
 
-      it('go-dqlite over the death of the leader', async () => {
+      it('a go-dqlite client survives the death of the leader', async () => {
         const leader = await leaderAmong(nodes);
         let killed: Promise<unknown> | undefined;
         const result = await goDriver(nodes, 'failover', (text) => {
@@ -342,7 +342,7 @@ describe.skipIf(typeof built === 'string')(
       }
     });
 
-    it('a backup of a C cluster, whose WAL comes apart, begins a cluster that C can go on with', async () => {
+    it('a backup of a C cluster, whose WAL arrives separately, starts a cluster that C nodes can take over', async () => {
       const directory = mkdtempSync(join(root, 'backup-'));
       const c = await start(NodeProcess.c(peers.cNode, 1, await freePort(), directory));
       await eventually('the C node to serve', () =>

@@ -61,12 +61,12 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     expect(await runCommand(['python3', join(root, 'turso.py'), url], { env })).toEqual(succeeded);
   });
 
-  test('TypeORM keeps what refers to a table that its migrations build anew', async () => {
+  test('TypeORM keeps the rows that refer to a table that its migrations rebuild', async () => {
     const command = [process.execPath, join(root, 'typeorm.mjs'), node.address, build];
     expect(await runCommand(command)).toEqual(succeeded);
   });
 
-  test('Kysely 0.29 hears that an error has ended its transaction', async () => {
+  test('Kysely 0.29 learns that an error has ended its transaction', async () => {
     // A copy finds this version of Kysely, not that of the checkout.
     const copy = join(root, 'node_modules/quorate');
     cpSync(build, join(copy, 'dist'), { recursive: true });
@@ -75,7 +75,7 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     expect(await runCommand(command)).toEqual(succeeded);
   });
 
-  test('a server of S3 keeps a backup, and a new cluster begins with it', async () => {
+  test('an S3 server stores a backup, and a new cluster starts from it', async () => {
     const port = await freePort();
     const place = ['--address', '127.0.0.1', '--port', `${port}`, '--directory', join(root, 's3')];
     const server = new Program([

@@ -264,7 +264,7 @@ describe('beside nodes and clients of release 1', () => {
     for (const client of [before, after, admin]) await client.close();
   });
 
-  it('a corrected backfill does not go on in the middle, whatever release leads', async () => {
+  it('a corrected backfill does not resume in the middle, whichever release leads', async () => {
     const old = join(release1, 'bin', 'quorate.js');
     const [port, place] = [await freePort(), join(root, 'corrected')];
     const node = await start(NodeProcess.inPlace(port, place, [], old));
@@ -313,7 +313,7 @@ describe('beside nodes and clients of release 1', () => {
     for (const client of [after, admin]) await client.close();
   });
 
-  it('scheduled backups are made by the members that can, on the way up and down, whoever leads', async () => {
+  it('scheduled backups continue during an upgrade and a downgrade, whichever member leads', async () => {
     const old = join(release1, 'bin', 'quorate.js');
     const backups = join(root, 'backups');
     const schedule = ['--backup-every', '1s', '--backup-to', backups, '--keep', '1000'];

@@ -44,7 +44,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-test('a backup of a database that is written to begins a new cluster, with all that was acknowledged', async () => {
+test('a backup made during writes starts a new cluster that has all acknowledged writes', async () => {
   const schema = { migrations: defineMigrations({ entries: [TABLES] }) };
   const app = node.database('app', { schema });
   await app.schema?.ready();
@@ -103,7 +103,7 @@ test('a backup of a database that is written to begins a new cluster, with all t
   }
 });
 
-test('the command line: a file, a new cluster from it, and what is refused', async () => {
+test('the command line makes a backup, starts a new cluster from it, and refuses mistakes', async () => {
   const shop = node.database('shop');
   await shop.executeMultiple("create table t (v); insert into t values ('kept')");
   const at = ['-s', node.address, 'shop'];
@@ -148,7 +148,7 @@ test('the command line: a file, a new cluster from it, and what is refused', asy
   await program.stop();
 });
 
-test('whatever has the name of a backup stays as it is', async () => {
+test('an existing file with the name of a backup is not overwritten', async () => {
   const small = node.database('taken');
   await small.execute('create table t (v)');
   symlinkSync('nowhere', file('link'));
@@ -162,7 +162,7 @@ test('whatever has the name of a backup stays as it is', async () => {
   expect(readdirSync(root).filter((name) => name.endsWith('.partial'))).toEqual([]);
 });
 
-test('options that are none are told at once', async () => {
+test('invalid options are refused at once', async () => {
   const small = node.database('taken');
   const wrong = { signal: 'no signal', from: node.address, consistency: 'lease', progress: 1 };
   for (const [name, value] of Object.entries(wrong)) {
@@ -179,7 +179,7 @@ test('options that are none are told at once', async () => {
   expect(existsSync(file('never'))).toBe(false);
 });
 
-test('files that are no database for a cluster are refused, and leave the directory free', async () => {
+test('files that a cluster cannot use as a database are refused, and the directory stays usable', async () => {
   const address = `127.0.0.1:${await freePort()}`;
   await node.database('small').execute('create table t (v)');
   await node.database('small').backup(file('small.sqlite'));

@@ -29,7 +29,7 @@ const post = (name: string, question: object, token = ''): Promise<Response> =>
     body: JSON.stringify(question),
   });
 
-test('the address that it prints opens the dashboard once, and has no token', async () => {
+test('the printed address opens the dashboard once, and contains no token', async () => {
   const { code, stdout } = await quorate([
     'dashboard',
     port,
@@ -49,7 +49,7 @@ test('the address that it prints opens the dashboard once, and has no token', as
   expect(cluster).toMatchObject({ ok: true, canWrite: false, members: [{ leader: true }] });
 });
 
-test('it says what is missing', async () => {
+test('the command says what is missing', async () => {
   const untold = await quorate(['dashboard', port, '--print']);
   expect(untold).toMatchObject({ code: 1, stdout: '' });
   expect(untold.stderr).toContain('--http-token-file');

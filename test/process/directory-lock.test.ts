@@ -62,7 +62,7 @@ describe.runIf(canUnshare)('a data directory on a volume of two containers', () 
     await third.stop('SIGKILL');
   });
 
-  test('who stood still while another computer took over writes nothing more', async () => {
+  test('a node that was paused while another computer took over writes nothing more', async () => {
     const dir = join(root, 'frozen');
     const frozen = container(dir, 'frozen');
     await frozen.says('frozen acknowledged 3');

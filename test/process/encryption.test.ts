@@ -56,7 +56,7 @@ const ROWS = `create table t (id integer primary key, x text);
 const LOOK = 'select count(*), min(substr(x, 1, 19)) from t; pragma integrity_check';
 const FOUND = new RegExp(`20000,${SECRET}[^]*ok`);
 
-test('no text of the application is in a directory, through its whole life', async () => {
+test("a data directory never contains the application's data as plain text", async () => {
   const directory = join(root, 'n');
   const options = ['--key-file', OLD, '--snapshot-threshold', '4'];
   const { program, address } = await startProgram(directory, options);
@@ -198,7 +198,7 @@ test('a member that writes plain backups beside encrypted ones says so, with the
   await plain.close();
 });
 
-test('mistakes with keys are told with their cure', async () => {
+test('errors about keys say how to fix them', async () => {
   const directory = join(root, 'mistakes');
   const { program, address } = await startProgram(directory, ['--key-file', OLD]);
   await program.stop();

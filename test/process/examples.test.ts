@@ -91,7 +91,7 @@ it('a list in the browser shows what another copy adds', async () => {
   await reader?.cancel();
 });
 
-it('an outside service refuses whoever comes too late', async () => {
+it('an outside service refuses a lock holder whose token is outdated', async () => {
   const { code, stdout } = await alone('coordination/outside-service.mjs');
   expect(stdout).toMatch(/token \d+\n.*token \d+\n.*token \d+\na sleeper comes too late\n$/);
   const tokens = [...stdout.matchAll(/token (\d+)/g)].map(([, token]) => Number(token));

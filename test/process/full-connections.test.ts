@@ -17,7 +17,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-test('clients that hold all connections keep no members from electing a leader', async () => {
+test('members elect a leader even while clients hold all connections', async () => {
   const few = ['--connections', '10', '--connections-per-address', '10'];
   const first = await startProgram(join(root, '1'), few);
   const others = [

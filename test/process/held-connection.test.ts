@@ -35,7 +35,7 @@ describe.each([
   ['of a follower', () => nodes.follower.database('shop')],
   ['elsewhere', () => connect({ servers: [nodes.follower.address], database: 'shop' })],
 ])('a program in the process %s', (_, open) => {
-  it('changes a table without losing what refers to it', async () => {
+  it('rebuilds a table without losing the rows that refer to it', async () => {
     const db = open();
     await db.executeMultiple(FAMILY);
     await expect(db.execute('PRAGMA foreign_keys = OFF')).rejects.toMatchObject({

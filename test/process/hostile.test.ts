@@ -153,7 +153,7 @@ describe('TESTING 6: connections', () => {
     await (await raw(new Uint8Array(3))).untilClosed();
   });
 
-  test('more connections than there may be are closed, the others go on', async () => {
+  test('connections beyond the limit are closed, and the others keep working', async () => {
     const clients = await Promise.all(Array.from({ length: 1_500 }, () => raw(HELLO_WORD)));
     await eventually('refusals', () =>
       Promise.resolve(clients.filter(({ closed }) => closed).length > 150 ? true : undefined),
@@ -162,7 +162,7 @@ describe('TESTING 6: connections', () => {
   });
 });
 
-describe('TESTING 6: statements that want everything', () => {
+describe('TESTING 6: statements that try to use all resources', () => {
   test.each(
     [
       'SELECT zeroblob(1000000000)',
@@ -194,7 +194,7 @@ describe('TESTING 6: statements that want everything', () => {
     expect((await client.query('SELECT 1')).type).toBe('rows');
   });
 
-  test('more statements, and a longer text, than there may be', async () => {
+  test('too many statements, and a text that is too long', async () => {
     const client = await WireClient.connect(address);
     raws.push(client.raw);
     const types = new Set<string>();

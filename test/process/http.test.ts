@@ -45,7 +45,7 @@ async function post(url: string, body: object): Promise<any> {
 const execute = (sql: string): object => ({ type: 'execute', stmt: { sql } });
 const close = { type: 'close' };
 
-test('every node takes every call; of a leader that dies a transaction has no effect, and an answer never looks whole', async () => {
+test('every node takes every call; when the leader dies, its transaction has no effect and no partial answer looks complete', async () => {
   // On a busy computer another one than the founder may lead by now.
   const leader = await nodes[0].node.cluster.leader();
   const place = nodes.findIndex(({ node }) => node.address === leader?.address);
@@ -124,7 +124,7 @@ test('with a certificate the port speaks HTTPS, and with a token too clients nee
   await node.close();
 });
 
-test('a node whose HTTP port is taken does not begin', async () => {
+test('a node whose HTTP port is taken does not start', async () => {
   const dir = join(root, 'none');
   const address = `127.0.0.1:${await freePort()}`;
   const taken = nodes[1].url.replace('http://', '');
@@ -135,7 +135,7 @@ test('a node whose HTTP port is taken does not begin', async () => {
   await node.close();
 });
 
-test('off loopback it asks for a token, a certificate or the word that the network is trusted', async () => {
+test('an HTTP port beyond loopback needs a token, a certificate or the option insecure', async () => {
   const place = { dir: join(root, 'open'), address: '127.0.0.1:1' };
   await expect(startNode({ ...place, http: { address: '0.0.0.0:0' } })).rejects.toMatchObject({
     code: 'INSECURE',

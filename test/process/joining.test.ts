@@ -32,7 +32,7 @@ describe('a cluster of three', () => {
     await votersAmong(first, 3);
   });
 
-  test('a newcomer with the address of a member that lives is refused, and the member stays', async () => {
+  test('a new node with the address of a live member is refused, and the member stays', async () => {
     const before = await listMembers(first);
     const directory = join(root, '4');
     const bind = `127.0.0.1:${await freePort()}`;
@@ -143,7 +143,7 @@ describe('three nodes with the same list, as in a compose file', () => {
     }
   });
 
-  test('they say that one must found the cluster, and the others join when it does', async () => {
+  test('the nodes say that one must found the cluster, and the others join when it does', async () => {
     await Promise.all(nodes.map(({ program }) => program.says('--start bootstrap')));
     await (await again(0, '--start', 'bootstrap')).says('serves');
     await Promise.all(nodes.map(({ program }) => program.says('serves')));

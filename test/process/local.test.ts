@@ -117,7 +117,7 @@ describe.each([{ threads: true }, { threads: false }])(
       expect(reader.get('SELECT v FROM t ORDER BY id')?.[0]).toBe('row 0');
     });
 
-    it('refuses what is no query, and what does not fit', () => {
+    it('refuses statements that are not queries, and invalid arguments', () => {
       const reader = localOf(db);
       expect(codeOf(() => reader.all("INSERT INTO t (v) VALUES ('x')"))).toBe('SQLITE_READONLY');
       expect(codeOf(() => reader.all("INSERT INTO t (v) VALUES ('x') RETURNING v"))).toBe(
@@ -138,7 +138,7 @@ describe.each([{ threads: true }, { threads: false }])(
       expect(count(reader)).toBe(2 * ROWS);
     });
 
-    it('tells how old it is, and refuses what is older than asked for', async () => {
+    it('reports the age of its data, and refuses a read if the data is older than allowed', async () => {
       const settled = { maxStaleness: { ms: 10_000, entries: 0 } };
       await eventually('a settled follower', async () =>
         codeOf(() => replica.all('SELECT 1', [], settled)) === 'no error' ? true : undefined,
@@ -184,7 +184,7 @@ describe.each([{ threads: true }, { threads: false }])(
       await eventually('the second', async () => (value() === 2 ? true : undefined));
     });
 
-    it('ages when the leader is gone, and ends with the node', async () => {
+    it('its data ages while the leader is gone, and it closes with the node', async () => {
       await leader.close({ handover: false });
       const strict = { maxStaleness: { ms: 400 } };
       await eventually('an old replica', async () =>

@@ -134,7 +134,7 @@ describe('a member that lost its disk', () => {
     await votersAmong(first.address, 3);
   });
 
-  test('a spare has no log and starts again as what it was', async () => {
+  test('a spare has no log, and restarts as the same spare', async () => {
     const { first } = second();
     const spare = await startNode('4', ['--id', '44', '--roles', 'manual']);
     const add = ['cluster', 'add', '44', spare.address, '-s', first.address];

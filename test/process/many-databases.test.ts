@@ -66,7 +66,7 @@ test('one command migrates, checks and saves all databases that match, and names
   });
 });
 
-test('Ctrl-C ends what runs on many databases, and leaves no half of a file', async () => {
+test('Ctrl-C stops a command on many databases, and leaves no partial file', async () => {
   const slow = connect({ servers: [address], database: 'large' });
   await slow.execute('create table t (a)');
   await slow.execute(

@@ -31,7 +31,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-it('tells what it would do, does it once, and the next migration follows', async () => {
+it('shows what it would do, does it once, and the next migration follows', async () => {
   const names = ['20260101000000_user', '20260201000000_email'];
   const lines = (verb: string) =>
     ['app, by _prisma_migrations:', ...names.map((name) => `  ${name} ${verb}`)].join('\n');

@@ -57,7 +57,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-it('up applies what it may, names who is in the way, and ends when the command that it shows was run', async () => {
+it('up applies what it may, names the program that blocks the rest, and ends once the suggested command was run', async () => {
   const preflight = await answer('preflight', '-m', folder(3), '--json');
   expect(preflight.code).toBe(0);
   expect(JSON.parse(preflight.stdout)).toMatchObject([
@@ -98,7 +98,7 @@ it('up applies what it may, names who is in the way, and ends when the command t
   });
 });
 
-it('a mistyped name or database is no success', async () => {
+it('a mistyped name or database makes the command fail', async () => {
   for (const action of ['repair', 'finalize', 'override']) {
     const decided = migrate(action, '0003_dorp').finish();
     expect(await decided).toMatchObject({

@@ -132,7 +132,7 @@ it('a new database for each test gets the schema in one transaction', async () =
   }
 });
 
-it('where three copies run nothing is taken back', async () => {
+it('no migration is undone while three copies of the program run', async () => {
   const nodes = await startThreeNodes(join(root, 'three'));
   try {
     const migrations = await migrationsFromFolder(folder);

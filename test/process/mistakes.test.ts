@@ -46,7 +46,7 @@ function directoryOf(address: string): string {
   return join(root, address.replace(/.*:/, ''));
 }
 
-test('while a voter is down, the wrong one cannot be removed: nobody could lead any more', async () => {
+test('while a voter is down, a live voter cannot be removed, since no leader could be elected', async () => {
   const { programs, all } = await startCluster(3);
   const rows = await listMembers(all);
   const [dead = '', alive = ''] = rows.filter((row) => !row.leader).map(({ address }) => address);

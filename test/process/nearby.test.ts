@@ -58,7 +58,7 @@ describe.each([{ threads: true }, { threads: false }])(
       await nodes.close();
     });
 
-    it('give what the same reads give elsewhere', async () => {
+    it('return the same results as reads on the node', async () => {
       const before = counts.read;
       const plain = (result: Awaited<ReturnType<Database['execute']>>) => {
         const { rows, columns, columnTypes, rowsAffected, lastInsertRowid, index } = result;
@@ -102,7 +102,7 @@ describe.each([{ threads: true }, { threads: false }])(
       }
     });
 
-    it('that take long, fail or are none run on the node and leave the event loop alone', async () => {
+    it('that are slow, fail or write run on the node and do not block the event loop', async () => {
       const before = counts.declined;
       let turns = 0;
       const turning = setInterval(() => {

@@ -107,7 +107,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-test('what a quiet member cannot prove to be committed is said, with how to get it', async () => {
+test('a dump says which entries an idle member cannot prove committed, and how to get them', async () => {
   const [one, two] = [file('quiet-1'), file('quiet-2')];
   const first = await startProgram(one);
   const second = await startProgram(two, ['--join', first.address]);
@@ -141,8 +141,8 @@ test('the directory of a dead node gives all that was acknowledged, and stays as
   expect(readdirSync(root).filter((name) => name.includes('partial'))).toEqual([]);
 });
 
-describe('what is wrong is said with what to do', () => {
-  test('a file that exists, a database that does not, a directory that is none', async () => {
+describe('errors say what is wrong and what to do', () => {
+  test('an existing file, a missing database, a path that is not a data directory', async () => {
     writeFileSync(file('taken'), 'mine');
     expect(await quorate(['dump', dead, 'app', file('taken')])).toMatchObject({
       code: 1,
@@ -179,7 +179,7 @@ describe('what is wrong is said with what to do', () => {
     expect(saved.stdout).toContain('newer writes may be missing');
   });
 
-  test('a damaged segment: where, and what is there before it', async () => {
+  test('a damaged segment is named, and the data before it can be dumped', async () => {
     const copy = file('damaged');
     cpSync(dead, copy, { recursive: true, filter: (path) => !path.endsWith('.live') });
     const segments = readdirSync(copy).filter((name) => /^\d{16}-/.test(name));

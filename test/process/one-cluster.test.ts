@@ -91,7 +91,7 @@ describe('a restored node and two empty ones, all started with the same list', (
     await Program.killAll();
   });
 
-  test('where another cluster lives already it is refused, and keeps what it holds', async () => {
+  test('a restored node is refused where another cluster already runs, and keeps its data', async () => {
     const all = await threeAddresses();
     const { program: other } = await startProgram(newDirectory(), [], all[1]);
     const dir = await restored(all[0]);
@@ -113,7 +113,7 @@ describe('a restored node and two empty ones, all started with the same list', (
   });
 });
 
-test('empty nodes that are all told to found a cluster found one', async () => {
+test('empty nodes that are all told to found a cluster form a single one', async () => {
   const all = await threeAddresses();
   await bootstrapTogether(all.map(newDirectory), all);
   await threeMembers(all[0]);

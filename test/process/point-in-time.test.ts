@@ -59,7 +59,7 @@ async function restoredAt(place: string, at: number, names: readonly string[]): 
   return picture;
 }
 
-test('whoever writes the log, and whoever dies, each moment is as it was', async () => {
+test('every moment is restored exactly, whichever member writes the log or dies', async () => {
   const place = file('shared');
   const backup = { everyMs: DAY_MS, to: place };
   const start = async (name: string, join: readonly string[], address?: string) => {

@@ -116,7 +116,7 @@ test('three members with one directory make each backup once, whoever leads, and
   expect((await node.status()).databases).toEqual(expect.arrayContaining(['app', 'Shop.2']));
 });
 
-test('S3: old backups go, a server that fails is told with the cure and tried again, and a restore takes the one that is asked for', async () => {
+test('S3: old backups are removed, a failed upload is reported and retried, and a restore takes the requested backup', async () => {
   const logged: string[] = [];
   const to = 's3://bucket/production';
   s3.objects.set('production/notes.txt', Buffer.from('not ours'));
@@ -174,7 +174,7 @@ test('S3: old backups go, a server that fails is told with the cure and tried ag
   await program.stop();
 });
 
-test('places that cannot be used are told, and nothing else suffers', async () => {
+test('unusable backup places are reported, and the node keeps serving', async () => {
   writeFileSync(file('a-file'), '');
   const cases = [
     [join(file('not-mounted'), 'backups'), 'mount its disk, or make that if it needs none'],
@@ -195,7 +195,7 @@ test('places that cannot be used are told, and nothing else suffers', async () =
   await expect(start('d1', inside)).rejects.toMatchObject({ code: 'OPTIONS' });
 });
 
-test('without a leader nothing is made up, and the backup is made when there is one again', async () => {
+test('no backup is made without a leader, and one is made when there is a leader again', async () => {
   const backup = { everyMs: 2_000, to: file('leaderless') };
   const first = await start('f1', backup);
   const second = await start('f2', undefined, [first.address]);
@@ -244,7 +244,7 @@ test('a database keeps its name, also one that a new one could not have', async 
   ]);
 });
 
-test('a program that is stopped while it makes a backup leaves no half of one, nor does a restore', async () => {
+test('a program that is stopped during a backup or a restore leaves no partial result', async () => {
   mkdirSync(file('stopped'));
   const address = `127.0.0.1:${await freePort()}`;
   const dir = file('e1');

@@ -52,7 +52,7 @@ test.each(["app '.mode csv' '.output cut.csv'", '-m csv app'])(
   },
 );
 
-test('a reader that has enough, as head, ends it without a stack', async () => {
+test('a reader that closes the pipe, as head does, ends the shell without a stack trace', async () => {
   const rows = `with recursive n(i) as (select 1 union all select i + 1 from n where i < 99999) select i from n`;
   const line = `"$0" "$1" shell -s ${address} -m list app '${rows}' | head -1`;
   const head = new Program(['bash', '-c', line, process.execPath, PROGRAM]);
@@ -160,7 +160,7 @@ test('Ctrl-C ends a shell and says what has become of the data', async () => {
   expect(left.stdout).toBe('0\n');
 });
 
-test('a mistyped name of a database is told, and .databases lists the right ones', async () => {
+test('a mistyped database name is reported, and .databases lists the right ones', async () => {
   await shell(['booking', 'create table seat(x)']);
   const hint = 'there is no database boking yet; did you mean booking?\n';
   expect(await shell(['boking', 'select * from seat'])).toMatchObject({
@@ -209,7 +209,7 @@ async function type(
   }
 }
 
-test('whoever types can leave and ask for help without the point', async () => {
+test('at the prompt, quit and help work without the dot', async () => {
   for (const word of ['exit', 'quit', 'QUIT;', '.quit']) {
     expect(await type('app', ['select 1;', word, 'select 2;'])).toEqual([
       expect.stringMatching(/commands\.\n1\n$/),
@@ -219,7 +219,7 @@ test('whoever types can leave and ask for help without the point', async () => {
   expect((await type('app', ['help', 'select 7', 'exit', ';']))[0]).toContain('.import');
 });
 
-test('whoever leaves inside a transaction hears that nothing of it is stored', async () => {
+test('a user who leaves inside a transaction is told that nothing of it is stored', async () => {
   const lines = ['create table typed(x);', 'begin;', 'insert into typed values(1);', 'exit'];
   expect((await type('left', lines))[1]).toContain('The open transaction is rolled back');
   expect(await shell(['-m', 'list', 'left', 'select count(*) from typed'])).toMatchObject({
@@ -244,7 +244,7 @@ test('a shell that ends at once does not say that there is no leader', async () 
   expect(await told).toBe('');
 });
 
-test('cluster refuses with codes', async () => {
+test('refusals of the cluster command have error codes', async () => {
   for (const [args, code] of [
     [['remove', '99'], 'MEMBER_NOT_FOUND'],
     [['assign', '99', 'voter'], 'MEMBER_NOT_FOUND'],

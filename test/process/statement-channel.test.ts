@@ -36,7 +36,7 @@ afterEach(() => {
 const told = () =>
   events.map(({ sql, rows, rowsAffected, error }) => [sql, rows, rowsAffected, error?.code]);
 
-it('tells of each call: text, rows, and why it failed', async () => {
+it('reports the text, the rows and the error of each call', async () => {
   subscribe('quorate:statement', hear);
   await db.execute('INSERT INTO t VALUES (?), (?)', ['secret', 2]);
   expect(await db.query('SELECT a FROM t')).toHaveLength(2);
@@ -63,7 +63,7 @@ it('tells of each call: text, rows, and why it failed', async () => {
   expect(events).toHaveLength(7);
 });
 
-it('is told where the call was made, so that a trace finds its parent', async () => {
+it('runs in the context of the caller, so that a trace finds its parent', async () => {
   const request = new AsyncLocalStorage<number>();
   const seen: unknown[] = [];
   const look = (): void => void seen.push(request.getStore());

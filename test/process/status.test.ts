@@ -16,7 +16,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-test('ends with 0 while all is well, and names who is gone', async () => {
+test('exits with 0 while all is well, and names a member that is gone', async () => {
   const first = await startProgram(join(root, '1'));
   // Nothing is stored yet, so nothing is missing in memory.
   const alone = async () => (await quorate(['status', '-s', first.address])).stdout;

@@ -16,7 +16,7 @@ test('needs no directory and no port, and each one has data of its own', async (
   expect((await names(other)).map(({ name }) => name)).toEqual(['city']);
 });
 
-test('serves clients at the address that it tells', async () => {
+test('serves clients at the address that it reports', async () => {
   await using node = await startNode({ temporary: true });
   await node.database('app').execute('CREATE TABLE user (name TEXT)');
   const outside = connect({ servers: [node.address], database: 'app' });
@@ -27,7 +27,7 @@ test('serves clients at the address that it tells', async () => {
   await outside.close();
 });
 
-test('answers while a test has replaced the timers, and tells the time of that', async () => {
+test('answers while a test has replaced the timers, and uses their fake time', async () => {
   await using node = await startNode({ temporary: true });
   const db = node.database('app');
   vi.useFakeTimers({ now: Date.UTC(2030, 0) });
@@ -58,7 +58,7 @@ test('three make a cluster, which goes on without its leader', async () => {
   await Promise.all(others.map((node) => node.close({ handover: false })));
 });
 
-test('an option that it cannot have is refused', async () => {
+test('an option that a temporary node does not support is refused', async () => {
   const options = { temporary: true, dir: 'data' } as const;
   const message = expect.stringMatching(/a temporary node .* has no option dir; it has temporary/);
   await expect(startNode(options)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', message });
@@ -79,7 +79,7 @@ test('a program that leaves it open ends, but not before its calls have', () => 
   expect(said).toBe('[ { one: 1 } ]\n');
 });
 
-test('neither does one with migrations keep a program alive, but the program waits for them', () => {
+test('a node with migrations does not keep a program alive either, once they are applied', () => {
   const program = `
     import { defineMigrations, sqlMigration, startNode } from 'quorate';
     const node = await startNode({ temporary: true });

@@ -53,7 +53,7 @@ test('every node and every client with the certificate writes and reads, off loo
   });
 });
 
-test('nobody else comes in, and the log says who tried', async () => {
+test('a client without the certificate is refused, and the log says who tried', async () => {
   const other = {
     cert: readFileSync(path('stranger.crt')),
     key: readFileSync(path('stranger.key')),
@@ -78,7 +78,7 @@ test('nobody else comes in, and the log says who tried', async () => {
   );
 });
 
-test('a client with a certificate is told of a node without', async () => {
+test('a client with a certificate gets a clear error from a node without one', async () => {
   const address = `127.0.0.1:${await freePort()}`;
   const node = await startNode({ dir: join(root, 'plain'), address });
   const client = connect({ servers: [address], database: 'app', tls, timeoutMs: 600_000 });
@@ -90,7 +90,7 @@ test('a client with a certificate is told of a node without', async () => {
   await node.close({ handover: false });
 });
 
-test('a key that everybody on the computer can read is warned of by nodes, not in the output of other commands', async () => {
+test('nodes warn of a key file that every user can read, and other commands do not', async () => {
   const key = join(root, 'own.key');
   writeFileSync(key, tls.key, { mode: 0o600 });
   const files = ['-c', path('shared.crt'), '-k', key];

@@ -12,7 +12,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-test('a token is made, works on another member after a restart, and is taken back', async () => {
+test('a token is created, works on another member after a restart, and is revoked', async () => {
   const file = join(root, 'tokens');
   writeFileSync(file, 'root-token\n');
   const http = `127.0.0.1:${await freePort()}`;

@@ -35,7 +35,7 @@ describe('the ledger', () => {
     expect(ledger.anomalies).toHaveLength(2);
   });
 
-  it('excuses errors that only a leader of C dqlite returns that has not applied its log', () => {
+  it('excuses errors that come only from a C dqlite leader that has not applied its log', () => {
     const early = new QuorateError('SQLITE_ERROR', 'no such table: pulse');
     const ours = new QuorateError('SQLITE_ERROR', 'no such table: pulse', {
       outcome: 'rolled-back',

@@ -40,11 +40,17 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
     'a pattern of the maximum length does not overflow',
   ],
   unsealedPages: [WRITES, 'start nothing while too much is unsealed, or the gate is closed'],
-  sealBytes: ['core/machine/writer/sealer.test.ts', 'enough bytes are sealed without waiting'],
-  sealWindow: ['core/machine/writer/sealer.test.ts', 'enough bytes are sealed without waiting'],
+  sealBytes: [
+    'core/machine/writer/sealer.test.ts',
+    'enough bytes are sealed at once, but never beyond the window',
+  ],
+  sealWindow: [
+    'core/machine/writer/sealer.test.ts',
+    'enough bytes are sealed at once, but never beyond the window',
+  ],
   gateBytes: [
     'core/node/requests/answer-gate.test.ts',
-    'tells when it is full and when half of it is free again',
+    'the gate reports when it is full, and when half of it is free again (N8)',
   ],
   bufferedResultBytes: [WRITES, 'refuse a result that is too large to be kept'],
   rowsBatchBytes: [READER, 'produces no more batches than its consumer takes'],
@@ -52,7 +58,7 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
   engineBytes: [WRITES, 'replace an instance of SQLite that has grown too large'],
   connections: [
     SERVER,
-    'connections in all: a further one gets no database until there is a place',
+    'at the total limit, a further connection gets no database until another one closes',
   ],
   connectionsPerAddress: [
     SERVER,
@@ -65,12 +71,12 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
   ],
   requestsInFlightPerConnection: [
     'client/links/crowd.test.ts',
-    'many transactions that wait for their turn leave places for the one that h',
+    'many transactions that wait for the write lock leave request slots for the one that holds it',
   ],
   writeQueue: [WRITES, 'refuse writes beyond the queue without keeping anything of them'],
   writeQueueMs: [
     'core/machine/writer/scheduler.test.ts',
-    'who waits for the same database is refused in time, and nothing of it happens',
+    'a request that waits for the same database times out on schedule, and has no effect',
   ],
   transactionIdleMs: [
     'core/machine/reader/stalled-queries.test.ts',
@@ -78,7 +84,7 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
   ],
   transactionTotalMs: [
     'core/machine/writer/scheduler.test.ts',
-    'a write without end and without a deadline is ended, and nothing of it has happened',
+    'an endless write without a deadline is stopped, and has no effect',
   ],
   electionTimeoutMinMs: [
     'app/check-options.test.ts',
@@ -93,7 +99,7 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
   snapshotLogEntries: [TAKER, SNAPSHOT],
   schemaStallMs: [
     'core/machine/migration/code-limit.test.ts',
-    'code keeps writers waiting for no longer than other migrations, or than it says',
+    'a migration in code blocks writers no longer than the default limit, or its own',
   ],
   rehearsalBytes: [
     'core/machine/migration/dry-run.test.ts',
