@@ -55,7 +55,7 @@ export class CallbackConnection extends AdapterConnection {
     return this;
   }
 
-  /** Handles the error of a call without a callback. */
+  /** Handles the error of a `run`, `get` or `all` call that was given no callback to report it to. */
   protected unheard(error: unknown): void {
     throw error;
   }

@@ -15,8 +15,8 @@ import { QuorateError, type Value, withResolvers } from '../common/base/index.ts
 import { copiedTable, droppedTable } from './copied-table.ts';
 
 /**
- * The database or transaction on which a query builder runs its statements. Inside a transaction, the builder's own
- * transactions become savepoints.
+ * The database or transaction on which a query builder, such as Knex, runs its statements. If it is a transaction, the
+ * transactions that the query builder begins become savepoints in it.
  */
 export type AdapterPlace = Transactional | Transaction;
 
@@ -32,8 +32,8 @@ export interface AdapterResult<R = Record<string, Value>> {
 }
 
 /**
- * Matches SQL that is a single BEGIN statement. SQL that contains anything else is passed to the client, which refuses
- * several statements in one text.
+ * Matches SQL that consists of one BEGIN statement and nothing else. BEGIN followed by further statements is passed on
+ * to Quorate's client, which refuses to run several statements in one SQL string.
  */
 const BEGIN =
   /^\s*begin(?:\s+(deferred|immediate|exclusive))?(?:\s+transaction)?(\s+readonly)?\s*;?\s*$/i;
@@ -43,8 +43,8 @@ const RELEASE = /^\s*release(?:\s+savepoint)?\s+(\w+)\s*;?\s*$/i;
 const INDEXED = { rows: 'indexed' } as const;
 const KEYS_ON = /^\s*pragma\s+foreign_keys\s*=\s*(?:on|1|true|yes)\s*;?\s*$/i;
 /**
- * Matches statements that may set connection state and so need a dedicated connection. A read of a counter such as
- * `changes()` does not match, since a new connection would have different counters.
+ * Matches statements that may change the state of an SQLite connection, and so need a dedicated connection. Functions
+ * that only read such state, such as `changes()`, do not match: a newly opened connection would return wrong values.
  */
 const SETS = /^\s*(?:pragma|attach|create)\b/i;
 const SETS_KEYS = /^\s*pragma\s+foreign_keys\s*=/i;
@@ -52,9 +52,9 @@ const SETS_KEYS = /^\s*pragma\s+foreign_keys\s*=/i;
 const LASTS = /^\s*(?:pragma\s(?!\s*foreign_keys\b)[^(]*=|attach\b|create\s+temp)/i;
 
 /**
- * Emulates one SQLite connection for a query builder. Statements are routed as usual, and BEGIN opens a client
- * transaction. A statement that sets connection state, such as `PRAGMA foreign_keys = OFF`, opens a dedicated ("held")
- * connection to the leader, which is closed when foreign keys are on again, or at `release`.
+ * Emulates one SQLite connection for a query builder, on top of Quorate's client. BEGIN opens a transaction of that
+ * client. A statement that sets connection state, such as `PRAGMA foreign_keys = OFF`, opens a dedicated ("held")
+ * connection to the leader, which stays open until foreign keys are switched on again or `release()` is called.
  */
 export class AdapterConnection {
   readonly #database: AdapterPlace;
@@ -64,14 +64,14 @@ export class AdapterConnection {
   #isHeldForMore = false;
   /** Whether `PRAGMA foreign_keys` is on again, so that the dedicated connection (`#held`) may be closed. */
   #isSpent = false;
-  /** Number of calls that may be running on the held connection. Knex can start one before the last has ended. */
+  /** Number of calls in progress on the dedicated connection (`#held`). Knex may run several at the same time. */
   #callsOnHeld = 0;
   #transaction: Transaction | undefined;
   /** Name of the savepoint that began the open transaction; undefined if BEGIN did, or if none is open. */
   #outermost: string | undefined;
-  /** Error for `release` to return, because releasing the connection now would drop a transaction or settings. */
+  /** Error that `release()` will return. Set while the program has a transaction or pragmas that would be lost. */
   #loses: QuorateError | undefined;
-  /** Table that is being rebuilt, within the open transaction if there is one. */
+  /** Table whose rows the query builder has just copied in order to alter it, and which it will drop next. */
   #copied: string | undefined;
   #running: AbortController | undefined;
   /** Resolves when the most recent query has finished. */
@@ -98,14 +98,14 @@ export class AdapterConnection {
     return this.#transaction ?? this.#held ?? this.#database;
   }
 
-  /** Runs a statement. With `isCancellable`, `cancel` can end it. */
+  /** Runs a statement. If `isCancellable` is true, `cancel()` can abort the statement while it runs. */
   async execute<R>(
     sql: string,
     values: Parameters,
     isCancellable = false,
   ): Promise<AdapterResult<R>> {
     this.#running = isCancellable ? new AbortController() : undefined;
-    // `release` waits on a separate promise. A second listener on the query's promise would cut async stack traces.
+    // `release()` awaits this extra promise: awaiting the query's own promise twice would truncate async stack traces.
     const ended = withResolvers<void>();
     this.#newest = ended.promise;
     try {
@@ -147,8 +147,8 @@ export class AdapterConnection {
   }
 
   /**
-   * Runs a statement on the held connection. The last call to finish releases the connection if foreign keys are on
-   * again and the connection has no other state, such as a transaction or a changed setting.
+   * Runs a statement on the dedicated connection to the leader. The last running call closes that connection if `PRAGMA
+   * foreign_keys` is on again and nothing else needs it, such as an open transaction or another pragma.
    */
   async #runOnHeld(
     held: DatabaseConnection,
@@ -172,18 +172,18 @@ export class AdapterConnection {
     }
   }
 
-  /** Drops a table that is being rebuilt, without changing the rows that refer to it. */
+  /** Drops a table that was copied in order to alter it. Foreign keys are off, so rows that refer to it stay. */
   async #dropCopied(sql: string): Promise<void> {
     const script = `PRAGMA foreign_keys = OFF; ${sql}; PRAGMA foreign_keys = ON`;
     this.#place();
-    // Do not use the dedicated connection (`#held`): the script would switch its foreign keys back on.
+    // This SQL ends by switching foreign keys on, so it must not run on `#held`, where the program may have them off.
     await (this.#transaction ?? this.#database).executeMultiple(script);
     this.#copied = undefined;
   }
 
   /**
-   * Handles a statement that begins or ends a transaction, or drops a table that is being rebuilt. Returns undefined
-   * for other statements, which must reach the client synchronously so that later calls cannot overtake them.
+   * Handles a statement that begins or ends a transaction, or drops a table that was copied in order to alter it. For
+   * other statements it returns undefined synchronously, so that the caller can send them in the order of the calls.
    */
   #control(sql: string): Promise<void> | undefined {
     const begin = BEGIN.exec(sql);
@@ -209,7 +209,7 @@ export class AdapterConnection {
     this.#loses = undefined;
     this.#outermost = undefined;
     this.#copied = undefined;
-    // If the commit fails, keep the transaction so that the builder can still roll it back.
+    // If the commit fails, `#transaction` stays set, so that the query builder can still send its ROLLBACK.
     if (keep) await transaction.commit();
     this.#transaction = undefined;
     if (!keep) await transaction.rollback();
@@ -259,7 +259,7 @@ export class AdapterConnection {
     return rows;
   }
 
-  /** Yields plain rows, like those of `execute`. */
+  /** Runs a query and yields its rows one by one, each as a plain object with a property for each column. */
   async *stream<R>(
     sql: string,
     values: readonly unknown[],
@@ -270,7 +270,7 @@ export class AdapterConnection {
     for await (const row of place.stream(sql, toArguments(values), { ...options, ...INDEXED })) {
       if (columns === undefined) {
         const names = Object.keys(row);
-        // A row's keys may differ from its columns: duplicate names occur only once, and numeric names come first.
+        // A row object's keys give the column list only if no name is repeated or numeric (JavaScript reorders those).
         const isComplete =
           names.length === [...row].length && !names.some((name) => /^\d+$/.test(name));
         columns = isComplete ? names : (await place.prepare(sql).describe()).columns;
@@ -293,8 +293,8 @@ export class AdapterConnection {
   }
 
   /**
-   * Rolls back an open transaction and drops the connection's settings. Returns an error that describes what was lost,
-   * if anything. A non-empty `end` is the reason to refuse later calls; otherwise the connection can be reused.
+   * Rolls back an open transaction and resets the pragmas. If the program loses either, returns an error that says so.
+   * A non-empty `end` closes the connection for good and is quoted in later errors; with '' it can be reused.
    */
   async release(end = ''): Promise<QuorateError | undefined> {
     if (this.#end !== '') return undefined;
@@ -318,8 +318,8 @@ export class AdapterConnection {
 }
 
 /**
- * The default mode is 'write', since a transaction that began by reading would fail if another one wrote meanwhile.
- * READONLY is libSQL's keyword.
+ * Returns the transaction mode for a BEGIN statement (READONLY is libSQL's keyword). A plain BEGIN gets 'write', since
+ * a transaction that starts as a reader fails at its first write if another transaction has written meanwhile.
  */
 function modeOf([, kind, readonly]: RegExpExecArray): TransactionMode {
   if (readonly !== undefined) return 'read';
@@ -353,7 +353,7 @@ function openSavepoint(outer: Transaction): Promise<Transaction> {
   return opened.promise;
 }
 
-/** Replaces undefined (such as a key that a row lacks) by NULL, as SQLite drivers do. The client refuses undefined. */
+/** Replaces undefined parameters by NULL, as SQLite drivers do, because Quorate's client refuses undefined. */
 function toArguments(values: Parameters): Args {
   return mapParameters(values, (value) => (value ?? null) as InValue);
 }

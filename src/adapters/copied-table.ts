@@ -4,14 +4,14 @@ const DROP = /^DROP TABLE (["`])([^"`]+)\1;?$/;
 const TEMPORARY = /^(?:_knex_temp_alter\d+|temporary_.+)$/;
 
 /**
- * Returns the source table if this INSERT copies rows for a table rebuild by Knex, TypeORM or Sequelize. The tool drops
- * that table next, and with foreign keys on, SQLite would delete the rows that refer to it. Foreign keys are on for
- * Knex in a transaction, for TypeORM outside of its migrations, and always for Sequelize.
+ * Knex, TypeORM and Sequelize alter a table by copying its rows and dropping it. Returns the source table if `sql` is
+ * such a copy, since dropping that table with foreign keys on would delete the rows that refer to it. Foreign keys are
+ * on for Knex in a transaction, for TypeORM outside of its migrations, and always for Sequelize.
  */
 export function copiedTable(sql: string): string | undefined {
   const [, , to = '', , from = ''] = COPY.exec(sql) ?? [];
   const isTemporary = TEMPORARY.test(to) || TEMPORARY.test(from);
-  // Sequelize copies the rows to `<table>_backup`, and then back.
+  // To alter a table, Sequelize copies its rows to `<table>_backup`, recreates the table, and copies them back.
   return isTemporary || to === `${from}_backup` || from === `${to}_backup` ? from : undefined;
 }
 

@@ -1,6 +1,6 @@
 import { onAbort, QuorateError } from '../common/base/index.ts';
 
-/** Rejects with the reason of the signal once that is aborted, even if `promise` never settles. */
+/** Waits for `promise`, but rejects with the signal's reason as soon as the signal is aborted. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal?.reason);

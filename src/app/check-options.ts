@@ -6,7 +6,7 @@ import type { HttpOptions } from '../http/public.ts';
 import { checkForms } from './option-rules.ts';
 import type { BackupSchedule, NodeOptions, StartOptions, TemporaryNodeOptions } from './options.ts';
 
-/** Port 0 lets the system choose the port. */
+/** Default address of a temporary node. With port 0, the operating system chooses a free port. */
 const ANY_PORT = '127.0.0.1:0';
 
 /**
@@ -70,7 +70,7 @@ function checkHttp(http: HttpOptions, { tls, insecure }: StartOptions): void {
   );
 }
 
-/** Refuses a backup directory inside the data directory, since it would be lost or set aside together with the data. */
+/** Refuses a backup directory inside the data directory, since the backups would be lost together with the data. */
 function checkBackup({ to }: BackupSchedule, dir: string): void {
   const path = relative(resolve(dir), resolve(to));
   if (/^s3:/i.test(to) || path.startsWith('..') || isAbsolute(path)) return;

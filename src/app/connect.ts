@@ -62,13 +62,13 @@ export interface ClusterClient {
 }
 
 /**
- * Maximum number of clients that a program has for one cluster, each with a connection to one or two members. More
- * databases share them, since a node accepts a limited number of connections from one address.
+ * Maximum number of internal clients per cluster, each connected to one or two members. Beyond that, `connect` reuses a
+ * client, since a node accepts only a limited number of connections from one address.
  */
 const CLIENTS_MAX = 32;
 
 interface SharedClient {
-  /** Servers and TLS options as JSON. Callers with the same value may share a client. */
+  /** The client's servers and TLS options as JSON. `connect` calls with equal options may share the client. */
   readonly target: string;
   readonly client: Client;
   users: number;

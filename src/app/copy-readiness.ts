@@ -11,12 +11,12 @@ import type { NodeStatus } from '../core/node/index.ts';
 import type { RunningSchema } from '../migrations/index.ts';
 
 /**
- * A node stays ready this long without a leader, because calls wait for the next leader and an election usually takes
- * under two seconds. After this time the node counts as cut off from the cluster.
+ * A node still reports itself ready for this long after losing its leader, since requests wait for the next leader and
+ * an election usually takes under two seconds. After this time the node counts as cut off from the cluster.
  */
 const ELECTION_MS = 3_000;
 
-/** A database with a schema that the program declares. */
+/** A database that the program has opened with the option `schema`, which lists the migrations that it needs. */
 interface OpenSchema {
   readonly database: Pick<Database, 'name' | 'closed'>;
   readonly schema: Pick<RunningSchema, 'readiness' | 'refusal' | 'reports'>;
@@ -24,12 +24,12 @@ interface OpenSchema {
 }
 
 /**
- * Decides whether an instance of an application, with its embedded node, is ready. That depends on the node, and on the
- * databases whose schema the program declares.
+ * Decides whether this instance of the application is ready to serve requests. That requires its embedded node to be
+ * ready, and each database that was opened with the option `schema` to have the migrations that the program needs.
  */
 export class CopyReadiness {
   #schemas: readonly OpenSchema[] = [];
-  /** Last committed entry at the time when the node first knew a leader. */
+  /** Index that the node must apply before it is ready: the commit index when it first learned of a leader. */
   #goal = 0;
   #hasCaughtUp = false;
   #leaderlessSince: number | undefined;
@@ -71,9 +71,9 @@ export class CopyReadiness {
   }
 
   /**
-   * The readiness that `node.ready()` waits for, and the error that it throws. Two kinds of schemas are left out,
-   * because the program may have to act on them after `ready()`: one that waits for a call of `up`, and one that was
-   * never migrated, for which the program may adopt the history of another tool.
+   * The state of migrations that `node.ready()` waits for, and the error that it throws. Databases that need an action
+   * of the program after `ready()` are not awaited: those that migrate only when it calls `up`, and those that were
+   * never migrated, for which it may first import another tool's migration history.
    */
   get awaited(): { readonly readiness: Readiness; readonly refusal: QuorateError | undefined } {
     const awaited = this.#open().filter(({ mode, schema: { reports } }) => {

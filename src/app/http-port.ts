@@ -14,7 +14,7 @@ import { shippedFile } from './shipped-file.ts';
 import { startingWork } from './start/starting-answer.ts';
 
 export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
-  /** A client for this port alone, so that requests over HTTP do not use up the program's own calls. */
+  /** A separate client for HTTP requests, so that they do not count against the program's limit of open calls. */
   readonly client: Client;
 }
 
@@ -22,7 +22,7 @@ export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
 const ANSWER_MS = 500;
 const STARTING = 'the node is starting';
 
-/** The HTTP port opens before the node starts, so that a busy port fails the start before anything has changed. */
+/** The node's HTTP server. It listens before the node starts, so a port in use fails the start before any write. */
 export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
@@ -37,7 +37,7 @@ export class HttpPort {
     const { http, tls, limits } = options;
     if (http === undefined) return undefined;
     const port = new HttpPort();
-    // Programs without an HTTP port do not load its code.
+    // The import is dynamic, so that programs without an HTTP port never load the HTTP server's code.
     const room = await import('../http/index.ts');
     const { dashboard = 'read' } = http;
     const page = {

@@ -17,7 +17,7 @@ export async function inParallel<T, R>(
       }
     }
   };
-  // A failure is thrown only after all calls have ended, since the caller then cleans up.
+  // Wait for all running tasks before throwing a failure, so that none is still running when the caller cleans up.
   const ends = await Promise.allSettled(Array.from({ length: count }, work));
   for (const end of ends) if (end.status === 'rejected') throw end.reason;
   return results;

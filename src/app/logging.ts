@@ -18,7 +18,7 @@ export function standardErrorSink(record: LogRecord): void {
   console.error(`quorate ${record.level}: ${recordText(record)}`);
 }
 
-/** Longer messages and fields are cut in the middle, because messages end with advice. */
+/** Maximum length of a logged message or field. Longer ones lose their middle, since the end often has advice. */
 const SHOWN_CHARACTERS = 1_000;
 
 /**

@@ -15,7 +15,7 @@ import type { NodeServerHandle } from './node-server/node-server-handle.ts';
 import type { StartOptions } from './options.ts';
 import { VERSION } from './version.ts';
 
-/** Time limit for an answer of the node, in ms. A slower node is busy. */
+/** If the node takes longer than this to return its measurements, its state is reported as 'busy'. In ms. */
 const ANSWER_MS = 500;
 const NOTHING = new Latency().histogram();
 /** Measurements of a node that has not answered yet. */
@@ -36,7 +36,7 @@ export class Measurements {
   #question: SharedQuestion<NodeReport> | undefined;
   #work: readonly WorkProgress[] = [];
   #hasStopped = false;
-  /** Reads that this process ran itself. */
+  /** Latencies of the reads that the program ran directly on its own thread, without a request to the node. */
   #ownReads = new Latency();
 
   constructor(options: StartOptions) {

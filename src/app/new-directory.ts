@@ -18,7 +18,7 @@ import { restoreInto } from './start/unfinished-restore.ts';
 /** Prefix of the directory for large temporary files of a restore. */
 const TEMPORARY = 'quorate-restore-';
 
-/** A data directory that is being filled. */
+/** A new data directory into which a restore is writing databases. */
 export interface NewDirectory {
   readonly disk: Disk;
   readonly identity: Identity;
@@ -40,7 +40,7 @@ export async function fillNewDirectory<T>(
   const isNew = !existsSync(dir);
   const disk = await LockedDisk.hold(await openDirectory({ dir, encryptionKey }));
   try {
-    // Temporary files of a killed restore may fill the disk.
+    // First delete the temporary files of an earlier restore that was killed, since they may be filling the disk.
     for (const name of await readdir(dir)) {
       if (name.startsWith(TEMPORARY)) await rm(join(dir, name), { recursive: true });
     }
@@ -60,7 +60,7 @@ export async function fillNewDirectory<T>(
   }
 }
 
-/** Files of a directory that was created and never used. */
+/** Files that opening a data directory creates. A directory with only these holds no data and can be removed. */
 const UNUSED: readonly string[] = [LOCK_NAME, ENCRYPTION_NAME];
 
 /** Removes a newly created directory if no data was put into it. */

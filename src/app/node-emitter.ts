@@ -4,8 +4,8 @@ import type { NodeEvents } from './options.ts';
 type Listeners = { [E in keyof NodeEvents]: Set<(event: NodeEvents[E]) => void> };
 
 /**
- * Turns the node's events into typed events for the program. `stopped` is emitted once, although both a dying thread
- * and the rest of the node report it. An error in a listener does not affect the node.
+ * Turns the node's internal events into typed events for the program. `stopped` is emitted only once, even if several
+ * of the node's threads report it. An error in a listener does not affect the node.
  */
 export class NodeEmitter {
   readonly #listeners: Listeners = {

@@ -140,7 +140,7 @@ export function checkForms(options: NodeOptions | TemporaryNodeOptions): void {
   if (http !== undefined) checkObject('http.', http, HTTP, ['address']);
   if (backup !== undefined) checkObject('backup.', backup, BACKUP, ['everyMs', 'to']);
   if (backup?.s3 !== undefined) checkObject('backup.s3.', backup.s3, S3);
-  // Every limit that is named must have a value, because `undefined` would override the default.
+  // Refuse `undefined` as a value in the option `limits`, because it would overwrite that limit's default.
   checkObject('limits.', limits ?? {}, LIMIT_RULES, Object.keys(limits ?? {}));
 }
 
@@ -172,7 +172,7 @@ function checkObject(
   rules: Readonly<Record<string, OptionRule>>,
   required: readonly string[] = [],
 ): void {
-  // Values in these groups may be keys or tokens, which must not get into a log.
+  // Error messages do not quote values of the tls, http and S3 options, which may be keys or tokens.
   const secret = ['tls.', 'http.', 'backup.s3.'].includes(prefix);
   if (!isObject(values)) {
     const name = prefix === '' ? 'the options' : prefix.slice(0, -1);

@@ -45,7 +45,7 @@ export interface BackupSchedule {
   readonly everyMs: number;
   /** A directory, or 's3://BUCKET/PREFIX', the same for all members. One of them makes each backup. */
   readonly to: string;
-  /** Number of this cluster's backups to keep there. After a new backup, older ones are removed. Default 24. */
+  /** Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. */
   readonly keep?: number | undefined;
   /**
    * Whether the Raft log is also written to `to`, every 5 seconds. A restore can then choose any moment since the
@@ -64,8 +64,8 @@ export interface NodeOptions {
   /** HOST:PORT at which other nodes and clients reach this node. It never changes for a directory; see `moved`. */
   readonly address: string;
   /**
-   * Lets the only voter of a cluster start with a different `address` than before. The option may stay set if a single
-   * node gets a new address at each start.
+   * Lets the only voter of a cluster start with a different `address` than before. It is safe to set this at every
+   * start, for a single node whose address keeps changing.
    */
   readonly moved?: boolean | undefined;
   /** HOST:PORT to listen on. Default: `address`. */
@@ -73,9 +73,9 @@ export interface NodeOptions {
   /** Number of this node in the cluster, for a new directory. Default: a random one. */
   readonly id?: bigint | undefined;
   /**
-   * Addresses of members of the cluster to join. The option may stay set later. A node that was first started without
-   * it has its own cluster, and is refused with ALREADY_BOOTSTRAPPED unless the others wait to join one. All nodes may
-   * get the same list, including their own address; then exactly one node of a new cluster needs `start: 'bootstrap'`.
+   * Addresses of members of the cluster to join. It is safe to pass them at every start. All nodes may get the same
+   * list, including their own address; then exactly one node of a new cluster needs `start: 'bootstrap'`. A node that
+   * has already founded its own cluster fails with ALREADY_BOOTSTRAPPED, unless the listed nodes wait to join it.
    */
   readonly join?: readonly string[] | undefined;
   /**
@@ -96,13 +96,13 @@ export interface NodeOptions {
   /** Time without a message from the leader after which a node starts an election. Default 800. */
   readonly electionTimeoutMs?: number | undefined;
   /**
-   * Pause between two messages of the leader when there is nothing to replicate. `local` reads see data that is at most
-   * this old, plus the time of a message. Default 150, or a quarter of a shorter election timeout.
+   * Interval of the leader's heartbeats. Reads with consistency `local` lag by at most this plus the network delay.
+   * Default 150, or a quarter of the election timeout if that is less.
    */
   readonly heartbeatMs?: number | undefined;
   /**
-   * Number of log entries after which a snapshot is taken, and number of entries kept before it. By default snapshots
-   * follow the size of the log.
+   * Takes a snapshot every `threshold` log entries, and keeps `trailing` entries from before it. By default, the size
+   * of the log in bytes decides when a snapshot is taken.
    */
   readonly snapshot?:
     | { readonly threshold?: number | undefined; readonly trailing?: number | undefined }
@@ -142,10 +142,7 @@ export interface NodeOptions {
    * have one, or none has. Without it, a node listens on loopback only.
    */
   readonly tls?: TlsOptions | undefined;
-  /**
-   * Permits listening on a non-loopback address without `tls`. Everybody who can connect can then read and write all
-   * data.
-   */
+  /** Permits a non-loopback address without `tls`. Everybody who can connect can then read and write all data. */
   readonly insecure?: boolean | undefined;
   /** Cancels the start of the node and closes everything that was opened. */
   readonly signal?: AbortSignal | undefined;
@@ -155,7 +152,7 @@ export interface NodeOptions {
   readonly temporary?: false | undefined;
 }
 
-/** Common form of both kinds of options, inside `startNode`. */
+/** The options as `startNode` uses them internally: one type for `NodeOptions` and `TemporaryNodeOptions`. */
 export interface StartOptions extends Omit<NodeOptions, 'temporary'> {
   readonly temporary?: boolean | undefined;
 }
@@ -213,9 +210,9 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    */
   joined(): Promise<void>;
   /**
-   * Resolves when this instance of the program may replace an older one: the node is a member, knows the leader and has
-   * caught up once, and each database opened with `schema` either serves or only waits for older instances to stop.
-   * Throws the errors of `joined`, the error of a failed migration or of a schema that this code can never use, and
+   * Resolves when this instance of the program can replace an older one in a rolling upgrade: the node is a member,
+   * knows the leader and has caught up once, and each database opened with `schema` is usable or waits only for older
+   * instances to stop. Throws the errors of `joined`, the error of a failed migration or an incompatible schema, and
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    */
   ready(options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number }): Promise<void>;
@@ -244,14 +241,11 @@ export interface RestoreOptions {
   readonly databases: Readonly<Record<string, string>>;
   /** Encrypts the directory, like the option of the same name of `startNode`. */
   readonly encryptionKey?: string | undefined;
-  /**
-   * Accepts tables, indexes, views and triggers that this build of SQLite cannot run; they fail when they are used.
-   * Default false.
-   */
+  /** Accepts tables, indexes, views and triggers that this SQLite build cannot run; they fail on use. Default false. */
   readonly allowUnusable?: boolean | undefined;
   /** Cancels the restore; the directory is empty again afterwards. */
   readonly signal?: AbortSignal | undefined;
-  /** Called with the number of pages of 4096 bytes that were read. */
+  /** Called during the restore with the number of database pages (4096 bytes each) read so far, and the total. */
   readonly progress?: ((donePages: number, totalPages: number) => void) | undefined;
 }
 

@@ -22,10 +22,7 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
    * unless `at` is given: then the state of its cluster at that moment is restored.
    */
   readonly from: string;
-  /**
-   * Restores the databases as they were at this moment, in ms since 1970, or a little earlier. Default: the newest
-   * state.
-   */
+  /** Time to restore to, in ms since 1970. The result may be slightly older. Default: the newest state. */
   readonly at?: number | undefined;
   /** Only databases that match one of these patterns, in which `*` stands for any characters. Default: all. */
   readonly only?: string | readonly string[] | undefined;
@@ -41,13 +38,13 @@ export interface RestoredBackup extends RestoreResult {
    * backup was restored.
    */
   readonly loggedTo: number | undefined;
-  /** Notes for the user: incomplete backups in the same place, and whether the wanted moment could not be reached. */
+  /** Messages for the user, for example that incomplete backups were skipped or the requested time was not reached. */
   readonly notes: readonly string[];
 }
 
 /**
- * Does the same as `restoreCluster`, with all databases of a backup that nodes made, and with the log beside it. Checks
- * that each file is as it was written. Also throws BACKUP_NOT_FOUND, BACKUP_DAMAGED, S3_FAILED, OPTIONS.
+ * Like `restoreCluster`, but restores a scheduled backup: verifies its checksums and replays the Raft log stored with
+ * it. Throws the errors of `restoreCluster`, and BACKUP_NOT_FOUND, BACKUP_DAMAGED, S3_FAILED, OPTIONS.
  */
 export async function restoreBackup(options: RestoreBackupOptions): Promise<RestoredBackup> {
   const source = await openSource(options.from, options.s3, options.backupKey);
@@ -94,7 +91,7 @@ async function restoreFrom(
   }
 }
 
-/** Decrypts the fetched files of a backup and applies its log. Throws BACKUP_DAMAGED if a result is not sound. */
+/** Decrypts a backup's files and replays its Raft log on them. Throws BACKUP_DAMAGED if the result is corrupt. */
 async function databasesAt({ backup, stop }: RestorePoint, fetched: string[]): Promise<Files> {
   const { place, folder, manifest, temporary, signal } = backup;
   // Decrypt one file at a time, so that each downloaded file frees its disk space before the next is decrypted.
@@ -137,7 +134,7 @@ async function wrongFile(backup: LoggedBackup, files: string[]): Promise<string 
   return wrong && `is damaged: ${wrong.file} is not what was written`;
 }
 
-/** Returns local paths of the databases. Throws OPTIONS as soon as one needs another key. */
+/** Fetches a backup's database files and returns local paths. Throws OPTIONS if the key cannot decrypt one. */
 function fetchAll({ place, folder, manifest, temporary, signal }: LoggedBackup): Promise<string[]> {
   return inParallel(manifest.databases, PARALLEL, async ({ file }) => {
     const path = await place.local(folder.name, file, temporary, signal);

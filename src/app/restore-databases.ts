@@ -31,7 +31,7 @@ export async function restoreDatabases(
     if (options.allowUnusable !== true) await refuseUnusableObjects(files, sqliteModule());
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
     checkAborted(signal, 'the restore');
-    // Client sessions of the earlier cluster wait for its log indexes, so the new log starts at a higher index.
+    // Start the new log at a high index: a client session may wait for an index that it saw in the old cluster.
     const index = logIndex(Date.now());
     await foundWithDatabases(disk, { ...identity, index, databases: files });
     return { databases: files.map(({ name, pages }) => ({ name, pages })) };

@@ -8,7 +8,7 @@ import { refuseClear } from './check-options.ts';
 import type { RunningServer } from './node-server/node-server.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
 
-/** Starts a node's scheduled backups. `client` is theirs alone, so they do not count against the program's limits. */
+/** Starts a node's scheduled backups. They get their own `client`, so as not to use up the program's limits. */
 export type StartBackups = (client: Client, node: RunningServer) => BackupTask;
 
 /** Prepares the scheduled backups before the node starts. Throws OPTIONS and INSECURE. */

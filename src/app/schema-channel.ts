@@ -10,12 +10,12 @@ export function publishSchemaEvent(database: string, event: SchemaEvent): void {
   if (SCHEMA.hasSubscribers) SCHEMA.publish({ database, event });
 }
 
-/** Prints a process warning for a programming mistake that no call can throw. The process continues. */
+/** Emits a process warning for a programming mistake when there is no caller to throw the error to. */
 export function warnOfMistake({ message, code, cause }: QuorateError): void {
   process.emitWarning(message, { code, detail: cause instanceof Error ? (cause.stack ?? '') : '' });
 }
 
-/** The clock, randomness and event sinks that this process provides to the schema code. */
+/** What the code for schema migrations needs from this process: a clock, randomness, and outputs for events. */
 export const SCHEMA_PLATFORM = {
   clock: systemClock,
   random: new SystemRandom(),

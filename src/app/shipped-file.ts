@@ -7,7 +7,7 @@ import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { QuorateError } from '../common/base/index.ts';
 import { VERSION } from './version.ts';
 
-/** Files that a node needs beside its code, with paths relative to it. */
+/** Files of this package that a node loads at run time, as paths relative to this module. */
 export type ShippedFile =
   | 'consensus-thread.js'
   | 'sql-thread.js'
@@ -17,9 +17,9 @@ export type ShippedFile =
   | `../dashboard/page/${string}`;
 
 /**
- * Returns the path of a shipped file beside this module. Each path is spelt out, because the file tracers of Nitro,
- * Next.js and Vercel find the files to deploy by such expressions. `new URL('…', import.meta.url)` is avoided, since
- * bundlers rewrite it.
+ * Returns the path of a file that the package ships beside this module. Each path is a literal expression, because
+ * Nitro, Next.js and Vercel scan the code for those to decide which files to deploy. `new URL('…', import.meta.url)` is
+ * avoided, since bundlers rewrite it.
  */
 function besideThis(name: ShippedFile): string {
   switch (name) {
@@ -44,7 +44,7 @@ function besideThis(name: ShippedFile): string {
  * QuorateError BUNDLED if neither has the file in this version.
  */
 export function shippedFile(name: ShippedFile): URL {
-  // `import.meta.url` is undefined in CommonJS bundles.
+  // This can be undefined, despite its declared type, if a bundler has converted this module to CommonJS.
   const own: string | undefined = import.meta.url;
   const beside = own === undefined ? undefined : pathToFileURL(besideThis(name));
   if (beside !== undefined && existsSync(beside)) return beside;
@@ -87,14 +87,14 @@ function installedPackage(place: string | undefined): InstalledPackage | undefin
 }
 
 /**
- * Limits a thread's young generation to an eighth of V8's default in Node 20. Throughput is the same, and unused
- * buffers are freed sooner. The minimum size is left alone: its V8 flag would make each thread recompile Node's code.
+ * Caps a worker's V8 young generation at an eighth of Node 20's default, which frees unused buffers sooner at the same
+ * throughput. Its minimum size is not set, since that needs a V8 flag that makes each thread recompile Node's code.
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 
 /**
- * Reads a thread's code, to start it later. An update may replace the package while the program still runs, and the new
- * code would not understand the memory that it shares with the old one.
+ * Reads a worker thread's source now, for starting it later. By then an upgrade may have replaced the package, and a
+ * thread with the new code would not understand the shared memory of the threads that are already running.
  */
 export function codeOf(name: 'reader-thread.cjs'): string {
   return readFileSync(shippedFile(name), 'utf8');
@@ -105,8 +105,8 @@ export function startThread(
   from: 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js' | { readonly code: string },
   options: WorkerOptions,
 ): Worker {
-  // A thread inherits the options of its process. `--input-type` is for programs without a file, such as
-  // `node --input-type=module -e`, and Node refuses it for a file.
+  // A worker inherits its process's options. Drop them if they include `--input-type` (as in `node --input-type=module
+  // -e`), because Node refuses that option for a worker that runs a file.
   const isInline = process.execArgv.some((option) => option.startsWith('--input-type'));
   const execArgv = isInline ? { execArgv: [] } : {};
   const all = { resourceLimits, ...options, ...execArgv };

@@ -79,7 +79,7 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
     http = await HttpPort.open(options, logger, () => measurements.read());
     let startBackups: StartBackups | undefined;
     if (backup !== undefined) {
-      // Programs without scheduled backups do not load their code.
+      // The import is dynamic, so that programs without scheduled backups never load the backup code.
       const { prepareBackups } = await import('./scheduled-backups.ts');
       startBackups = await prepareBackups(backup, nodeServer, logger);
     }
@@ -192,7 +192,7 @@ class RunningNode implements QuorateNode {
     const startedAt = systemClock.now();
     for (;;) {
       options.signal?.throwIfAborted();
-      // Poll `joined` without waiting: the race yields undefined while that promise is pending.
+      // Check whether joining was refused, without waiting: racing with `undefined` returns at once if it is pending.
       const refused = await Promise.race([this.#parts.handle.joined, undefined]);
       if (refused !== undefined) throw refused;
       const status = await this.status();

@@ -148,7 +148,7 @@ async function describeOne(
   }
 }
 
-/** Returns nested properties as rows "a.b → value", and lists of objects as one row each. */
+/** Flattens an object into [name, value] table rows, with names such as `a.b`. Each object in an array is one row. */
 function flatten(value: unknown, prefix = ''): [string, string][] {
   if (typeof value !== 'object' || value === null) return [[prefix, String(value ?? '')]];
   if (Array.isArray(value)) {

@@ -4,8 +4,8 @@ import { nearest } from './nearest.ts';
 
 /**
  * Maps each option, as the help shows it (`-s, --servers HOST:PORT,…`), to its explanation. An option without a value
- * is a switch. If an option is repeated, the last value wins; if its key ends in ` …`, all values are kept. Options
- * with an empty explanation are hidden from the help. Messages mention them where they are needed.
+ * is a switch. If a user repeats an option, the last value wins, unless its help form ends in ` …`: then all are kept.
+ * An option with an empty explanation is hidden from the help, and is mentioned only in messages that call for it.
  */
 export type Options = Readonly<Record<string, string>>;
 
@@ -87,7 +87,7 @@ export class CommandInput {
     this.positionals = positionals;
   }
 
-  /** Returns the same input with other values for some options. */
+  /** Returns a copy of this parsed command line in which the options in `values` are replaced. */
   with(values: Values): CommandInput {
     return new CommandInput({ ...this.#values, ...values }, this.positionals);
   }
@@ -142,7 +142,7 @@ export class CommandInput {
     });
   }
 
-  /** Returns a size in bytes, such as 512MiB. Units are powers of 1024. */
+  /** Parses an option such as `512MiB` into a number of bytes. Units are powers of 1024. */
   size(name: string, lowest: number): number | undefined {
     return this.parsed(name, (text) => {
       const [, count, unit = ''] = /^([0-9]+(?:\.[0-9]+)?) ?([KMGT]?)(?:i?B)?$/i.exec(text) ?? [];

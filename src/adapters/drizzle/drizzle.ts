@@ -22,8 +22,8 @@ export interface QuorateDrizzle<T extends Tables = Record<string, never>>
 }
 
 /**
- * The function that `drizzle()` of drizzle-orm/libsql calls. Drizzle's type declarations omit this function, and
- * drizzle-orm/libsql itself cannot be used because it needs a package with native code.
+ * Drizzle's internal function that builds a database object from a libSQL client. It has no type declaration. The
+ * public `drizzle()` of drizzle-orm/libsql cannot be used, because it imports a package with native code.
  */
 const { construct } = driver as unknown as {
   construct<T extends Tables>(client: Client, config: DrizzleConfig<T>): QuorateDrizzle<T>;

@@ -11,13 +11,13 @@ export interface MigrateConfig extends Omit<SchemaOptions, 'migrations'> {
   readonly migrationsTable?: string | undefined;
 }
 
-/** The `Schema` that `migrate` has opened for each database. The next call of `migrate` closes it. */
+/** For each database, the migration handle (`Schema`) of the last `migrate` call, which the next call closes. */
 const opened = new WeakMap<AnyDatabase, Schema>();
 
 /**
  * Applies each missing migration of a drizzle-kit folder once, even if several instances of the program start together.
- * Resolves when this program may use the database. The program takes part in migrations until the database is closed
- * (docs/migrations.md). Migrations that Drizzle itself has applied count as applied. Throws QuorateError.
+ * Resolves when this program may use the database. Until the database is closed, this instance coordinates migrations
+ * with the others (docs/migrations.md). Migrations that Drizzle itself has applied are skipped. Throws QuorateError.
  * @example await migrate(db, { migrationsFolder: 'drizzle' });
  */
 export async function migrate(
@@ -39,7 +39,7 @@ export async function migrate(
   await schema.ready();
 }
 
-/** Adopts Drizzle's migration history, unless Quorate already has one: another instance may have been first. */
+/** Imports Drizzle's table of applied migrations into Quorate's migration history, unless that history exists. */
 async function takeOver(
   database: AnyDatabase,
   migrations: Migrations,

@@ -1,4 +1,4 @@
-// The dialect of Knex on which ours is based. Knex has no types for it.
+// Types for Knex's better-sqlite3 dialect, which Quorate's Knex client extends. Knex ships no types for it.
 declare module 'knex/lib/dialects/better-sqlite3/index.js' {
   import type { Knex } from 'knex';
 

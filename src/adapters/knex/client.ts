@@ -7,9 +7,9 @@ import { asNumber } from '../connection.ts';
 import { KnexConnection } from './connection.ts';
 
 export interface QuorateClientConfig {
-  /** The result of `node.database(name)` or `connect(…)`, or a session. Knex's `destroy()` does not close it. */
+  /** The database to use: from `node.database(name)` or `connect(…)`, or a `Session`. `destroy()` leaves it open. */
   readonly database: Transactional;
-  /** Limits of all transactions, such as `idleMs`. */
+  /** Time limits for every transaction that Knex begins, such as the maximum idle time (`idleMs`). */
   readonly transaction?: Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> | undefined;
 }
 
@@ -50,8 +50,8 @@ export function quorateClient({
     }
 
     /**
-     * Resets the connection, so that no setting leaks to another user of the pool. If the pool's size is 1, the
-     * connection keeps its settings, as expected by programs that were written for a single connection to a file.
+     * Returns a connection to Knex's pool and resets its pragmas, so that they do not affect the next user. A pool of
+     * size 1 keeps the pragmas, as programs that were written for a single connection to an SQLite file expect.
      */
     override async releaseConnection(connection: KnexConnection): Promise<void> {
       const loses = this.config.pool?.max === 1 ? undefined : await connection.release();
@@ -69,14 +69,14 @@ export function quorateClient({
 
     override transaction(...args: unknown[]): ReturnType<Dialect['transaction']> {
       const made = super.transaction(...args);
-      // Transactions are serialisable, which fulfils any isolation level.
+      // The requested isolation level is ignored: transactions are always serialisable, which satisfies every level.
       const begin = made.readOnly ? 'BEGIN TRANSACTION READONLY;' : 'BEGIN;';
       made.begin = (connection) => made.query(connection, begin, undefined, undefined);
       return made;
     }
 
     override async _query(connection: KnexConnection, query: KnexQuery): Promise<KnexQuery> {
-      // Knex generates empty SQL for an insert of no rows, for example. Throw the same error as its own clients.
+      // Knex generates empty SQL for an insert of no rows, for example. Its built-in dialects throw this same error.
       if (query.sql === '') throw new Error('The query is empty');
       const bindings = this._formatBindings(query.bindings);
       const result = await connection.execute<Record<string, Value>>(query.sql, bindings);

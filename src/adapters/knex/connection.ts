@@ -3,8 +3,8 @@ import { CallbackConnection } from '../callback-connection.ts';
 import type { AdapterResult, Parameters } from '../connection.ts';
 
 /**
- * A connection in Knex's pool. It has the methods of the package `sqlite3` for libraries that use the pool directly,
- * such as rate-limiter-flexible. Those libraries chain calls in callbacks, even after releasing the connection.
+ * A connection in Knex's pool. It also has the callback methods of the package `sqlite3`, for libraries that use the
+ * pool directly, such as rate-limiter-flexible. These may still make calls after returning the connection to the pool.
  */
 export class KnexConnection extends CallbackConnection {
   override async execute<R>(sql: string, bindings: Parameters): Promise<AdapterResult<R>> {

@@ -16,7 +16,7 @@ interface Abortable {
 }
 
 export class KyselyConnection extends AdapterConnection implements DatabaseConnection {
-  /** Set during migrations, and called before each query outside a transaction. Throws if their lock was lost. */
+  /** Check that runs before each query outside a transaction while migrating. Throws if the migration lock is lost. */
   guard: (() => Promise<void>) | undefined;
 
   /** As Kysely specifies, aborting `signal` does not stop the query. Only `cancelQuery` does. */
@@ -49,14 +49,14 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
         rows = [];
       }
     } catch (error) {
-      // After an abort, Kysely has already rejected its caller and would print a later error to the console.
+      // Drop errors after an abort: Kysely has already rejected the caller's promise, and would only print them.
       if (signal?.aborted !== true) await this.#failed(error);
       return;
     }
     if (rows.length > 0) yield { rows };
   }
 
-  /** Rethrows a query's error. If it rolled back the transaction, flags it so that Kysely 0.29+ sends no ROLLBACK. */
+  /** Rethrows a query's error. If the transaction was rolled back, marks the error so Kysely 0.29+ skips ROLLBACK. */
   async #failed(error: unknown): Promise<never> {
     const mark: unknown = Reflect.get(kysely, 'markAsAbortedTransactionErrorOrThrow');
     const isEnded = error instanceof QuorateError && error.outcome === 'rolled-back';
@@ -78,7 +78,7 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
   }
 }
 
-/** Backquotes the names in SQL that Kysely has generated. The program's raw SQL keeps SQLite's quoting rules. */
+/** Returns the SQL to run. Names that Kysely has quoted get backquotes (see `exactNames`); raw SQL is unchanged. */
 function textOf({ sql, query }: CompiledQuery): string {
   return query.kind === 'RawNode' ? sql : exactNames(sql);
 }

@@ -20,11 +20,11 @@ import { type MigrationLock, takeMigrationLock } from './migration-lock.ts';
 
 export interface QuorateDialectConfig {
   /**
-   * The result of `node.database(name)` or `connect(…)`, a session, a held connection, or a transaction, in which
-   * Kysely's transactions are savepoints. `destroy()` leaves it open.
+   * The database to use: the result of `node.database(name)` or `connect(…)`, a `Session`, a `DatabaseConnection`, or a
+   * `Transaction` (Kysely's transactions then become savepoints). Kysely's `destroy()` leaves it open.
    */
   readonly database: Transactional | Transaction;
-  /** Limits of all transactions, such as `idleMs`. */
+  /** Time limits for every transaction that Kysely begins, such as the maximum idle time (`idleMs`). */
   readonly transaction?: Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> | undefined;
 }
 
@@ -48,7 +48,7 @@ export class QuorateDialect implements Dialect {
     return new QuorateDriver(database, transaction);
   }
 
-  /** The parameter's type is taken from Kysely's own declaration, since some Kysely versions accept no other. */
+  /** The type of `db` is derived from Kysely's `Dialect` interface, so that this compiles with each Kysely version. */
   createIntrospector(db: Parameters<Dialect['createIntrospector']>[0]): DatabaseIntrospector {
     return new QuorateIntrospector(db);
   }
@@ -79,8 +79,8 @@ class QuorateAdapter extends SqliteAdapter {
   }
 
   /**
-   * Takes the migration lock, unless the migrations already run in a transaction, which excludes other instances.
-   * Before Kysely 0.29, `db` is always that transaction. Since 0.29, `db` is a plain connection.
+   * Takes the lock that lets only one instance of the program migrate. No lock is needed if `db` is a transaction,
+   * which already excludes other writers. Kysely passes a transaction before version 0.29, and a connection since.
    */
   override async acquireMigrationLock(
     db: Kysely<unknown>,
@@ -108,7 +108,7 @@ async function guard(db: Kysely<unknown>, ask: (() => Promise<void>) | undefined
 }
 
 class QuorateIntrospector extends SqliteIntrospector {
-  /** Leaves out Quorate's internal tables. */
+  /** Lists the tables of the database, without Quorate's internal ones (`__quorate_…`). */
   override async getTables(options?: DatabaseMetadataOptions): Promise<TableMetadata[]> {
     const tables = await super.getTables(options);
     return tables.filter(({ name }) => !name.startsWith('__quorate_'));

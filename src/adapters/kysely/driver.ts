@@ -22,14 +22,14 @@ export class QuorateDriver extends SqliteDriver {
 
   override async init(): Promise<void> {}
 
-  /** Returns a new connection each time, since a query after the end of its transaction must not run in another one. */
+  /** Never reuses a connection, so that a query sent after its transaction has ended cannot run in a later one. */
   override async acquireConnection(): Promise<KyselyConnection> {
     const connection = new KyselyConnection(this.#database, this.#options);
     this.#connections.add(connection);
     return connection;
   }
 
-  /** Transactions are serialisable, which fulfils any isolation level. */
+  /** Ignores the requested isolation level: transactions are always serialisable, which satisfies every level. */
   override async beginTransaction(
     connection: DatabaseConnection,
     { accessMode }: TransactionSettings = {},

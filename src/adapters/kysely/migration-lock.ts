@@ -3,16 +3,16 @@ import { type Lock, mayPass, type Transactional, wholeDatabase } from '../../cli
 import { onAbort, QuorateError, withResolvers } from '../../common/base/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
-/** An instance that holds only Kysely's lock row counts as dead if the row's counter is unchanged for this long. */
+/** The owner of the row in Kysely's lock table counts as dead if it has not updated that row for this long. */
 const DEAD_MS = 15_000;
-/** Interval at which the holder changes its counter in the lock row, to show that it is alive. */
+/** Interval at which the migrating instance updates its row in Kysely's lock table, to show that it is alive. */
 const RENEW_MS = 3_000;
 
 type WholeDatabase = ReturnType<typeof wholeDatabase>;
 
 /** The lock of Kysely's Migrator. It is built on `Database.lock`, and is held until `release`. */
 export interface MigrationLock {
-  /** Called before each statement outside a transaction. Throws if another instance may have the lock by now. */
+  /** Throws if this instance has lost the migration lock. Called before each statement outside a transaction. */
   check(): Promise<void>;
   release(): Promise<void>;
 }
@@ -39,7 +39,7 @@ export async function takeMigrationLock(
       if (error instanceof QuorateError && error.code === 'NOT_SUPPORTED') return hold();
       throw error;
     })
-    // Only a failure to take the lock is reported. A later failure is ignored, since the migrations are done by then.
+    // An error while taking the lock goes to the caller. An error while releasing it is ignored: migrating is over.
     .catch(taken.reject);
   const lock = await taken.promise;
   return {
@@ -61,10 +61,10 @@ function explainLoss(cause: unknown): never {
 }
 
 /**
- * Takes the row in Kysely's lock table, and returns a function that releases it. Earlier Quorate releases lock only
- * this row, so it excludes them during a rolling upgrade. The owner changes the row's counter every few seconds.
- * Counters are negative if the owner also holds `lock`, and positive otherwise. The holder of `lock` takes over a
- * negative row at once, since the row's previous owner must have lost `lock`.
+ * Takes the row in Kysely's lock table, and returns a function that frees it. Newer Quorate versions also hold `lock`
+ * (a `Database.lock`), but older ones use only the row, so a rolling upgrade needs both. The owner keeps changing a
+ * counter in the row as a heartbeat. The counter is negative if the owner holds `lock`, and positive otherwise. A
+ * caller that holds `lock` takes a negative row at once, since the row's owner must have lost `lock`.
  */
 async function takeRow(
   database: WholeDatabase,
@@ -84,7 +84,7 @@ async function takeRow(
     try {
       isTaken = (await database.execute(take, [lockRowId, Number(row?.n ?? 0)])).rowsAffected === 1;
     } catch (error) {
-      // Retry: the write may have timed out behind a long transaction of the row's owner.
+      // Retry after a temporary error: the update may have timed out behind a long transaction of the lock's owner.
       if (!mayPass(error)) throw error;
     }
   }
@@ -96,7 +96,7 @@ async function takeRow(
   let timer = clock.after(RENEW_MS, renew);
   return () => {
     timer.cancel();
-    // This write fails if the lock was lost, because the row then belongs to the next holder.
+    // Free the row in Kysely's lock table. This fails if `lock` was lost, since another instance then owns the row.
     return (lock ?? database).execute(set('0'), [lockRowId]);
   };
 }

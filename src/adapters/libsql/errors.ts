@@ -6,9 +6,9 @@ import { QuorateError } from '../../common/base/public.ts';
  */
 export class LibsqlError extends Error {
   override name = 'LibsqlError';
-  /** Name of SQLite's result code without its extension, such as SQLITE_CONSTRAINT, or another code. */
+  /** Name of SQLite's primary result code, such as SQLITE_CONSTRAINT, or a non-SQLite code such as CLIENT_CLOSED. */
   code: string;
-  /** For example SQLITE_CONSTRAINT_UNIQUE. */
+  /** Name of SQLite's extended result code, such as SQLITE_CONSTRAINT_UNIQUE. */
   extendedCode?: string;
   /** SQLite's extended result code as a number. */
   rawCode?: number;

@@ -8,10 +8,7 @@ import type {
 import type { Value as QuorateValue } from '../../common/base/public.ts';
 import type { IntMode, ResultSet, Row, Value } from './types.ts';
 
-/**
- * A result in the form of `@libsql/client`. With `intMode` 'number', the constructor throws RangeError for an integer
- * that a number cannot hold.
- */
+/** A result in the form of `@libsql/client`. With `intMode` 'number', an integer beyond 2^53 throws RangeError. */
 export class Result implements ResultSet {
   columns: string[];
   columnTypes: string[];
@@ -48,9 +45,9 @@ function toJson(value: Value): unknown {
 }
 
 /**
- * Creates the rows of one result: plain objects with a property for each column name. Drizzle and others read rows by
- * position, so `length` and each index are non-enumerable properties, which win over a column with the same name. A
- * row's JSON still has all columns by name.
+ * Returns a function that builds result rows as objects with a property for each column name. Drizzle and others read
+ * rows like arrays, so a row also has `length` and indexes as non-enumerable properties. These hide a column with the
+ * same name (such as "length"), except in the row's JSON.
  */
 function rowFactory(columns: readonly string[], intMode: IntMode): (row: PlainRow) => Row {
   const sourceNames = plainNames(columns);
@@ -81,6 +78,6 @@ function toValue(value: QuorateValue, intMode: IntMode): Value {
       `the integer ${value} does not fit into a number; use another intMode, or read it as a text: cast(column as text)`,
     );
   }
-  // Copy the blob, since its bytes are a view into the buffer of the whole message.
+  // Copy a blob into an ArrayBuffer of its own, since its bytes are only a part of the response's buffer.
   return value instanceof Uint8Array ? new Uint8Array(value).buffer : value;
 }

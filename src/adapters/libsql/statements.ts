@@ -8,8 +8,8 @@ export interface Statement {
 }
 
 /**
- * Normalises a statement given in any of its forms. Like `@libsql/client`, throws RangeError or TypeError for values
- * that SQL cannot represent.
+ * Converts a statement (a string, an array or an object) to `{ sql, args }`. Like `@libsql/client`, throws RangeError
+ * or TypeError for an argument that SQL cannot represent.
  */
 export function toStatement(statement: InStatement | [string, InArgs?], args?: InArgs): Statement {
   if (typeof statement === 'string') return withArgs(statement, args);

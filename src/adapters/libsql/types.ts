@@ -1,10 +1,10 @@
-/** Types of integers in results. 'number', the default, throws a RangeError for an integer that it cannot hold. */
+/** JavaScript type of integers in results. With 'number', the default, an integer beyond 2^53 throws RangeError. */
 export type IntMode = 'number' | 'bigint' | 'string';
 export type TransactionMode = 'write' | 'read' | 'deferred';
 export type Value = null | string | number | bigint | ArrayBuffer;
 /** A `Date` is stored as its milliseconds since 1970. */
 export type InValue = Value | boolean | Uint8Array | Date;
-/** Positional values, or named ones with or without the prefix of the placeholder. */
+/** Statement parameters, by position or by name. A name may omit the placeholder's prefix (`:`, `@` or `$`). */
 export type InArgs = InValue[] | Record<string, InValue>;
 export type InStatement = { sql: string; args?: InArgs } | string;
 
@@ -30,7 +30,7 @@ export interface ResultSet {
 
 export interface Transaction {
   execute(statement: InStatement): Promise<ResultSet>;
-  /** Stops at the first statement that fails. The changes of earlier statements stay in the transaction. */
+  /** Runs statements in order until one fails. The changes of the earlier statements stay in the transaction. */
   batch(statements: InStatement[]): Promise<ResultSet[]>;
   executeMultiple(sql: string): Promise<void>;
   rollback(): Promise<void>;
@@ -54,7 +54,7 @@ export interface Client {
   /** Begins an interactive transaction. `mode` defaults to 'write'. */
   transaction(mode?: TransactionMode): Promise<Transaction>;
   executeMultiple(sql: string): Promise<void>;
-  /** Resolves when the node in this process has everything that was committed before the call. */
+  /** Resolves when the replica in this process has applied all writes that were committed before this call. */
   sync(): Promise<undefined>;
   /** Rolls open transactions back and refuses further calls. The database stays open. */
   close(): void;

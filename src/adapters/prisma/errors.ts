@@ -1,7 +1,7 @@
 import { QuorateError } from '../../common/base/public.ts';
 import type { MappedError } from './types.ts';
 
-/** Prisma recognises the error by its name and cause, and derives its own error code from the cause. */
+/** The error of a Prisma driver adapter. Prisma recognises it by `name`, and derives its error code from `cause`. */
 export class DriverAdapterError extends Error {
   override readonly name = 'DriverAdapterError';
   override readonly cause: MappedError & { originalCode?: string; originalMessage?: string };
@@ -20,8 +20,8 @@ export class DriverAdapterError extends Error {
 }
 
 /**
- * Returns the error for Prisma. Errors without an equivalent stay as they are: Prisma turns them into a
- * PrismaClientKnownRequestError, which keeps only the fields `code` and `meta`.
+ * Converts a QuorateError to Prisma's form. If Prisma has no equivalent, the error is returned with `outcome` and
+ * `retryable` copied into `meta`, because Prisma passes only the fields `code` and `meta` on to the program.
  */
 export function prismaError(error: unknown, inTransaction: boolean): unknown {
   if (!(error instanceof QuorateError)) return error;
@@ -45,7 +45,7 @@ function mappedError(error: QuorateError, inTransaction: boolean): MappedError |
         kind: 'NullConstraintViolation',
         constraint: { fields: violated(message).fields },
       };
-    // SQLite enforces foreign keys with ON DELETE RESTRICT by triggers.
+    // SQLite reports a violated foreign key with ON DELETE RESTRICT as a trigger error, so both codes count.
     case 'SQLITE_CONSTRAINT_TRIGGER':
     case 'SQLITE_CONSTRAINT_FOREIGNKEY':
       return { kind: 'ForeignKeyConstraintViolation', constraint: { foreignKey: {} } };

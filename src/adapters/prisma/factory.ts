@@ -28,11 +28,9 @@ const ISOLATION_LEVELS: ReadonlySet<string> = new Set([
 ]);
 
 export interface PrismaQuorateOptions {
-  /** The result of `node.database(name)` or `connect(…)`, or a session. `$disconnect()` leaves it open. */
+  /** The database: from `node.database(name)` or `connect(…)`, or a `Session`. `$disconnect()` leaves it open. */
   readonly database: Transactional;
-  /**
-   * 'unixepoch-ms' for a database in which Prisma has stored dates as numbers, as before version 7. Default 'iso8601'.
-   */
+  /** How dates are stored. Default 'iso8601'. Use 'unixepoch-ms' for numbers, as Prisma wrote before version 7. */
   readonly timestampFormat?: TimestampFormat | undefined;
 }
 
@@ -82,7 +80,7 @@ function databaseAdapter(database: Transactional, dates: TimestampFormat): SqlDr
   return {
     ...queryable(database, dates, false),
     executeScript: (script) => mapped(false, () => database.executeMultiple(script)),
-    // Transactions are serialisable, which fulfils any isolation level.
+    // Every valid isolation level is accepted: transactions are always serialisable, which satisfies them all.
     async startTransaction(level = 'SERIALIZABLE') {
       if (!ISOLATION_LEVELS.has(level)) {
         throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level });
@@ -110,7 +108,7 @@ function transactionAdapter(
   };
   return {
     ...queryable(transaction, dates, true),
-    // With this option, Prisma calls `commit` and `rollback`, and only logs the SQL for them instead of running it.
+    // `usePhantomQuery` makes Prisma call the methods `commit` and `rollback` without also running that SQL.
     options: { usePhantomQuery: true },
     async commit() {
       await mapped(true, () => transaction.commit());

@@ -9,7 +9,7 @@ export interface SqlQuery {
 
 export interface SqlResultSet {
   columnNames: string[];
-  /** See `COLUMN_TYPES`. */
+  /** Type of each column, as one of Prisma's numeric codes in `COLUMN_TYPES`. */
   columnTypes: ColumnType[];
   rows: unknown[][];
   lastInsertId?: string;

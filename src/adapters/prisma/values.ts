@@ -2,7 +2,7 @@ import type { ResultSet } from '../../client/public.ts';
 import type { Value } from '../../common/base/public.ts';
 import { COLUMN_TYPES, type ColumnType, type SqlQuery, type SqlResultSet } from './types.ts';
 
-/** Format of stored dates: texts, or milliseconds, which Prisma's own engine wrote before version 7. */
+/** How dates are stored: as ISO 8601 strings, or as milliseconds since 1970, as Prisma did before version 7. */
 export type TimestampFormat = 'iso8601' | 'unixepoch-ms';
 
 /** Maps declared column types, as Prisma or other programs write them, to Prisma's types. */
@@ -69,7 +69,7 @@ function toPrisma(value: Value, type: ColumnType): unknown {
     if (typeof value === 'string' && SQL_TIMESTAMP.test(value))
       return `${value.replace(' ', 'T')}Z`;
   }
-  // Prisma takes large integers as strings. The client returns a bigint only if a number would lose precision.
+  // Prisma expects large integers as strings. Only integers too large for a number arrive here as bigints.
   return typeof value === 'bigint' ? String(value) : value;
 }
 

@@ -8,13 +8,13 @@ import { CallbackConnection, callbackOf } from '../callback-connection.ts';
 import type { AdapterResult, Parameters } from '../connection.ts';
 
 export interface Sqlite3Config {
-  /** The result of `node.database(name)` or `connect(…)`. Closing a `Database` leaves it open. */
+  /** The database to use, from `node.database(name)` or `connect(…)`. This adapter's `close()` leaves it open. */
   readonly database: Transactional;
-  /** Limits of all transactions, such as `idleMs`. */
+  /** Time limits for every transaction that is begun through this adapter, such as the maximum idle time. */
   readonly transaction?: Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> | undefined;
 }
 
-/** A connection. Calls run in order and end with a callback. An error without a callback is an unhandled rejection. */
+/** A `sqlite3`-style connection. Calls run in order. A failed call without a callback is an unhandled rejection. */
 export interface Sqlite3Database {
   run(sql: string, ...rest: unknown[]): this;
   get(sql: string, ...rest: unknown[]): this;
@@ -26,7 +26,7 @@ export interface Sqlite3Database {
 
 /** The part of the package `sqlite3` that programs use. */
 export interface Sqlite3Module {
-  /** File name and mode have no effect. */
+  /** Opens a connection to the configured Quorate database. The file name and mode arguments are ignored. */
   readonly Database: new (
     filename: string,
     ...rest: unknown[]

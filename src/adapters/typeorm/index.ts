@@ -8,7 +8,7 @@ import { executeWithIds } from './inserted-ids.ts';
 
 interface ExpoResult {
   readonly changes: number;
-  /** An array, with one entry for each row, if the inserted rows do not have consecutive ids. */
+  /** Id of the last inserted row, or an array with a number for each row if their ids are not consecutive. */
   readonly lastInsertRowId: number | number[] | undefined;
   getAllAsync(): Promise<unknown[]>;
 }
@@ -24,7 +24,7 @@ interface ExpoDatabase {
   closeAsync(): Promise<void>;
 }
 
-/** The part of `expo-sqlite` that TypeORM uses. It is the only SQLite driver whose calls TypeORM awaits. */
+/** The methods of `expo-sqlite` that TypeORM calls. Quorate imitates it since TypeORM awaits only this driver. */
 export interface TypeormDriver {
   openDatabaseAsync(): Promise<ExpoDatabase>;
 }
@@ -37,7 +37,7 @@ export function typeormDriver({ database }: { readonly database: Transactional }
   return { openDatabaseAsync: async () => expoDatabase(new AdapterConnection(database)) };
 }
 
-/** TypeORM has a single connection for SQLite. */
+/** Wraps a connection as an `expo-sqlite` database. One is enough: TypeORM uses a single connection for SQLite. */
 function expoDatabase(connection: AdapterConnection): ExpoDatabase {
   const execute = async (sql: string, values: readonly unknown[] = []): Promise<ExpoResult> => {
     try {

@@ -4,8 +4,8 @@ import type { AdapterConnection, AdapterResult } from '../connection.ts';
 const IDS = 'RETURNING rowid AS "id"';
 
 /**
- * The "last insert id" that TypeORM gets. It computes the id of each inserted entity from that number, assuming
- * consecutive ids. If the ids are not consecutive, this is an array with one such number for each entity.
+ * The "last insert id" reported to TypeORM, which counts back from it to get the id of each inserted entity. If the ids
+ * are not consecutive, this is an array with a number for each entity, chosen so that TypeORM gets the right id.
  */
 type LastIds = number | number[] | undefined;
 
@@ -39,13 +39,13 @@ async function upserted(
   try {
     result = await connection.execute<{ readonly id: number }>(`${sql} ${IDS}`, values);
   } catch (error) {
-    // RETURNING cannot be added: the table has no rowid, or the statement has its own. The caller runs it unchanged.
+    // The table has no rowid, or the INSERT already has a RETURNING clause. The caller then runs the INSERT unchanged.
     if (/no such column: rowid|syntax error/.test(String(error))) return undefined;
     throw error;
   }
   let { rows } = result;
   if (rows.length < found.rows) {
-    // RETURNING omits rows that the upsert skipped. Get their ids from an upsert that touches all and is rolled back.
+    // RETURNING omits rows that ON CONFLICT skipped. To get their ids, run an upsert that skips none and roll it back.
     const finding = `${found.insert} ON CONFLICT DO UPDATE SET rowid = rowid ${IDS}`;
     rows = await connection.tryOut<{ readonly id: number }>(finding, values).catch(() => []);
   }
@@ -53,10 +53,7 @@ async function upserted(
   return { rows: [], rowsAffected: result.rowsAffected, ids };
 }
 
-/**
- * Returns the text of an INSERT before ON CONFLICT, and the number of its rows after VALUES. undefined if either is
- * missing.
- */
+/** Returns an upsert's SQL before ON CONFLICT, and its number of VALUES rows; undefined if it lacks either. */
 function partsOf(sql: string): { readonly insert: string; readonly rows: number } | undefined {
   let rows = 0;
   let depth = 0;
@@ -78,7 +75,7 @@ function partsOf(sql: string): { readonly insert: string; readonly rows: number 
   return undefined;
 }
 
-/** TypeORM assumes that entity i of n has the id `last - n + i + 1`. */
+/** Computes the "last insert id" for TypeORM, which gives inserted entity i of n the id `last - n + i + 1`. */
 function lastIds(ids: readonly number[]): LastIds {
   const last = ids.at(-1);
   const inRow = ids.every((id, i) => id === ids[0] + i);

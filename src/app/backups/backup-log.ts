@@ -12,20 +12,20 @@ const packAt = promisify(gzip);
 
 /** Pause between two reads of the Raft log. This is also the precision of a point-in-time restore. */
 const READ_MS = 1_000;
-/** Maximum time between two writes of the log. If all members fail at once, this much history can be lost. */
+/** Maximum time until new Raft entries are copied to the backup. This much is lost if all members are destroyed. */
 const SHIP_MS = 5_000;
-/** A file of the backup log is full at `FILE_BYTES` compressed, or at `FILE_PLAIN_BYTES` uncompressed. */
+/** A file of backed-up Raft entries is full when its compressed or its uncompressed size reaches its limit here. */
 const FILE_BYTES = 256 * 1024;
 const FILE_PLAIN_BYTES = 16 * 1024 * 1024;
-/** Data is compressed only if a sample shrinks by this fraction, because compression is the slowest step here. */
+/** Compression is slow, so log entries are compressed only if their first `SAMPLE_BYTES` shrink by this fraction. */
 const WORTH = 0.3;
 const SAMPLE_BYTES = 64 * 1024;
-/** Pause after a file could not be written. */
+/** Delay before the next attempt after log entries could not be written to the backup. */
 const RETRY_MS = 5_000;
 
 export type LogPlace = Pick<BackupPlace, 'write' | 'remove'>;
 
-/** Reads committed log entries. See `readCommittedLog` in `src/core/node`. */
+/** Reads the committed Raft entries that follow the index `after`. See `readCommittedLog` in `src/core/node`. */
 export type ReadLog = (after: number | undefined) => Promise<LogPiece | undefined>;
 
 async function pack(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
@@ -45,7 +45,7 @@ class GrowingFile {
   #plainBytes = 0;
   last = 0;
   time = 0;
-  /** Name under which the previous, shorter version of this file is stored. */
+  /** Name under which this file was last stored. That copy is deleted once a longer version has been stored. */
   writtenAs: string | undefined;
 
   constructor(first: number) {
@@ -56,7 +56,7 @@ class GrowingFile {
     return this.#bytes >= FILE_BYTES || this.isLarge;
   }
 
-  /** True if adding more entries to this file would take too much memory. */
+  /** True if this file, which is built in memory, has reached its limit of uncompressed bytes. */
   get isLarge(): boolean {
     return this.#plainBytes >= FILE_PLAIN_BYTES;
   }
@@ -70,15 +70,15 @@ class GrowingFile {
     this.time = time;
   }
 
-  /** Concatenated gzip parts form a valid gzip file. */
+  /** Returns the file's bytes. Its parts were gzipped separately, and their concatenation is a valid gzip file. */
   content(): Uint8Array<ArrayBuffer> {
     return Buffer.concat(this.#parts);
   }
 }
 
 /**
- * Copies the cluster's Raft log into the folder of a backup. Reading pauses while earlier entries wait to be written.
- * This limits memory use: if the backup place is slow, the entries wait in this node's Raft log.
+ * Copies the cluster's Raft log into the folder of a backup. No further entries are read while a file is being stored.
+ * So if the backup storage is slow, the backlog stays in this node's Raft log and does not fill the memory.
  */
 export class BackupLog {
   readonly #read: ReadLog;
@@ -94,19 +94,19 @@ export class BackupLog {
   /** Names of the last two files that this writer has begun to store, so that it recognises them as its own. */
   #names: readonly string[] = [];
   #shippedAt = Number.NEGATIVE_INFINITY;
-  /** True if the backup place refuses deletes. Files are then never rewritten, so no entry is stored twice. */
+  /** True if the backup storage refuses deletes. New entries then go into a new file, so none is stored twice. */
   #isAllKept = false;
   /** Index of the last entry that is stored in the backup. This field and those below are read-only to callers. */
   shipped: number;
   /** Folder of the backup that receives the log files. */
   folder = '';
-  /** Everything committed before this moment is in a file, in ms since 1970; 0 = not known yet. */
+  /** The backup has all entries that were committed before this time, in ms since 1970; 0 = not known yet. */
   currentTo = 0;
-  /** Reason why the log cannot be written; '' = no problem. */
+  /** Why the last attempt to copy Raft entries to the backup failed; '' = it succeeded. */
   problem = '';
-  /** Time of the last progress, by `systemClock`. */
+  /** Time (by `systemClock`) when copying the Raft log to the backup last started or made progress. */
   wellAt = systemClock.now();
-  /** True if the log has ended because this node removed entries before they were read. */
+  /** True if copying has stopped for good, because this node compacted Raft entries that were not copied yet. */
   isBroken = false;
 
   /** `after` is the index of the last entry that is already backed up. Copying starts with the next entry. */
@@ -123,8 +123,8 @@ export class BackupLog {
   }
 
   /**
-   * Starts or resumes writing log files into a backup's folder. `isStaged` means that the backup is still being made.
-   * Then only full files are written, since nobody can restore from it before `start` is called again.
+   * Starts or resumes copying Raft entries into files in a backup's folder. `isStaged` means that the backup is not
+   * finished yet. Nobody can restore from it then, so a file is written only when it is full, not every few seconds.
    */
   start(place: LogPlace, folder: string, isStaged = false): void {
     this.#place = place;
@@ -140,7 +140,7 @@ export class BackupLog {
     await this.#turning;
   }
 
-  /** Writes the remaining entries and stops. Gives up on them after `withinMs`. */
+  /** Copies the Raft entries that the backup still lacks, then stops. Stops after `withinMs` even if some remain. */
   async finish(withinMs: number): Promise<void> {
     this.#ending.abort();
     const timer = setTimeout(() => this.#abort.abort(), withinMs);
@@ -175,7 +175,7 @@ export class BackupLog {
     }
   }
 
-  /** Reads all new entries. Resolves to the time up to which the log is now read, or to 0 if it was paused. */
+  /** Reads new Raft entries. Resolves to a time before which all commits are now read, or to 0 after `pause()`. */
   async #readAll(signal: AbortSignal): Promise<number> {
     while (this.#place !== undefined) {
       const piece = await unlessAborted(this.#read(this.#last), signal);
@@ -187,7 +187,7 @@ export class BackupLog {
         this.#file ??= new GrowingFile(this.#last + 1);
         await this.#file.add(piece);
         this.#last = piece.last;
-        // While this member is catching up it writes only large files, to keep the number of files low.
+        // While more entries wait to be read, let a file grow past its usual size, so that a backlog makes few files.
         if (this.#file.isLarge || (this.#file.isFull && piece.isAll)) await this.#ship(signal);
       }
       if (piece.isAll) return piece.time;
@@ -209,7 +209,7 @@ export class BackupLog {
     const { writtenAs } = file;
     file.writtenAs = name;
     if (writtenAs !== undefined) {
-      // A failure here does no harm: the new file contains everything in the old one.
+      // Delete the file's previous, shorter version. If that fails, the backup merely has some entries twice.
       const old = { name: this.folder, files: new Map([[writtenAs, 0]]) };
       await unlessAborted(place.remove(old, signal), signal).catch(() => {
         this.#isAllKept = true;

@@ -28,30 +28,30 @@ import { removeOld } from './retention.ts';
 import { isSealed } from './sealed-files.ts';
 
 const KEEP = 24;
-/** Pause between two checks for a due backup. Limits how late a clock change or a new node role is noticed. */
+/** Interval of the checks whether a backup is due. A changed clock or node role is noticed within this time. */
 const LOOK_MS = 10_000;
-/** Interval of the heartbeats on a backup claim. After `STALE_MS` without one, another member takes over. */
+/** Heartbeat interval of the member making a backup. After `STALE_MS` without a heartbeat, another takes over. */
 const REPORT_MS = 5_000;
 const STALE_MS = 45_000;
-/** Pause between a failure and the next attempt of the same node. It doubles with each failure. */
+/** Delay before this node retries a failed backup. It doubles with each failure, up to `RETRY_MS_MAX`. */
 const RETRY_MS = 60_000;
 const RETRY_MS_MAX = 600_000;
-/** Minimum time between the previous backup and an extra one, which is made when the backup log is lost. */
+/** When the Raft log can no longer be copied into a backup, an extra one is made once that backup is this old. */
 const BESIDES_MS = 600_000;
 /**
- * Members wait 0 to 3 times this long before they try to claim a due backup. So followers are preferred to the leader,
- * and among them the member that made the last backup.
+ * Before volunteering for a due backup, a member waits 0 to 3 times this long. The leader waits longest, and the member
+ * that made the last backup waits less than others, so the same follower usually does the work.
  */
 const COURTESY_MS = 1_000;
-/** Time limit for releasing the claim when the node closes. */
+/** Time limit for recording that this node has given up its backup, so that another member can make it. */
 const FAREWELL_MS = 1_000;
-/** Pause before the next attempt while the cluster has no leader, or no database to back up. */
+/** Delay before the backup task tries again while the cluster has no leader, or no database to back up. */
 const PAUSE_MS = 1_000;
 /** Time limit for asking another member for its status. */
 const ANSWER_MS = 5_000;
-/** A backup is reported as late once two periods plus this time have passed since the last backup. */
+/** The status reports backups as late if the last one is older than twice the backup interval plus this time. */
 const LATE_MS = 600_000;
-/** A closing node waits at most this long for a backup place that does not answer. */
+/** A closing node waits at most this long for its backup to stop, since the backup storage may hang. */
 const CLOSE_MS = 5_000;
 /** A warning is logged if this node's clock differs from the leader's by more than this. */
 const CLOCK_MS = 5_000;
@@ -76,11 +76,11 @@ export class BackupTask {
   #report: BackupReport = { last: '', problem: '' };
   #told: BackupReport = this.#report;
   readonly #reporting = setInterval(() => void this.#reportAll(), REPORT_MS).unref();
-  /** The backup that this node is making now, if any. `lost` is aborted when another member takes the job over. */
+  /** The backup that this node is making now, if any. `lost` signals that another member has taken that backup over. */
   #making: { readonly period: number; readonly lost: AbortController } | undefined;
   /** The newest backup of any member. */
   #last: LastBackup | undefined;
-  /** Time since which this member has had databases to back up; undefined = it has none, or cannot make backups. */
+  /** Time at which this member became able to make backups; undefined = it is unable, such as without any data. */
   #ableSince: number | undefined;
   #failures = 0;
   /** Message of the last failed backup, kept so that the same warning is not logged again and again. */
@@ -88,13 +88,13 @@ export class BackupTask {
   #isClockOff = false;
   /** Mount point of the disk with the backups when this member last checked. */
   #mountedAt: string | undefined;
-  /** Problem with the mount point; '' = none. */
+  /** Error message if the disk for backups is no longer mounted; '' = no such problem. */
   #missingMount = '';
-  /** Only on a spare, which cannot make backups itself: since when the cluster's backups have been overdue. */
+  /** On a spare, which has no data to back up: when it noticed that no other member makes the scheduled backups. */
   #idleSince: number | undefined;
   /** Start time of the latest schedule period whose backup is known to be finished, in ms since 1970. */
   #donePeriod = 0;
-  /** The claim of another member that is making a backup, and when its heartbeat last advanced. */
+  /** The record of a backup that another member is making, and when its heartbeat was last seen to advance. */
   #seen: { readonly claim: Claim; readonly since: number } | undefined;
 
   constructor(options: BackupTaskOptions) {
@@ -125,19 +125,19 @@ export class BackupTask {
       try {
         pauseMs = await this.#look(signal);
       } catch (error) {
-        // There may be no leader, in which case the claim's holder cannot send heartbeats. Restart its timeout.
+        // If the cause is a missing leader, a member making a backup cannot send heartbeats either. Reset its timeout.
         this.#seen = undefined;
         if (!signal.aborted) this.#failed(error, pauseMs);
       }
-      // Errors are ignored: if the backup place does not answer, the member that writes the log reports that.
+      // Errors are ignored: if the backup storage is down, the member that copies the Raft log to it reports that.
       await this.#lookAtLog(signal).catch(() => undefined);
       await delay(pauseMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
   /**
-   * Makes the backup of the current period if it is missing and no other member is making it. Resolves to the pause
-   * before the next check, in ms.
+   * Makes the scheduled backup if it is due and no other member is making it. Resolves to the delay before this method
+   * should be called again, in ms.
    */
   async #look(signal: AbortSignal): Promise<number> {
     const isLogLost = this.#log?.isLost === true;
@@ -152,7 +152,7 @@ export class BackupTask {
       return this.#restMs;
     }
     this.#idleSince = undefined;
-    // A node that has just started does not know its databases yet.
+    // Check again soon if there is no database: a node that has just started has not loaded its databases yet.
     if (savedDatabases(status).length === 0) return PAUSE_MS;
     this.#ableSince ??= systemClock.now();
     const others = status.members.filter(({ role }) => role !== 'spare').length - 1;
@@ -188,7 +188,7 @@ export class BackupTask {
 
   /** Runs on a spare, which has no data. Checks that another member makes the backups, and warns if none does. */
   async #lookAtOthers({ leader }: NodeStatus, signal: AbortSignal): Promise<void> {
-    // C nodes do not report their databases.
+    // Warn about missing backups only if the leader reports databases, which a leader running C dqlite never does.
     const leaders = await this.#statusOf(leader?.address);
     if (leaders === undefined || savedDatabases(leaders).length === 0) return;
     const { name = '' } = (await this.#claims.last(signal)) ?? {};
@@ -200,7 +200,7 @@ export class BackupTask {
     this.#tell(name, problem);
   }
 
-  /** Warns if this clock differs from the leader's: point-in-time restores rely on the log writer's clock. */
+  /** Warns if this node's clock differs from the leader's, since point-in-time restores rely on its timestamps. */
   #compareClocks(askedAt: number, leaders: number): void {
     // The leader read its clock at some time between `askedAt` and now.
     const aheadMs = Math.max(0, askedAt - leaders) + Math.min(0, Date.now() - leaders);
@@ -217,12 +217,12 @@ export class BackupTask {
 
   async #lookAtLog(signal: AbortSignal): Promise<void> {
     if (this.#log === undefined || this.#report.last === '' || signal.aborted) return;
-    // Another member may have made an extra backup.
+    // Look up the newest backup again, since another member may have made one outside the schedule.
     this.#last = await this.#claims.last(signal);
     if (this.#last === undefined) return;
     const { name } = this.#last;
     if (name !== this.#report.last) this.#tell(name, this.#report.problem);
-    // Every member checks the backup disk, so that it has recorded the mount point before the disk ever goes missing.
+    // Every member records where the backup disk is mounted, so that it can notice later if the disk is unmounted.
     this.#missingMount = await this.#lookForMount(this.#last, signal);
     if (this.#missingMount !== '') return;
     const { applied } = await this.#options.node.status();
@@ -288,11 +288,11 @@ export class BackupTask {
       return pauseMs;
     }
     const name = backupName(made);
-    // If the old log stays incomplete, moments between the two backups cannot be restored.
+    // Copy any Raft entries that the previous backup lacks, so that every moment up to the new one can be restored.
     if (last !== undefined) {
       await this.#log?.complete(last.name, made.index, closing).catch(() => undefined);
     }
-    // Removing old backups is safe: no other member writes to the backup place while this node holds the claim.
+    // Remove old backups before marking this one as done: until then, no other member can start a backup.
     const problem = await this.#removeOld(made, closing);
     await untilAnswered(() => this.#claims.done(period, name), closing).catch(() => undefined);
     this.#making = undefined;
@@ -310,8 +310,8 @@ export class BackupTask {
   }
 
   /**
-   * Checks that the disk for backups is mounted. An unmounted directory looks like a new, empty backup place, and
-   * backups would fill the disk that holds the mount point. Returns the problem, or '' if there is none.
+   * Checks that the disk for backups is still mounted. Without it the backup directory just looks empty, and new
+   * backups would fill the parent file system. Returns an error message, or '' if all is well.
    */
   async #lookForMount(last: LastBackup | undefined, signal: AbortSignal): Promise<string> {
     const { place } = this.#options;
@@ -319,7 +319,7 @@ export class BackupTask {
     const point = await place.mount();
     const before = this.#mountedAt ?? (await this.#claims.mountOf(place.url, signal)) ?? point;
     const isGone = before.length > point.length && before.startsWith(point);
-    // The disk has changed. If the last backup is on the new disk, the operator has moved the backups on purpose.
+    // If the backup disk is unmounted but the last backup is still found, the operator has moved the backups.
     const isMoved = isGone && last !== undefined && (await place.folder(last.name, signal));
     if (isGone && !isMoved) {
       return `no disk is mounted at ${before}, as there was for earlier backups: mount it. To keep backups on this disk from now on, copy the newest one there, or name another directory`;
@@ -329,7 +329,7 @@ export class BackupTask {
     return '';
   }
 
-  /** Removes old backups. Returns a problem with them, or ''. The new backup is valid in either case. */
+  /** Removes the backups beyond the number to keep. Never fails: returns a warning for the operator, or ''. */
   async #removeOld(made: Manifest, closing: AbortSignal): Promise<string> {
     const { place, schedule, log } = this.#options;
     let problem = '';
@@ -343,7 +343,7 @@ export class BackupTask {
     return problem;
   }
 
-  /** Finds a complete backup of this period whose maker stopped before it could mark its claim as done. */
+  /** Finds a complete backup for this scheduled time, left by a member that stopped before recording it as done. */
   async #find(period: number, cluster: string, signal: AbortSignal): Promise<Manifest | undefined> {
     const { place } = this.#options;
     for (const folder of await place.folders(signal).catch(() => [])) {
@@ -357,17 +357,17 @@ export class BackupTask {
     return undefined;
   }
 
-  /** Updates this node's status and, while it makes a backup, sends a heartbeat on its claim. */
+  /** Updates this node's status. While it makes a backup, sends a heartbeat so that no other member takes over. */
   async #reportAll(): Promise<void> {
     this.#tellAll();
     const making = this.#making;
     if (making === undefined) return;
-    // If the heartbeat fails, assume that the claim is still ours: without a leader, nobody can take it over.
+    // If the heartbeat cannot be written, continue the backup: without a leader, no other member can take it over.
     const isOurs = await this.#claims.beat(making.period).catch(() => true);
     if (!isOurs) making.lost.abort(overtaken());
   }
 
-  /** Waits until a leader confirms that this node still holds the claim. */
+  /** Checks with the leader, waiting for one if needed, that no other member has taken this node's backup over. */
   async #confirm(period: number, signal: AbortSignal): Promise<void> {
     const isOurs = await untilAnswered(() => this.#claims.beat(period), signal);
     if (!isOurs) throw overtaken();
@@ -390,8 +390,8 @@ export class BackupTask {
   }
 
   /**
-   * Message for an overdue backup; '' = the newest backup is recent enough. A backup place that hangs causes no error
-   * that could be reported: the member with the claim just waits, and so do the others.
+   * Warning that backups are overdue; '' = the newest one is recent enough. This is the only sign of backup storage
+   * that hangs, since the member that makes the backup then waits without an error.
    */
   get #lateness(): string {
     const { place, schedule } = this.#options;
@@ -427,7 +427,7 @@ async function untilAnswered<T>(call: () => Promise<T>, signal: AbortSignal): Pr
   }
 }
 
-/** Returns the time in the name of a backup; 0 = there is no backup. */
+/** Returns the timestamp in a backup's name, in ms since 1970; 0 if `name` is not the name of a backup. */
 function timeOf(name: string): number {
   return parseBackupName(name)?.time ?? 0;
 }

@@ -19,13 +19,13 @@ import { S3_URL } from './s3-options.ts';
 /** Number of manifests that are read at the same time. */
 const AT_ONCE = 16;
 
-/** Maximum number of skipped folders that a message names. A bucket may contain any number of them. */
+/** Maximum number of folders that a message lists as not being backups. An S3 bucket may have very many. */
 const SKIPPED_MAX = 10;
 
 /** A backup folder, as it is listed for a user who wants to restore. */
 export interface ListedBackup {
   readonly name: string;
-  /** Last moment that the backup's log covers, in ms since 1970; undefined = no log. */
+  /** Latest time that the Raft entries stored with this backup can restore, in ms since 1970; undefined = none. */
   readonly loggedTo?: number | undefined;
   readonly manifest?: Manifest;
   /** Reason why the backup cannot be restored; undefined = it can. */
@@ -48,18 +48,18 @@ interface Named extends BackupName {
   readonly folder: BackupFolder;
 }
 
-/** Source of a restore: a place with all its backups, or one backup that the user has named. */
+/** What to restore from: a directory or bucket with many backups, or one backup that the user has named. */
 export interface BackupSource {
   readonly place: BackupPlace;
   /** The source as the user wrote it, for messages. */
   readonly from: string;
   /** True if the user has named one backup. */
   readonly isOne: boolean;
-  /** Lists backup folders. If the user named one backup, lists only that one, or with `at` all of its cluster's. */
+  /** Lists backup folders. For a single named backup: only that one or, given a time `at`, all of its cluster's. */
   folders(signal?: AbortSignal, at?: number): Promise<readonly BackupFolder[]>;
 }
 
-/** Opens a backup place (the value of `--backup-to`), or a single backup in it. Throws OPTIONS. */
+/** Opens a directory or bucket with backups (as in `--backup-to`), or one backup in it. Throws OPTIONS. */
 export async function openSource(
   from: string,
   s3: S3Options | undefined,
@@ -155,7 +155,7 @@ export function chooseBackup(
   const series = all
     .map((backups) => backups.filter(({ time }) => time <= at))
     .filter((backups) => backups.length > 0);
-  // Order the clusters by their first backup: a restored cluster's backups follow those of its predecessor.
+  // Sort the clusters by the time of their first backup. The last is the current one, as after a restore.
   series.sort(([one], [other]) => one.time - other.time);
   const newest = series.at(-1);
   const chosen = newest?.at(-1);
@@ -182,8 +182,8 @@ export function chooseBackup(
 }
 
 /**
- * Returns the command-line arguments that restore this backup to `at`, or to the end of its log. With the backup's path
- * alone, a restore would not apply the log.
+ * Returns the command-line arguments that restore this backup to the time `at`, or as far as its stored Raft entries
+ * reach. They include `--at`, since a restore that is given only the backup's path does not replay those entries.
  */
 export function withItsLog(
   from: string,

@@ -3,10 +3,10 @@ import { startThread } from '../shipped-file.ts';
 
 /** The `workerData` of the thread that checks backup files. */
 export interface CheckThreadData {
-  /** Whether SQLite checks the file for damage; otherwise it is only hashed. */
+  /** Whether to run `pragma integrity_check` on each file, in addition to hashing it. */
   readonly integrity: boolean;
   readonly files: readonly string[];
-  /** Key of encrypted files. */
+  /** Key with which the backup files are encrypted; undefined = they are not encrypted. */
   readonly encryptionKey?: string | undefined;
 }
 
@@ -18,7 +18,7 @@ export interface CheckedFile {
   readonly problem: string | undefined;
 }
 
-/** Reads files completely, on a separate thread. Rejects if a file cannot be read or the signal is aborted. */
+/** Hashes and checks backup files on a worker thread. Rejects if a file is unreadable or the signal is aborted. */
 export async function checkFiles(
   data: CheckThreadData,
   signal: AbortSignal | undefined,

@@ -12,13 +12,13 @@ import type { CheckedFile, CheckThreadData } from './check-files.ts';
 
 // Worker thread that hashes and checks the files of a backup. It runs with low priority.
 
-/** One buffer for all files: there may be thousands of small ones. */
+/** Read buffer that is reused for all files, since a backup may have thousands of small ones. */
 const chunk = new Uint8Array(256 * PAGE_SIZE_BYTES);
 const LOW_PRIORITY = 15;
 
 /**
- * Presents a SQLite file to the engine as a read-only page store, so that the database need not fit into memory. Pages
- * are read from the file on demand. There is no page table: looking up a page just returns its number.
+ * Wraps a database file in the page interface through which Quorate's SQLite reads. Pages are read on demand, so the
+ * database need not fit into memory. The handle that `find` returns for a page is simply its page number.
  */
 function pagesOf(file: StoredFile): PageSource {
   const pages = file.sizeBytes / PAGE_SIZE_BYTES;
@@ -42,7 +42,7 @@ function pagesOf(file: StoredFile): PageSource {
   };
 }
 
-/** One engine is reused until a check throws, since each engine takes megabytes of memory. */
+/** The SQLite instance for all checks, since each instance takes megabytes. It is replaced if a check throws. */
 let shared: Engine | undefined;
 
 /** Returns the first problem that SQLite finds in a file, or undefined. */

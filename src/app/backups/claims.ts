@@ -2,8 +2,8 @@ import type { BatchStatement, Database, ResultSet } from '../../client/index.ts'
 import { NOW_MS } from '../../common/sql/index.ts';
 
 /**
- * Internal database that records which member makes which backup; it is not backed up. The leading underscore keeps
- * likely database names from being a prefix of it: C dqlite up to 1.15.0 mistakes `quorate` for `quorate-backups`.
+ * Internal database that records which member makes which backup; it is not backed up. Its name begins with `_` since C
+ * dqlite up to 1.15.0 matches names by prefix, and would confuse a user's `quorate` with `quorate-backups`.
  */
 export const CLAIMS_DATABASE = '_quorate-backups';
 const CALL_MS = 10_000;
@@ -23,20 +23,20 @@ const TABLES = [
     name text not null default '',
     problem text not null default ''
   )`,
-  // Mount point of the disk on which a member keeps backups.
+  // This table records for each member where the disk with its backups is mounted.
   'create table if not exists mount (node text primary key, place text not null, point text not null)',
   'insert or ignore into cluster values (1, lower(hex(randomblob(5))))',
 ];
-/** Frees future periods that were marked as done while a clock ran ahead, so that they get a backup when they come. */
+/** SQL that reopens future backup times, which a clock running ahead has marked as done, so they are not skipped. */
 const FREE = `update backup set period_ms = -number where state = 'done' and period_ms > ${NOW_MS}`;
 /**
- * SQL condition for a running claim that this node may take over: its own (?2) from before a restart, or the stale
- * claim of node ?4 if that claim's heartbeat counter is still ?5.
+ * SQL condition for an unfinished backup that this node (id ?2) may take over: one that it began before a restart, or
+ * one of node ?4 whose heartbeat counter is still stuck at ?5.
  */
 const IS_FREE = '(node = ?2 or (node = ?4 and beat = ?5))';
 /**
- * Returns SQL that claims a schedule period whose backup is missing or has failed. It does nothing while the backup of
- * another period is still running. `why` is an SQL expression for the column `problem`, and is kept after success.
+ * Returns SQL that reserves a scheduled backup for this node, unless that backup is done or a live member is making any
+ * backup. `why` is an SQL expression that says why an unscheduled backup is needed, stored in the column `problem`.
  */
 const take = (why: string, condition: string): string => `
   insert into backup (period_ms, node, address, beat, state, problem)
@@ -46,8 +46,8 @@ const take = (why: string, condition: string): string => `
   where state = 'failed' or (state = 'running' and ${IS_FREE})`;
 const TAKE = take("''", 'true');
 /**
- * Claims an unscheduled backup, which replaces a lost backup log, if ?6 is still the name of the newest backup. Such
- * backups push out scheduled ones, so at most a quarter of the newest ?7 backups may be unscheduled.
+ * SQL that reserves an extra backup, needed when copying the Raft log into the newest backup (?6) has broken off. Only
+ * ?7 backups are kept, so extra ones displace scheduled ones, and are limited to a quarter of that number.
  */
 const TAKE_BESIDES = take(
   "'the log beside ' || ?6 || ' did not go on'",
@@ -56,11 +56,11 @@ const TAKE_BESIDES = take(
     select count(*) from (select problem from backup where state = 'done' order by number desc limit ?7) where problem <> ''
   ) < max(1, ?7 / 4)`,
 );
-/** After a takeover, marks the previous holder's claim as failed, so that this holder notices. */
+/** SQL that marks other unfinished backups as failed once this node has taken over, so that their makers stop. */
 const OVERTAKE = `
   update backup set state = 'failed', problem = 'taken over' where state = 'running' and period_ms <> ?1
   and exists (select 1 from backup where period_ms = ?1 and node = ?2 and state = 'running')`;
-/** Selects the claim for the period or, if there is none, a running claim that blocks this node. */
+/** Selects the row of the backup scheduled for ?1 or, if there is none, of the unfinished backup that delays it. */
 const CLAIM = `
   select node, address, beat, state from backup
   order by period_ms = ?1 desc, state = 'running' desc, number desc limit 1`;
@@ -72,7 +72,7 @@ export interface Claim {
   /** Id of the member that makes or made the backup. */
   readonly node: string;
   readonly address: string;
-  /** Counter that grows while the backup is being made. */
+  /** Heartbeat counter, which the member increments every few seconds while it makes the backup. */
   readonly beat: number;
   readonly state: 'running' | 'done' | 'failed';
 }
@@ -87,23 +87,22 @@ export interface LastBackup {
 }
 
 export interface Taken {
-  /** Whether this node is to make the backup now. */
+  /** True if this node has won the right to make the backup that it asked for, and must make it now. */
   readonly isOurs: boolean;
   readonly claim: Claim;
   /** The cluster's name, as used in backup names. */
   readonly cluster: string;
   readonly last: LastBackup | undefined;
-  /** Log index of this claim; 0 if the leader does not report indexes. */
+  /** Raft log index of the write with which this node asked to make the backup; 0 if the leader reports no index. */
   readonly index: number;
 }
 
 /**
- * Decides which member makes the backup of each schedule period. Claims are rows in a replicated database, so only one
- * member can hold a claim, even across leader changes. Methods throw the errors of a write, such as TIMEOUT without a
- * leader.
+ * Decides which member makes each scheduled backup. A member claims a backup by writing a row to a replicated database,
+ * so only one can succeed, even across leader changes. Methods throw the errors of a write, such as TIMEOUT.
  *
- * Claims do not use `Database.lock`, because leaders of release 1 refuse its tables (RESERVED_TABLE), and backups must
- * go on under them.
+ * `Database.lock` is not used, because backups must also work while the leader runs Quorate's release 1, which refuses
+ * the tables that such locks need (RESERVED_TABLE).
  */
 export class Claims {
   readonly #database: Database;
@@ -117,8 +116,8 @@ export class Claims {
   }
 
   /**
-   * Returns the start of the present period, and the present time, both in ms since 1970. Only the leader's clock counts,
-   * so that members with different clocks agree.
+   * Returns the start of the current backup interval and the current time, both in ms since 1970. Both come from the
+   * leader's clock, so that members with different clocks agree.
    */
   async period(
     everyMs: number,
@@ -131,9 +130,9 @@ export class Claims {
   }
 
   /**
-   * Claims the backup of a schedule period for this member, unless another member has it. `stale` is a claim whose
-   * heartbeats have stopped, which may be taken over. `besides` is given only for an unscheduled backup: the name of
-   * the newest backup, and the number of backups that are kept.
+   * Reserves the backup scheduled for `periodMs` for this member, unless another member has it. `stale` is another
+   * member's reservation whose heartbeats have stopped, and may be taken over. `besides` requests an unscheduled
+   * backup, and gives the newest backup's name and the number of backups to keep.
    */
   async take(
     periodMs: number,
@@ -175,7 +174,7 @@ export class Claims {
     return lastOf(results[TABLES.length]);
   }
 
-  /** Returns the mount point that `noteMount` last stored for this node; undefined if none is stored for `place`. */
+  /** Returns the mount point that this node last recorded for the backup directory `place`; undefined = none. */
   async mountOf(place: string, signal: AbortSignal): Promise<string | undefined> {
     const sql = 'select point from mount where node = ? and place = ?';
     const [{ rows }] = await this.#batch([[sql, [this.#node, place]]], signal);
@@ -201,8 +200,8 @@ export class Claims {
   }
 
   /**
-   * Sends even reads as writes, so that the leader runs them. Otherwise this member might answer a read with its own
-   * clock, or from stale data, because a C dqlite leader cannot give it a read index.
+   * Runs statements as a write transaction even if they only read, so that the leader runs them. A local read would use
+   * this member's clock, and could be stale under a C dqlite leader, which gives no read index.
    */
   #batch(statements: readonly BatchStatement[], signal: AbortSignal): Promise<ResultSet[]> {
     return this.#database.batch(statements, 'write', { timeoutMs: CALL_MS, signal });
@@ -223,7 +222,7 @@ export class Claims {
   }
 }
 
-/** Returns the period of the extra backup that is made when the log is lost. All members compute the same value. */
+/** Returns the key (`period_ms`) for an unscheduled backup: 1 ms after the last backup's, so all members agree. */
 export function besidesPeriod({ period }: LastBackup): number {
   return period + 1;
 }

@@ -11,7 +11,7 @@ import { sealed } from './sealed-files.ts';
 
 const STAGED = '.partial';
 const GIGABYTE = 1024 ** 3;
-/** The backup log stops at this much free space, or `FREE_PART` of the disk if less: a node may share the disk. */
+/** Raft entries are backed up only while this much disk space stays free, or `FREE_PART` of the disk if less. */
 const FREE_BYTES = 10 * GIGABYTE;
 const FREE_PART = 0.1;
 
@@ -26,7 +26,7 @@ export class DirectoryPlace implements BackupPlace {
   }
 
   async mount(): Promise<string> {
-    // Some systems mount a disk only when its directory is read.
+    // Open the backup directory first, because an automounter mounts a disk only when its directory is read.
     const directory = await fs.opendir(this.url).catch(() => undefined);
     await directory?.close();
     let point = this.url;
@@ -47,7 +47,7 @@ export class DirectoryPlace implements BackupPlace {
       // pool, which also writes this node's Raft log.
       for (const entry of await fs.readdir(this.url, { withFileTypes: true })) {
         if (!entry.isDirectory()) continue;
-        // Folders of other programs may have any number of files, so they are not read.
+        // Do not read folders that are not named like backups: they may belong to other programs and be huge.
         const { name } = entry;
         const isBackup = parseBackupName(name) !== undefined;
         folders.push(isBackup ? await this.#folder(name) : { name, files: new Map() });
@@ -84,7 +84,7 @@ export class DirectoryPlace implements BackupPlace {
     const path = join(this.url, name);
     for (const entry of (await fs.readdir(path, { withFileTypes: true }).catch(pass)) ?? []) {
       const file = entry.name;
-      // A log may have thousands of files, and nobody needs their sizes.
+      // Record the size of log files as 0, without a `stat`: there may be thousands, and nobody needs their sizes.
       if (entry.isFile() && isLogFile(file)) {
         files.set(file, 0);
         continue;
@@ -138,7 +138,7 @@ export class DirectoryPlace implements BackupPlace {
     await this.#run('written', async () => {
       await confirm();
       await syncDirectory(staged);
-      // The rename fails if a non-empty folder already has this name.
+      // This cannot overwrite another backup, because renaming onto a non-empty folder fails.
       await fs.rename(staged, join(this.url, name));
       await syncDirectory(this.url);
     });
@@ -147,7 +147,7 @@ export class DirectoryPlace implements BackupPlace {
   async remove({ name, files }: BackupFolder): Promise<void> {
     const path = join(this.url, name);
     await this.#run('written', async () => {
-      // Only the listed files are removed, so a folder that could not be read keeps all its content.
+      // Delete file by file, never recursively, so that files which the caller has not named are left alone.
       for (const file of manifestFirst(files)) {
         await fs.unlink(join(path, file)).catch(ignore('ENOENT'));
       }
@@ -194,7 +194,7 @@ export function leavesRoom(
   return bavail * bsize - bytes >= Math.min(FREE_BYTES, blocks * bsize * FREE_PART);
 }
 
-/** Writes a file of the log. The file gets its name only when it is complete and durable. */
+/** Writes a file of Raft entries into a backup: under a temporary name first, then renamed once it is durable. */
 async function writeLogFile(directory: string, name: string, bytes: Uint8Array): Promise<void> {
   if (!leavesRoom(await fs.statfs(directory), bytes.length)) {
     throw new QuorateError(

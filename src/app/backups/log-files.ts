@@ -2,8 +2,8 @@ import type { Manifest } from './manifest.ts';
 import type { BackupFolder } from './place.ts';
 
 /**
- * A file with a part of the log, such as `log-1735-1800-2026-12-20T140512.250Z.gz`. It is in the folder of the backup
- * that was the newest at that time.
+ * A file of backed-up Raft entries, such as `log-1735-1800-2026-12-20T140512.250Z.gz`. It is stored in the folder of
+ * the backup that was the newest when the file was written.
  */
 export interface LogFile {
   readonly folder: string;
@@ -15,7 +15,7 @@ export interface LogFile {
   readonly time: number;
 }
 
-/** End of a backup's log: last index and name of its last file. Without files: the index before the log, and ''. */
+/** Last Raft index that a backup covers, and the name of the log file with it ('' if there is no log file yet). */
 export type LogEnd = Pick<LogFile, 'last' | 'name'>;
 
 const NAME = /^log-(\d{1,15})-(\d{1,15})-(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d\.\d{3}Z)\.gz$/;
@@ -43,7 +43,7 @@ export function parseLogFileName(folder: string, name: string): LogFile | undefi
  * again when it has grown, and two members may write the log for a while.
  */
 export function chainFrom(files: readonly LogFile[], first: number): readonly LogFile[] {
-  // All members must get the same result, in whatever order a place lists the files.
+  // Break ties by name, so that all members select the same files in whatever order the storage lists them.
   const sorted = [...files].sort(
     (one, other) => one.first - other.first || (one.name < other.name ? -1 : 1),
   );
@@ -71,7 +71,7 @@ export function logFilesIn({ name, files }: BackupFolder): readonly LogFile[] {
 export interface StoredLog {
   /** Files that cover the log from its beginning without a gap, in order. */
   readonly chain: readonly LogFile[];
-  /** True if there are later files after a gap. */
+  /** True if some entries are missing after the files in `chain`, while files with later entries exist. */
   readonly hasGap: boolean;
 }
 
@@ -84,9 +84,9 @@ export function logOf(folders: readonly BackupFolder[], { logAfter }: Manifest):
 }
 
 /**
- * Takes timestamps in log order, and marks those that come from a correct clock: the members of the longest
- * non-decreasing subsequence. If two subsequences are equally long, the one with later times wins, so that a
- * point-in-time restore contains too little rather than too much.
+ * Takes timestamps in log order, and returns for each whether its clock seems to have been right, which is assumed for
+ * the longest non-decreasing subsequence. Of two equally long subsequences the one with later times wins, so that a
+ * point-in-time restore stops too early rather than too late.
  */
 export function steadyTimes(times: readonly number[]): readonly boolean[] {
   /** `begins[n]` is the start index of the non-decreasing subsequence of length n + 1 with the latest first time. */

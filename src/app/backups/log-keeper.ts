@@ -9,25 +9,25 @@ import { MANIFEST, type Manifest } from './manifest.ts';
 import { type BackupPlace, readManifest } from './place.ts';
 
 /**
- * Minimum time between two checks of the backup log. If entries that this member had applied at one check are still not
- * in the backup at the next, it assumes that the writer has stopped, and takes over.
+ * Minimum time between two checks that the Raft log is being copied to the backup. If entries that this member had
+ * applied at one check are still not in the backup at the next, this member takes the copying over.
  */
 const WATCH_MS = 9_000;
-/** Time that a backup log's writer gets to store its remaining entries when it is stopped. */
+/** When copying the Raft log to a backup is stopped, the entries not yet stored get this long to be written. */
 const FINISH_MS = 2_000;
-/** A backup place is reported only after it has been silent this long. Until then, new entries just wait. */
+/** Copying the Raft log to the backup must have been stuck this long before it is reported as a problem. */
 const PATIENCE_MS = 30_000;
-/** Time that the member that made a backup gets to come back and continue its log, before the log counts as lost. */
+/** If this node cannot find the newest backup, it waits this long for the member that made it, then makes another. */
 const MAKER_MS = 120_000;
 
 export interface LogKeeperOptions {
   readonly place: BackupPlace;
   readonly readLog: ReadLog;
-  /** Whether the member that made the newest backup reports that it writes the log, perhaps to a disk of its own. */
+  /** Asks the member that made the newest backup whether it is still copying the Raft log into that backup. */
   isWrittenElsewhere(): Promise<boolean>;
 }
 
-/** 'missing' = the backup is not in the backup place; 'unwanted' = the backup was made without a log. */
+/** Where a backup's copy of the Raft log ends; 'missing' = backup not found; 'unwanted' = made without a log. */
 type FoundEnd = LogEnd | 'missing' | 'unwanted';
 
 interface SeenLog {
@@ -43,14 +43,14 @@ interface SeenLog {
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
   #current: BackupLog | undefined;
-  /** Log of the backup that is being made. */
+  /** Copies the Raft log into the backup that is still being made, if there is one. */
   #next: BackupLog | undefined;
   #watched: { readonly name: string; readonly applied: number; readonly at: number } | undefined;
   /** The newest backup, and the last known file of its log. */
   #seen: SeenLog | undefined;
   /**
-   * Set while no member can write the newest backup's log, with the reason in `why`. If that is still so at the time
-   * `until`, the log counts as lost.
+   * Set while no member can copy the Raft log into the newest backup, with the reason in `why`. If this lasts to the
+   * time `until`, `isLost` becomes true and a new backup is made.
    */
   #standstill: { readonly why: string; readonly until: number } | undefined;
 
@@ -58,17 +58,17 @@ export class LogKeeper {
     this.#options = options;
   }
 
-  /** See `BackupLog.currentTo`; undefined if another member writes the log. */
+  /** Time up to which this node has copied the Raft log to the backup; undefined if it is not the one copying. */
   get currentTo(): number | undefined {
     return this.#current?.currentTo || undefined;
   }
 
-  /** True if the newest backup's log cannot be continued. Later moments can be restored only after a new backup. */
+  /** True if no more Raft entries can be added to the newest backup, so that only a new backup saves later writes. */
   get isLost(): boolean {
     return this.#standstill !== undefined && systemClock.now() >= this.#standstill.until;
   }
 
-  /** Problem for the operator; '' = none. */
+  /** Message for the operator on why the Raft log is not being copied to the backup; '' = no problem. */
   get problem(): string {
     if (this.isLost) {
       return `${this.#standstill?.why}. A new backup follows, 10 minutes after that at the earliest, and when the next one is due at the latest`;
@@ -78,7 +78,7 @@ export class LogKeeper {
     return standsStill(log.folder, log.problem || `${this.#options.place.url} does not answer`);
   }
 
-  /** Starts the log of a backup in its staging directory. Resolves to the index of the last entry before the log. */
+  /** Starts copying Raft entries into an unfinished backup. Resolves to the index after which the copy begins. */
   async begin(staged: string, signal: AbortSignal): Promise<number> {
     await this.drop();
     const { place, readLog } = this.#options;
@@ -94,7 +94,7 @@ export class LogKeeper {
     await this.#next?.pause();
   }
 
-  /** Continues the log in the finished backup, and ends the log of the backup before it. */
+  /** Call this when a new backup is complete. From then on, Raft entries are copied to it, not to the previous one. */
   async published(name: string): Promise<void> {
     const log = this.#next;
     this.#next = undefined;
@@ -107,8 +107,8 @@ export class LogKeeper {
   }
 
   /**
-   * Fills in the log of the previous backup up to the entry `index`, from which on the new backup covers everything.
-   * This closes the gap that is left if the previous log's writer has stopped.
+   * Copies Raft entries into the previous backup (`name`) if it does not reach `index`, where the new backup begins.
+   * Entries are missing there if the member that was copying them has stopped.
    */
   async complete(name: string, index: number, signal: AbortSignal): Promise<void> {
     const found = await this.#endOf(name, index, signal);
@@ -116,7 +116,7 @@ export class LogKeeper {
     await this.#goOn(name, found.last).finish(FINISH_MS);
   }
 
-  /** Ends the log of a failed backup. */
+  /** Stops copying Raft entries into the unfinished backup, for example because that backup has failed. */
   async drop(): Promise<void> {
     const log = this.#next;
     this.#next = undefined;
@@ -124,8 +124,8 @@ export class LogKeeper {
   }
 
   /**
-   * Checks the log of the newest backup, and starts or stops writing it as needed. `isOurs` = this node made the
-   * backup; `applied` is the last entry that this node has applied.
+   * Checks that Raft entries keep arriving in the newest backup, and starts or stops copying them on this node as
+   * needed. `isOurs` is true if this node made that backup. `applied` is this node's applied index.
    */
   async look(name: string, isOurs: boolean, applied: number, signal: AbortSignal): Promise<void> {
     const current = this.#current;
@@ -146,7 +146,7 @@ export class LogKeeper {
     if (typeof found !== 'object') return;
     const log = this.#current;
     if (log === undefined) {
-      // At the first check, such as after a restart, this node continues the log of its own backup at once.
+      // Start copying the Raft log if the backup lags behind or, as after a restart, at once if this node made it.
       const isLeft = before === undefined ? isOurs : found.last < before.applied;
       if (isLeft) this.#current = this.#goOn(name, found.last);
     } else if (log.isSurpassed(found)) {
@@ -163,7 +163,7 @@ export class LogKeeper {
     return log;
   }
 
-  /** Returns why no member can continue the log; undefined = a member is writing it or still could. */
+  /** Returns why no member can add Raft entries to the newest backup; undefined = one does, or still could. */
   async #whyLost(found: FoundEnd, isOurs: boolean): Promise<string | undefined> {
     const { place, isWrittenElsewhere } = this.#options;
     if (found === 'unwanted') return 'it was made with --backup-log off';
@@ -173,7 +173,7 @@ export class LogKeeper {
     }
     if (isOurs)
       return `it is not in ${place.url}: see whether the disk of backups is mounted there`;
-    // A backup that is missing here may still be fine, because each member may have its own backup place.
+    // This node cannot find the backup, but its maker may be keeping it up to date on a disk of its own.
     if (await isWrittenElsewhere()) return undefined;
     return 'the member that has made it does not write it';
   }

@@ -26,7 +26,7 @@ const BEHIND_POLL_MS = 100;
 
 /** Everything that making a backup needs: the node with the databases, and the destination. */
 export interface BackupParts {
-  /** A client for backups alone. `BackupTask` owns and closes it. */
+  /** A database client that is used only for backups. `BackupTask` owns and closes it. */
   readonly client: Client;
   readonly place: BackupPlace;
   /** Data directory of this node. */
@@ -34,16 +34,16 @@ export interface BackupParts {
   readonly node: RunningServer;
 }
 
-/** One backup that a node has claimed. */
+/** A backup that this node has reserved in the cluster and is now to make. */
 export interface BackupJob {
   /** The cluster's name, as used in backup names. */
   readonly cluster: string;
   readonly period: number;
-  /** Position of the claim in the log. The backup has all databases that existed then. */
+  /** Raft index at which this node reserved the backup. The backup includes all databases that existed then. */
   readonly index: number;
-  /** Starts the log since this backup; undefined = no log. */
+  /** Copies later Raft entries into the backup, for point-in-time restores; undefined = that is switched off. */
   readonly keeper: LogKeeper | undefined;
-  /** Called just before the backup is published. Throws if this node has lost its claim to make the backup. */
+  /** Called just before the finished backup becomes visible. Throws if another member has taken the backup over. */
   confirm(): Promise<void>;
 }
 
@@ -63,8 +63,8 @@ export async function makeBackup(
   const key = `${cluster}-${node.id}`;
   const staged = await place.stage(key);
   try {
-    // The log begins before the list of databases is read. So a database that is created later is in the log from its
-    // first page.
+    // Start copying the Raft log before listing the databases. A database that is created too late for the list can
+    // then be restored entirely from the copied entries.
     const logAfter = await keeper?.begin(staged, signal);
     const named = [...fileNames(await databasesAt(parts, job.index, signal))];
     await requireRoom(parts, staged);
@@ -78,7 +78,7 @@ export async function makeBackup(
       throw new QuorateError('DATABASE_NOT_FOUND', 'all databases were deleted meanwhile');
     }
     const { applied: index } = await node.status();
-    // The time is rounded up to a whole second, as in the name: nothing in the backup may be younger than its time.
+    // A backup's name has whole seconds. Round up, so that no data in the backup is newer than the time in its name.
     const time = Math.ceil(Date.now() / 1_000) * 1_000;
     const paths = files.map(([, file]) => join(staged, file));
     const checked = await checkFiles({ integrity: true, files: paths, encryptionKey }, signal);
@@ -146,8 +146,8 @@ async function copyUnlessDeleted(
 ): Promise<boolean> {
   const database = client.database(name);
   try {
-    // Copy from this node only: another node's data might be newer than the log index in the manifest. No read index is
-    // needed, since this node has applied the backup's claim; a C dqlite leader could not give one anyway.
+    // Copy from this node only, since another node may be ahead of the log index that the manifest will record. No read
+    // index is requested: this node has already applied the entry that began the backup, and C dqlite offers none.
     await wholeDatabase(database).copyFrom(node.address, place, signal);
     return true;
   } catch (error) {
@@ -158,13 +158,13 @@ async function copyUnlessDeleted(
   }
 }
 
-/** Throws if the backup would fill a disk, above all the disk with the log of this node. */
+/** Throws DISK_FULL if the backup would not fit, or would take space that this node needs on the same disk. */
 async function requireRoom(parts: BackupParts, staged: string): Promise<void> {
   const { dataDirectory, place, node } = parts;
   const { databases } = await node.report();
   const bytes = databases.reduce((sum, database) => sum + database.bytes, 0);
   const [{ dev: here }, { dev: data }] = await Promise.all([stat(staged), stat(dataDirectory)]);
-  // On the disk with the data, there must also be space for the next snapshot.
+  // If the backup shares a disk with the data directory, leave room for the node's next snapshot and its Raft log.
   const needed = here === data ? 2 * bytes + LOG_BYTES : bytes;
   const { bavail, bsize } = await statfs(staged);
   if (bavail * bsize >= needed) return;

@@ -15,7 +15,7 @@ const FORMAT = 1;
 /** One database in a backup. */
 export interface BackedUpDatabase {
   readonly name: string;
-  /** Name in the folder of the backup; the file is a SQLite database, which may be encrypted. */
+  /** Name of the database's file in the backup folder. It is an SQLite file, which may be encrypted. */
   readonly file: string;
   readonly bytes: number;
   /** SHA-256 of the stored file, in hex. For an encrypted file, the hash reveals nothing about the content. */
@@ -38,7 +38,7 @@ export interface Manifest extends BackupName {
   /** Address of the member that made the backup. */
   readonly node: string;
   readonly databases: readonly BackedUpDatabase[];
-  /** The backup's log starts after this entry, which all database copies include; undefined = no log. */
+  /** Index after which Raft entries are stored with the backup, to be replayed on its files; undefined = none are. */
   readonly logAfter?: number | undefined;
   /** Names of databases that were deleted during the backup, before they were copied. */
   readonly deleted?: readonly string[] | undefined;
@@ -107,7 +107,7 @@ const FIELDS = objectOf({
   deleted: optional(listOf(text())),
 });
 
-/** Throws QuorateError BACKUP_DAMAGED. `place` says where the text was found. */
+/** Parses a backup's manifest. Throws BACKUP_DAMAGED, with `place` as the file's location in the message. */
 export function parseManifest(json: string, place: string): Manifest {
   const damaged = (why: string): QuorateError =>
     new QuorateError('BACKUP_DAMAGED', `${place} cannot be used: ${why}`);

@@ -6,7 +6,7 @@ export type PlaceOptions = Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'>;
 /** A subfolder of the backup directory or bucket. It may or may not be a backup. */
 export interface BackupFolder {
   readonly name: string;
-  /** Names of its files with their sizes in bytes. Files of the log may have the size 0 here. */
+  /** Maps the folder's file names to sizes in bytes. Files of Raft entries may be listed with size 0, to save time. */
   readonly files: ReadonlyMap<string, number>;
   /** True if this user may not read the folder, so that its content is unknown. */
   readonly isForbidden?: boolean;
@@ -14,20 +14,20 @@ export interface BackupFolder {
 
 /** Where backups are kept: a directory, or a part of a bucket. Methods throw QuorateErrors that say what to do. */
 export interface BackupPlace {
-  /** Absolute address without secrets. */
+  /** Absolute path of the backup directory, or URL of the bucket. It never contains credentials. */
   readonly url: string;
   /** Text of the key file for the files of backups; undefined = they are not encrypted. */
   readonly encryptionKey: string | undefined;
-  /** Returns the mount point of the place's disk. Missing if the place is not a directory. */
+  /** Returns the mount point of the disk with the backups. Only directories have this method, buckets do not. */
   mount?(): Promise<string>;
-  /** Lists all folders in the place, and ignores other files. */
+  /** Lists all folders in the backup directory or bucket. Files outside of a folder are ignored. */
   folders(signal?: AbortSignal): Promise<readonly BackupFolder[]>;
   /**
-   * Lists one folder; undefined = it does not exist. `after` is a hint that the caller needs only log files whose names
-   * sort after it. The result may then omit other files, and may be cut short.
+   * Lists the files of one backup folder; undefined = it does not exist. With `after`, the listing may be partial: it
+   * need only contain the first of the Raft log files whose names sort after `after`.
    */
   folder(name: string, signal?: AbortSignal, after?: string): Promise<BackupFolder | undefined>;
-  /** Writes a file of the log into an existing folder. The file appears completely or not at all. */
+  /** Stores a file of Raft entries in an existing backup folder. The file appears completely or not at all. */
   write(
     folder: string,
     file: string,
@@ -39,13 +39,13 @@ export interface BackupPlace {
   /** Returns a local path to the file, which is not decrypted. A remote file is first downloaded into `directory`. */
   local(folder: string, file: string, directory: string, signal?: AbortSignal): Promise<string>;
   /**
-   * Creates an empty local staging directory for a new backup, after removing leftovers with the same key. The key
-   * identifies the writer, and begins with the name of the cluster.
+   * Creates an empty local directory in which a new backup is assembled, and returns its path. `key` identifies the
+   * writer (cluster name, then node id). Directories that the same writer left behind earlier are removed.
    */
   stage(key: string): Promise<string>;
   /**
-   * Publishes a staged backup under its final name. The backup appears completely or not at all. `confirm` is called
-   * just before the backup becomes visible, and cancels the publication by throwing.
+   * Moves a backup from the local directory in which it was assembled to its final name. It appears completely or not
+   * at all. `confirm` is called just before the backup becomes visible, and can prevent that by throwing.
    */
   publish(
     staged: string,
@@ -55,7 +55,7 @@ export interface BackupPlace {
   ): Promise<void>;
   /** Removes the files of a folder, the manifest first. Removes the folder too, unless it contains other files. */
   remove(folder: BackupFolder, signal?: AbortSignal): Promise<void>;
-  /** Removes the staging directories of unpublished backups whose keys begin with `keyPrefix`. */
+  /** Removes the directories of unfinished backups that `stage` created for a key beginning with `keyPrefix`. */
   removeStaged(keyPrefix: string): Promise<void>;
 }
 
@@ -68,7 +68,7 @@ export async function readManifest(
   return parseManifest(await place.text(folder, MANIFEST, signal), folder);
 }
 
-/** Orders the files of a folder for their removal. Without its manifest, the rest no longer counts as a backup. */
+/** Orders a backup's files for deletion, manifest first, so that a half-deleted folder never counts as a backup. */
 export function manifestFirst(files: BackupFolder['files']): readonly string[] {
   const others = [...files.keys()].filter((name) => name !== MANIFEST);
   return files.has(MANIFEST) ? [MANIFEST, ...others] : others;

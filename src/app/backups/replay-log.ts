@@ -13,7 +13,7 @@ import { unsealed } from './sealed-files.ts';
 import { temporaryFailure } from './temporary-place.ts';
 
 const unpack = promisify(gunzip);
-/** Number of files that are fetched at the same time. Most of them are short. */
+/** Number of Raft log files that a restore fetches in parallel. Most of these files are small. */
 const AT_ONCE = 8;
 
 /** A backup that is being restored, with its log, which may go on in the folders of later backups. */
@@ -83,9 +83,9 @@ export async function replayLog(
 }
 
 /**
- * Returns the last point in the log at or before `at`, or the end of the log without `at`. The result is never earlier
- * than the time when the last database was copied, because only from then on are all databases consistent with each
- * other. Returns undefined if the log does not reach that far. Throws BACKUP_DAMAGED.
+ * Returns where a restore stops replaying the Raft log: at the time `at`, or without `at` at the log's end. It never
+ * stops before the index at which the backup finished copying, since only from there on are the databases consistent
+ * with each other. Returns undefined if the stored log ends before that index. Throws BACKUP_DAMAGED.
  */
 export async function markAt(
   backup: LoggedBackup,
@@ -101,7 +101,7 @@ export async function markAt(
 
 async function lastMark(backup: LoggedBackup, at: number): Promise<Mark | undefined> {
   const { chain, manifest } = backup;
-  // If a file ends exactly at this moment, the next file is not needed and may be damaged.
+  // If a log file ends exactly at the requested time, do not read the next file, which may be damaged.
   const exact = chain.find(({ time }) => time === at);
   if (exact !== undefined || at <= manifest.time) return exact;
   if (chain.every(({ time }) => time <= at)) return chain.at(-1);
@@ -121,7 +121,7 @@ async function lastMark(backup: LoggedBackup, at: number): Promise<Mark | undefi
   return marks.findLast(({ time }, i) => isSteady[i] && time <= at) ?? mark;
 }
 
-/** Reads the entries of the log. `done` records how far the log was readable, for the message about damage. */
+/** Reads Raft entries from log files. If one is damaged, the error names `done()` as the last restorable point. */
 async function* runsOf(
   backup: LoggedBackup,
   files: readonly LogFile[],
@@ -134,7 +134,7 @@ async function* runsOf(
       backup.signal?.throwIfAborted();
       try {
         for (const run of readRuns(await unpack(content))) {
-          // The file may have grown since it was listed.
+          // Skip entries beyond the file's listed end: a running cluster may have extended the file since the listing.
           if (run.first <= some[i].last) yield run;
         }
       } catch (error) {

@@ -11,15 +11,15 @@ import { parseBackupName } from './manifest.ts';
 import { readManifest } from './place.ts';
 import { type LoggedBackup, type Mark, markAt } from './replay-log.ts';
 
-/** Starting point of a restore. */
+/** What a restore uses: a backup, and how far to replay the Raft log that is stored with it. */
 export interface RestorePoint {
   readonly backup: LoggedBackup;
   /** End of the part of the log to apply; undefined = apply none. */
   readonly stop: Mark | undefined;
   readonly notes: readonly string[];
   /**
-   * Called if a file of the backup is damaged. Returns a restore point for the same moment, built from the previous
-   * backup and its log. Throws BACKUP_DAMAGED if that log does not reach far enough.
+   * Fallback for a backup with a damaged file: reaches the same point in time from the previous backup, by replaying
+   * more of the Raft log. Throws BACKUP_DAMAGED if the stored log does not reach far enough.
    */
   instead(why: string): Promise<RestorePoint>;
 }
@@ -56,8 +56,8 @@ export async function findRestorePoint(
   const { folder, manifest } = backup;
 
   /**
-   * Tries to reach the moment from the previous backup. That backup's log kept running while the chosen backup was
-   * made, and continues in the chosen backup's folder.
+   * Tries to reach the requested time by replaying the Raft log on the previous backup instead of the chosen one. This
+   * can work because the log was copied without a break while the chosen backup was being made.
    */
   const earlier = async (): Promise<RestorePoint | undefined> => {
     if (previous === undefined) return undefined;

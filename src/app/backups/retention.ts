@@ -3,13 +3,13 @@ import { isLogFile } from './log-files.ts';
 import { type BackupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
 import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';
 
-/** Files that SQLite leaves beside a database that somebody has opened. */
+/** Matches the `-journal`, `-wal` and `-shm` files that appear if somebody opens a backup's file with SQLite. */
 const JOURNAL = /-(journal|wal|shm)$/;
 
 /**
- * Removes the oldest backups of a cluster, so that `keep` remain, and the remains of interrupted ones. It never removes
- * `newest`, backups of other clusters, or files that Quorate has not written, even in the folder of a backup. Returns the
- * older backups that remain.
+ * Removes a cluster's interrupted backups, and its oldest complete ones so that `keep` remain. It never removes
+ * `newest`, backups of other clusters, or files that Quorate has not written, even in the folder of a backup. Returns
+ * the backups that are kept besides `newest`.
  */
 export async function removeOld(
   place: Pick<BackupPlace, 'folders' | 'text' | 'remove' | 'removeStaged'>,
@@ -32,7 +32,7 @@ export async function removeOld(
     const manifest = await readManifest(place, folder.name, signal).catch(ignore('BACKUP_DAMAGED'));
     await place.remove(ownFiles(folder, manifest ?? newest), signal);
   }
-  // An interrupted backup has no manifest that says which files are ours, so use the newest backup's file list.
+  // An interrupted backup has no manifest that lists its files, so delete the file names that the newest one has.
   for (const { folder } of own) {
     if (!isWhole(folder)) await place.remove(ownFiles(folder, newest), signal);
   }

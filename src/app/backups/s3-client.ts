@@ -12,7 +12,7 @@ import { temporaryFailure } from './temporary-place.ts';
 const MEGABYTE = 1024 * 1024;
 /** Minimum part size of a multipart upload. Parts limit memory use and the data resent after a failure. */
 const PART_BYTES = 16 * MEGABYTE;
-/** S3 accepts 10,000 parts for one object, Scaleway 1,000. */
+/** Maximum number of parts in a multipart upload. Amazon S3 accepts 10,000, but the provider Scaleway only 1,000. */
 const PARTS_MAX = 1_000;
 /**
  * Time limit for a request and its response, or for the start of a long response. Sending `PART_BYTES` takes this long
@@ -23,7 +23,7 @@ const REQUEST_MS = 300_000;
 const GIVEN_UP_MS = 3_000;
 const ATTEMPTS = 6;
 const FIRST_PAUSE_MS = 200;
-/** Matches an answer that contains only an error, whatever its status. */
+/** Matches a response body that is an XML `<Error>` document. Such a body can come even with HTTP status 200. */
 const IS_ERROR = /^\s*(<\?xml[^>]*>\s*)?<Error>/;
 
 interface RequestOptions {
@@ -31,7 +31,7 @@ interface RequestOptions {
   readonly body?: Uint8Array<ArrayBuffer> | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
-  /** True if the caller reads the body of the answer. */
+  /** True if the caller streams the response body itself, so that it is not read into a string. */
   readonly isStream?: boolean;
 }
 
@@ -134,7 +134,7 @@ export class S3Client {
         `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
       );
       await this.#request('POST', key, { query, body, signal }).catch(async (error: unknown) => {
-        // An earlier attempt may have completed the upload although its response was lost.
+        // A retry fails if an earlier attempt succeeded but its response was lost, so check whether the object exists.
         const found = await this.list(signal, key).catch(() => []);
         if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
       });
@@ -165,7 +165,7 @@ export class S3Client {
           return;
         } catch (error) {
           signal?.throwIfAborted();
-          // If the disk of this computer is full, another request would not help.
+          // Do not retry the download if it failed because the local disk is full.
           const failure = temporaryFailure(error, dirname(path));
           if (failure !== error) throw failure;
           if (at > furthest) attempt = 1;
@@ -193,9 +193,9 @@ export class S3Client {
       });
       if (answer !== undefined) {
         const { response, text } = answer;
-        // Check the body too: for long operations, the server sends the status before it knows the result.
+        // Status 200 is not proof of success: a slow operation sends its status early, and any error in the body.
         if (response.ok && !IS_ERROR.test(text)) return answer;
-        // An earlier attempt, whose answer was lost, has removed the object.
+        // A 404 for a DELETE counts as success: an earlier attempt, whose response was lost, may have deleted it.
         if (response.status === 404 && method === 'DELETE') return answer;
         if (isLast || !isPassing(response.status, text))
           throw s3Failure(this.#settings, response, text);
@@ -214,8 +214,8 @@ export class S3Client {
     const base = endpoint.href.replace(/[/?#]*$/, '');
     const search = new URLSearchParams(query).toString().replaceAll('+', '%20');
     const url = `${base}/${path.map(encodeURIComponent).join('/')}${search === '' ? '' : `?${search}`}`;
-    // The server compares this hash with the data that arrived. It is computed on another thread, since a part takes
-    // some milliseconds.
+    // The server verifies the request body against this SHA-256. Hashing a large body takes some milliseconds, so use
+    // `crypto.subtle`, which works on another thread.
     const hash = await crypto.subtle.digest('SHA-256', body ?? new Uint8Array());
     const signer = new AwsV4Signer({
       method,
@@ -259,14 +259,14 @@ function pause(attempt: number, signal: AbortSignal | undefined): Promise<void> 
   return delay(FIRST_PAUSE_MS * 2 ** (attempt - 1) * (0.5 + Math.random()), undefined, { signal });
 }
 
-/** Returns the size of all parts but the last, since some providers demand equal parts. */
+/** Returns the part size for a multipart upload. It is fixed per file, since some providers demand equal parts. */
 export function partBytesFor(size: number): number {
   return Math.max(PART_BYTES, Math.ceil(size / PARTS_MAX / MEGABYTE) * MEGABYTE);
 }
 
 /**
- * Returns the MD5 header. Buckets with Object Lock demand it, and some servers refuse every newer checksum. The hash is
- * computed in pieces, since this is the application's thread. Systems that forbid MD5 send no header.
+ * Returns the Content-MD5 header, which buckets with Object Lock require (some servers refuse newer checksums). It is
+ * hashed in pieces so as not to block the application's thread. In FIPS mode, which forbids MD5, there is no header.
  */
 async function md5Header(body: Uint8Array): Promise<Readonly<Record<string, string>>> {
   if (getFips() === 1) return {};

@@ -30,7 +30,7 @@ const PASSING_CODE: ReadonlySet<string> = new Set([
   'ServiceUnavailable',
   'SlowDown',
   'BadDigest',
-  // Another request for the same object was running.
+  // S3 returns this code if another request for the same object was running, so a retry can succeed.
   'OperationAborted',
 ]);
 

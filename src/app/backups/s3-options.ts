@@ -15,7 +15,7 @@ export interface S3Settings {
   readonly sessionToken: string;
 }
 
-/** Also matches other tools' forms, such as `s3:BUCKET`, so that they are refused and not taken for directories. */
+/** Matches S3 URLs, even malformed ones like `s3:BUCKET`, so that those are refused and not taken for directories. */
 export const S3_URL = /^s3:/i;
 const BUCKET = /^[A-Za-z0-9][A-Za-z0-9._-]{1,254}$/;
 
@@ -46,8 +46,8 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
   }
   const { username, password } = new URL(endpoint);
   if (username !== '' || password !== '') throw wrong('the endpoint of S3 has no credentials');
-  // Key and secret always come from the same source. A mixed pair would be refused, and the reason would be hard to
-  // find.
+  // Take the access key and its secret both from the options or both from the environment. Mixing the two sources would
+  // give an authentication error that is hard to explain.
   const own = options.accessKeyId !== undefined || options.secretAccessKey !== undefined;
   const accessKeyId = own ? options.accessKeyId : given(env.AWS_ACCESS_KEY_ID);
   const secretAccessKey = own ? options.secretAccessKey : given(env.AWS_SECRET_ACCESS_KEY);

@@ -70,7 +70,7 @@ export class S3Place implements BackupPlace {
     return await makeTemporary(this.#staging, `${stagedName(key)}-`);
   }
 
-  /** The manifest comes last; without it the other files do not count. */
+  /** Uploads a finished backup. The manifest is sent last, since a folder without one does not count as a backup. */
   async publish(
     staged: string,
     manifest: Manifest,
@@ -93,9 +93,9 @@ export class S3Place implements BackupPlace {
       await inParallel(small, PARALLEL, upload);
     };
     await send();
-    // Check the claim again, since uploading may take hours. A member that took over has removed the uploaded files.
+    // Uploading may take hours. Fail if another member has taken the backup over, since it deletes these uploads.
     await confirm();
-    // Send the log files that were written meanwhile.
+    // Upload the files of Raft entries that were added to the backup during the first round of uploads.
     await send();
     await upload(MANIFEST);
     await rm(staged, { recursive: true, force: true });

@@ -22,7 +22,7 @@ export function isSealed({ files }: BackupFolder): boolean {
   );
 }
 
-/** Returns the bytes to write for a short file of a backup, which are encrypted if there is a key. */
+/** Returns the content of a small backup file as it is stored: encrypted if there is a key, otherwise unchanged. */
 export function sealed(
   bytes: Uint8Array<ArrayBuffer>,
   encryptionKey: string | undefined,
@@ -37,7 +37,7 @@ export function sealed(
   return file;
 }
 
-/** A disk that skips directory syncs. The caller syncs the directory once, after it has written all files. */
+/** Wraps a `Disk` so that it skips directory syncs. The caller syncs once, after it has written all files. */
 class SyncedLater extends DiskLayer {
   override syncDirectory(): Promise<void> {
     return Promise.resolve();
@@ -45,8 +45,8 @@ class SyncedLater extends DiskLayer {
 }
 
 /**
- * Returns a function that maps a file name to a destination in `directory`, encrypted if there is a key. Nobody else
- * may write to the directory. The caller must sync it to make the file names durable.
+ * Returns a function that gives the `FilePlace` for writing a named file into `directory`, encrypted if there is a key.
+ * Nobody else may write to the directory, and the caller must sync it to make the file names durable.
  */
 export async function placesIn(
   directory: string,
@@ -66,7 +66,7 @@ export async function placesIn(
   });
 }
 
-/** Opens a file of a backup. Throws OPTIONS if it needs another key. */
+/** Opens a file of a backup. Throws OPTIONS if the file is encrypted and `encryptionKey` cannot decrypt it. */
 export function openSealed(path: string, encryptionKey: string | undefined): StoredFile {
   const file = new StoredFile(path, encryptionKey);
   if (file.missingKey === undefined) return file;
@@ -75,10 +75,7 @@ export function openSealed(path: string, encryptionKey: string | undefined): Sto
   throw new QuorateError('OPTIONS', `${path} needs the key ${file.missingKey}: ${cure}`);
 }
 
-/**
- * Returns the path of a readable file: an encrypted one is decrypted into `directory`. Throws OPTIONS if it needs
- * another key.
- */
+/** Returns `path`, or for an encrypted file a decrypted copy in `directory`. Throws OPTIONS for a wrong key. */
 export async function unsealed(
   path: string,
   directory: string,

@@ -18,7 +18,7 @@ export interface DumpOptions extends DirectoryOptions {
   readonly database: string;
   /** Path of the new file, which must not exist. */
   readonly file: string;
-  /** Leaves out data that this directory cannot prove to be committed. Default false: everything in the log. */
+  /** Dumps only entries that the directory's files show to be committed. Default false: all entries in the log. */
   readonly committedOnly?: boolean | undefined;
   /** If the log is damaged, dumps the data up to the damage. Default false: a damaged log is an error. */
   readonly untilDamage?: boolean | undefined;

@@ -1,7 +1,7 @@
 import { type DirectoryReport, inspectDirectory as inspect } from '../../core/offline/index.ts';
 import { type ReadProgress, withStoredDirectory } from './stored-directory.ts';
 
-/** Maximum number of attempts. A running node's directory may look inconsistent between two of its writes. */
+/** How often a directory is read before a problem is reported. A running node may be caught between two writes. */
 const LOOKS = 3;
 
 export interface InspectedDirectory extends DirectoryReport {

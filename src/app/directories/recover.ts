@@ -17,14 +17,14 @@ import { whySilent } from '../start/silent-servers.ts';
 import { type InspectedDirectory, inspectDirectory } from './inspect.ts';
 import type { ReadProgress } from './stored-directory.ts';
 
-/** End of a log in the output of `quorate inspect`, optionally with a name: "n3=7:4120". */
+/** Matches a member's last log entry as `quorate inspect` prints it: TERM:INDEX, or with a name, "n3=7:4120". */
 const POSITION = /^(?:([^=]+)=)?(\d{1,15}):(\d{1,15})$/;
 
 export interface RecoveryPlan {
   readonly survivors: readonly Survivor[];
   /** The data directory from which the cluster is recovered. */
   readonly chosen: InspectedDirectory;
-  /** The node that owns the chosen directory. */
+  /** The node from whose data directory the cluster is recovered. It becomes the only member. */
   readonly member: Omit<Member, 'role'>;
   /** Members that are no longer in the cluster. */
   readonly outside: readonly Member[];
@@ -115,8 +115,8 @@ function survivorInFile(name: string, text: string): Survivor {
 }
 
 /**
- * Throws RECOVERY_REFUSED if a process listens at the address of any member. Another member may still have a leader and
- * newer data. A listener at this node's own address means that the directory is only a copy of the live one.
+ * Throws RECOVERY_REFUSED if a process listens at any member's address. If another member runs, the cluster may be
+ * alive and have newer data. If this node runs, the unused directory given for recovery must be a copy of its real one.
  */
 async function checkSilent(name: string, own: string, others: readonly Member[]): Promise<void> {
   const network = openNetwork(undefined);
@@ -148,7 +148,7 @@ export async function recoverCluster(
   const options = { existing: true, encryptionKey };
   const disk = await LockedDisk.hold(await openDisk(resolve(chosen.directory), options));
   try {
-    // A crash during joining may have left these flags. With them, the recovered node would try to join again.
+    // Clear the flags that a crash while joining a cluster may have left, or the recovered node would join again.
     await clearFlag(disk, 'joining');
     await clearFlag(disk, 'fresh');
     const { lastTerm, lastIndex } = chosen;
@@ -156,8 +156,8 @@ export async function recoverCluster(
       member,
       lastTerm,
       lastIndex,
-      // Jump to a much higher log index, as a restore does. Otherwise client sessions that have seen entries which are
-      // now lost would wait for this node to reach them.
+      // Continue at a much higher log index. A client session waits until a node has reached the highest index that the
+      // session has seen, and it may have seen entries that are now lost.
       index: Date.now(),
       progress: (done, total) => {
         checkAborted(signal, 'the recovery');

@@ -35,7 +35,7 @@ export async function withStoredDirectory<T>(
     const total = picture.openBytes;
     let done = 0;
     picture.onRead = (bytes) => {
-      // Cap the progress at the total, because the files of a damaged directory are read twice.
+      // Never report more bytes than the directory has, although the files of a damaged one are read twice.
       done = Math.min(total, done + bytes);
       progress?.(done, total);
     };

@@ -8,8 +8,8 @@ import { openDisk } from '../../common/platform/index.ts';
 const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
 
 /**
- * Returns a function that opens the destination of a file. A relative path is resolved now, not when the destination is
- * opened. Opening creates a missing directory. Both steps throw FILE_FAILED.
+ * Returns a function that opens the directory into which a backup file will be written, creating it if needed. A
+ * relative `path` is resolved at once, not at that later call. Both functions throw FILE_FAILED.
  */
 export function backupDestination(path: string): () => Promise<FilePlace> {
   if (/[/\\]$/.test(path)) throw cannotWrite(path, new Error('it names a directory'));

@@ -14,16 +14,16 @@ const CHUNK_BYTES = 64 * PAGE_SIZE_BYTES;
 const HEADER_BYTES = 100;
 const WAL = 2;
 const UTF8 = 1;
-/** Encrypted files, such as those of SQLCipher, look random and consist of whole pages. */
+/** A file of unknown format whose size is a multiple of this may be an encrypted database, as from SQLCipher. */
 const ENCRYPTED_PAGE_BYTES = 512;
 /** SQL that copies `user_version` and `application_id`. Programs rely on them, and `.dump` leaves them out. */
 const NUMBERS_OF_PROGRAMS =
   "select 'pragma user_version='||user_version||'; pragma application_id='||application_id||';' from pragma_user_version, pragma_application_id";
 
-/** A SQLite file as the content of a database in a cluster: pages of 4096 bytes in WAL mode, as C dqlite has them. */
+/** An SQLite file being imported into a cluster, whose databases have 4096-byte pages and are in WAL mode. */
 export interface DatabaseFile extends InitialDatabase {
   readonly path: string;
-  /** Returns one page in the form that it has in the cluster. */
+  /** Returns one page of the file. The header in page 1 is adjusted for the cluster (WAL mode and page count). */
   page(pageNumber: number): Promise<Uint8Array>;
   close(): Promise<void>;
 }
@@ -50,7 +50,7 @@ export async function openDatabaseFile(
     const { size } = await file.stat();
     prepare(path, pageOne.subarray(0, bytesRead), size);
     const pages = headerPages(pageOne);
-    /** Throws if the file has changed, since half of a transaction may have been read. */
+    /** Throws if a program wrote to the file while it was read, since the copy may then hold half a transaction. */
     const checkUnchanged = async (): Promise<void> => {
       await refuseJournals(path, realPath);
       if ((await stateOf(file)) === state) return;
@@ -121,7 +121,7 @@ async function refuseJournals(path: string, realPath: string): Promise<void> {
   }
 }
 
-/** Checks page 1 and changes it to that of a database in WAL mode with the correct size in its header. */
+/** Checks that the cluster can use a file's page 1, then sets WAL mode and the true page count in its header. */
 function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
   if (sizeBytes === 0) throw notUsable(path, 'it is empty; new databases need no file');
   if (fileKind(pageOne) !== 'database') throw notUsable(path, otherKind(path, pageOne, sizeBytes));
@@ -143,7 +143,7 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
     throw notUsable(path, `its text is UTF-16: use a copy with UTF-8, made by ${change}`);
   }
   const filePages = Math.floor(sizeBytes / PAGE_SIZE_BYTES);
-  // Old versions of SQLite do not update the size in the header. The counters at offsets 24 and 92 then differ.
+  // The header's page count is valid only if offsets 24 and 92 agree, since old SQLite versions do not update it.
   const isSizeValid = view.getUint32(24) === view.getUint32(92) && headerPages(pageOne) > 0;
   const pages = isSizeValid ? headerPages(pageOne) : filePages;
   if (pages > filePages) {

@@ -11,7 +11,7 @@ const MAGIC: readonly (readonly [kind: FileKind, begin: string])[] = [
   ['zip', 'PK\x03\x04'],
 ];
 
-/** Commands that unpack to standard output; the path follows. */
+/** For each archive format, the shell command that, followed by a path, unpacks that file to standard output. */
 export const UNPACKING: Readonly<Record<PackedKind, string>> = {
   gzip: 'gunzip -c',
   bzip2: 'bunzip2 -c',

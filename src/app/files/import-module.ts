@@ -3,8 +3,8 @@ import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf, type QuorateError } from '../../common/base/index.ts';
 
 /**
- * Loads a module and returns its exports. `refused` turns the reason of a failure into the error to throw. `built`
- * names the file to use instead of a TypeScript file that this Node.js cannot run.
+ * Imports a JavaScript module and returns its exports. `refused` creates the error to throw on failure. If this Node.js
+ * cannot run a TypeScript file, the message advises building it, and `built` describes the file to pass instead.
  */
 export async function importModule(
   path: string,

@@ -10,14 +10,14 @@ const VIRTUAL = /^\s*create\s+virtual\s/i;
 /** Matches the names of SQLite's and Quorate's internal tables. */
 const OWN = /^(sqlite_|__quorate_)/i;
 /**
- * Errors that do not depend on the build of SQLite: another object is missing, or the object already exists, as with
- * the tables that store a virtual table's content.
+ * Matches errors of a CREATE statement that do not mean that this SQLite build lacks a feature: a missing table or
+ * column, or a name that is taken, as by the shadow tables that a virtual table has already created.
  */
 const NOT_OF_THE_BUILD = /^no such (table|column)|already exists|^object name reserved/;
 /** Errors for features that other builds of SQLite may have, and that this one lacks or forbids in a schema. */
 const OF_THE_BUILD =
   /^no such (module|function|collation sequence)|^unsafe use of|^wrong number of arguments/;
-/** Message for a vector index of libSQL. Plain SQLite sees such an index as empty. */
+/** Why a libSQL vector index cannot be restored: to plain SQLite, such an index looks empty. */
 const OF_LIBSQL =
   'libSQL keeps its content elsewhere, so queries would miss rows: create it again after the restore';
 const MISSING_TABLE = /^no such table: (?:main\.)?(.*)$/;
@@ -52,7 +52,7 @@ export async function refuseUnusableObjects(
   }
 }
 
-/** Returns a store with only the pages of the table sqlite_schema. Throws NOT_A_DATABASE if they form no tree. */
+/** Loads only the pages of a file's sqlite_schema table. Throws NOT_A_DATABASE if they are no valid b-tree. */
 async function schemaStore(file: DatabaseFile): Promise<PageStore> {
   const store = new PageStore(new SlotArena());
   const known = new Set<number>();
@@ -89,7 +89,7 @@ async function schemaStore(file: DatabaseFile): Promise<PageStore> {
   return store;
 }
 
-/** Creates all objects in an empty database and compiles statements on them. Returns a line for each failure. */
+/** Recreates a file's schema in an empty database. Returns a message for each object that this SQLite cannot run. */
 function unusableObjects(engine: Engine, store: PageStore): string[] {
   let objects: readonly SchemaObject[];
   try {
@@ -100,7 +100,7 @@ function unusableObjects(engine: Engine, store: PageStore): string[] {
   }
   const trial = new Trial(engine.open(new PageStore(new SlotArena())));
   const of = (type: string): SchemaObject[] => objects.filter((object) => object.type === type);
-  // Virtual tables come before the tables that store their content.
+  // Create virtual tables first, since they create their own shadow tables and would fail if those existed.
   for (const table of of('table')) if (VIRTUAL.test(table.sql)) trial.table(table);
   for (const table of of('table')) if (!VIRTUAL.test(table.sql)) trial.table(table);
   for (const index of of('index')) {
@@ -167,7 +167,7 @@ class Trial {
   /** Compiles statements that use the object, and records the object as unusable if this build rejects one. */
   use(object: SchemaObject, statements: readonly string[]): void {
     for (const sql of statements) {
-      // Bypass the statement cache, since a statement compiled earlier would not include the trigger.
+      // Bypass the statement cache: a cached statement would not include a trigger that was created since.
       const reason = this.#failure(() => this.#connection.prepareAt(utf8(sql), 0)?.release());
       if (reason === undefined) continue;
       const told = OF_THE_BUILD.test(reason) ? reason : this.#lacking(reason);
@@ -177,11 +177,11 @@ class Trial {
     }
   }
 
-  /** Returns an insert, a delete and an update for the table. Some of them may be invalid in every SQLite build. */
+  /** Returns an INSERT, a DELETE and an UPDATE whose compilation tests a table. They need not all be valid for it. */
   #writes(name: string): string[] {
     const table = quoteIdentifier(name);
     const columns: string[] = [];
-    // Errors are ignored: a view on a dropped table has no columns, and raises the same error again when it is used.
+    // Ignore errors while listing columns, as for a view on a dropped table. Using the view raises them again.
     this.#failure(() => {
       const statement = this.#connection.prepare(`pragma table_info(${table})`);
       try {
@@ -198,7 +198,7 @@ class Trial {
     ];
   }
 
-  /** If the error is about a missing table that was already found unusable, returns a message that names it. */
+  /** Turns "no such table: X" into "it needs X" if X was already found unusable. Otherwise returns undefined. */
   #lacking(reason: string): string | undefined {
     const name = MISSING_TABLE.exec(reason)?.[1] ?? '';
     return this.#unusable.has(name.toLowerCase()) ? `it needs ${name}` : undefined;

@@ -10,7 +10,7 @@ export interface NodePagesOptions extends Published {
   readonly statementMs: number;
 }
 
-/** Reads the published pages of this process's node on the caller's thread, with its own instance of SQLite. */
+/** Runs queries on the committed data of this process's node, on the caller's thread with its own SQLite. */
 export class NodePages implements LocalPages {
   readonly #freshness: SharedFreshness;
   readonly #forks: Forks;
@@ -28,8 +28,8 @@ export class NodePages implements LocalPages {
   }
 
   open(database: string, mode: 'statement' | 'snapshot', declaration: string): LocalView {
-    // Read how fresh the replica is before pinning the database version. In this order, the version is at least as
-    // fresh as reported.
+    // Read the replica's lag first, and only then take the database version to query. In this order, the data is at
+    // least as recent as the lag that is reported with it.
     const freshness = this.#freshness.read();
     if (mode === 'snapshot') {
       requireStack();
@@ -49,7 +49,7 @@ export class NodePages implements LocalPages {
 /** A read view of one database version. It stays open after a statement, so that the next statements can reuse it. */
 class TurnView implements LocalView {
   readonly pin: PinnedDatabase;
-  /** The replica's freshness, read just before this version was last confirmed to be the newest. */
+  /** How up to date the replica was when this view was last found to show the newest version of the database. */
   freshness: Freshness;
   readonly #word: SharedFreshness;
   readonly #index: number;

@@ -15,9 +15,9 @@ export interface Departing {
 }
 
 /**
- * Hands this node's duties over before a planned shutdown (roles-and-app.md §6). A stand-by or spare gets its role,
- * another voter gets the leadership, and the node becomes a spare. After the time limit the remaining steps are
- * skipped, and the cluster recovers as after a crash. Never rejects.
+ * Hands this node's duties over before a planned shutdown (roles-and-app.md §6). Another member is promoted to this
+ * node's role, another voter becomes leader, and this node becomes a spare. After `DEPARTURE_MS` the shutdown goes on
+ * regardless, and the cluster recovers as after a crash. Never rejects.
  */
 export async function depart(departing: Departing): Promise<void> {
   const late = withResolvers<void>();
@@ -30,7 +30,7 @@ async function handOver(departing: Departing): Promise<void> {
   const { node, cluster } = departing;
   const { id, members } = node.status();
   if (departing.givesRole && isPairOfVoters(members) && !node.isLeader()) {
-    // In a cluster of two voters, give up the vote. Otherwise the leader would lose its majority when this node stops.
+    // With only two voters, this follower becomes a non-voter first, or the leader would be left without a majority.
     await cluster.assign(id, 'stand-by', { timeoutMs: DEPARTURE_MS });
     return;
   }
@@ -44,7 +44,7 @@ export function isPairOfVoters(members: readonly Member[]): boolean {
   return members.length === 2 && members.every(({ role }) => role === 'voter');
 }
 
-/** Finds candidates for this node's role. The members are not probed if none of them could take the role. */
+/** Finds the members that could take over this node's role. Contacts the others only if their roles allow that. */
 async function wantedChange({ node, cluster }: Departing): Promise<RoleChange | undefined> {
   const { id, members, memberRole } = node.status();
   const heir = members.some((member) => member.id !== id && mayInherit(member.role, memberRole));
@@ -65,7 +65,7 @@ async function give({ node, cluster }: Departing, change: RoleChange): Promise<b
       else await cluster.assign(id, change.role, { timeoutMs: DEPARTURE_MS });
       return true;
     } catch {
-      // Try the next candidate.
+      // This member could not be given the role, so try the next one.
     }
   }
   return false;

@@ -3,11 +3,11 @@ import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { type Answer, type Asked, rivalryOf, standingOf } from '../../health/index.ts';
 
-/** A missing leader is logged only after this long. An election that can succeed is over by then. */
+/** The lack of a leader is logged only after this long, so that an ordinary election causes no warning. */
 const PATIENCE_MS = 5_000;
 /** Interval at which a spare that has no leader contact asks the cluster whether it is still a spare. */
 const SPARE_MS = 10_000;
-/** Interval at which join servers that are not members are queried, to detect a second cluster. */
+/** Interval for asking the non-members in the option `join` whether they have formed a separate cluster. */
 const RIVALS_MS = 5_000;
 
 export interface LeaderNoticeOptions {
@@ -21,15 +21,15 @@ export interface LeaderNoticeOptions {
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<Asked>;
   /**
-   * Called with true if the leader confirms that this node is a spare. A spare has to ask, because leaders send nothing
-   * to spares. Called with false if the node may no longer be a spare.
+   * Records whether this node is a spare: true once the leader has confirmed it, false when that is in doubt again. A
+   * spare has to ask the leader for its role, because leaders send nothing to spares.
    */
   spare(isSpare: boolean): void;
 }
 
 /**
- * Logs why a member cannot serve, because without a leader queries just time out and give no reason. While the member
- * has a leader, this class checks for a second cluster instead.
+ * Logs why this node has no leader, since queries then just time out without a reason. While it has a leader, this
+ * class instead warns if servers in the option `join` have formed a separate cluster.
  */
 export class LeaderNotice {
   readonly #options: LeaderNoticeOptions;
@@ -44,7 +44,7 @@ export class LeaderNotice {
   async look(status: NodeStatus, heardMs: number): Promise<void> {
     const { notice, spare } = this.#options;
     const { leader, memberRole } = status;
-    // A non-voter starts no elections, so it never forgets a dead leader. Go by how long that leader has been silent.
+    // A non-voter starts no elections, so its `leader` stays set when the leader dies. Use a timeout to detect that.
     const isLacking = leader === undefined || (memberRole !== 'voter' && heardMs > PATIENCE_MS);
     const now = systemClock.now();
     const wasLacking = this.#lackingSince !== undefined;

@@ -4,7 +4,7 @@ import type { NodeStatus } from '../../core/node/index.ts';
 /** Logs on the leader when a member stops answering, and when it answers again. */
 export class PresenceNotice {
   readonly #log: Logger;
-  /** Members that were silent at the last check; true = already logged. */
+  /** Members that were not answering the leader at the last check, each with whether that has been logged. */
   readonly #silent = new Map<NodeId, boolean>();
   #term = 0;
 
@@ -12,7 +12,7 @@ export class PresenceNotice {
     this.#log = log;
   }
 
-  /** Call this about once a second. A member is logged only when silent twice in a row, since it may reconnect. */
+  /** Call this about once a second. Logs a member that was unreachable at two calls in a row, not just at one. */
   look({ role, term, members, followers }: NodeStatus): void {
     // Start afresh in each term, because a new leader has had no answer from any member yet.
     if (role !== 'leader' || term !== this.#term) this.#silent.clear();

@@ -30,13 +30,13 @@ export async function probeMembers(
   );
 }
 
-/** Returns the member entry with the address at which `member` really answers: its own, unless two have swapped. */
+/** Finds where `member` really answers, and returns the member list's entry for that address (normally its own). */
 function placeOf(
   member: Member,
   members: readonly Member[],
   answers: ReadonlyMap<string, Answer>,
 ): Member | undefined {
-  // A C node does not report its id.
+  // A node running C dqlite does not report its id, so assume that it is the member listed at that address.
   if (answers.get(member.address)?.kind === 'c') return member;
   return members.find(({ address }) => {
     const answer = answers.get(address);

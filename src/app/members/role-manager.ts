@@ -29,7 +29,7 @@ const OFFLINE_MS = 10_000;
 /** Pause between two probes of the members while nothing changes and all of them answer Raft's heartbeats. */
 const CALM_MS = 10_000;
 const HEARD_MS = 1_000;
-/** If a removal leaves two voters, both remain voters for this long, in ms, since a replacement usually joins soon. */
+/** If a removal leaves two voters, the usual demotion of one waits this long (ms), since a third may soon join. */
 const REPLACEMENT_MS = 10_000;
 /**
  * A member is demoted to spare only after the membership has been unchanged this long, in ms. This leaves time for a
@@ -48,21 +48,21 @@ export class RoleManager {
   #members: readonly Member[] = [];
   #isFresh: boolean;
   #leadingSince = 0;
-  /** Members are not probed until this time, because all were online and had the right roles. */
+  /** Time until which the leader skips polling the members, because all were online and had the right roles. */
   #calmUntil = 0;
-  /** Counts changes of membership and leadership. After a change, the next round starts without a pause. */
+  /** Counts changes of membership and leadership, so that roles are checked again at once after such a change. */
   #changes = 0;
   #removedAt = Number.NEGATIVE_INFINITY;
   #changedAt = Number.NEGATIVE_INFINITY;
-  /** All checks share one client, so that connections stay open. */
+  /** Client for the periodic requests to other members. It is long-lived, so that its connections stay open. */
   readonly #client: Client;
   #wake: (() => void) | undefined;
   #stopped = false;
   #done: Promise<void> = Promise.resolve();
-  /** Resolves when the manager stops, so that it does not wait for long operations. */
+  /** Resolves when `stop()` is called. Slow operations are raced against it, so that they do not delay stopping. */
   readonly #stopping = withResolvers<undefined>();
 
-  /** `servers` are those that this node was told to join. */
+  /** `servers` are the addresses in this node's option `join`. `isFresh` means that it has no Raft log yet. */
   constructor(
     context: TaskContext,
     roles: NodeOptions['roles'],
@@ -154,7 +154,7 @@ export class RoleManager {
     this.#members = members;
   }
 
-  /** Changes one member's role if the targets are not met. The membership change starts another round at once. */
+  /** Changes one member's role if the cluster does not have the wanted numbers of voters and stand-bys. */
   async #adjust(targets: RoleTargets): Promise<void> {
     const { node, clock, log } = this.#context;
     if (this.#isCalm()) return;
@@ -169,7 +169,7 @@ export class RoleManager {
     const change = adjustRoles(states, id, targets);
     const isCurrent = changes === this.#changes;
     const now = clock.now();
-    // A new leader may have missed the removal of a member, so the wait also counts from its election.
+    // A replacement is awaited after a member is removed. A new leader may have missed a removal, so it waits too.
     const mayBeReplaced = now - Math.max(this.#removedAt, this.#leadingSince) < REPLACEMENT_MS;
     if (isPairOfVoters(members) && (!isCurrent || mayBeReplaced)) return;
     if (change === undefined && isCurrent && seen.every(({ online }) => online)) {
@@ -204,7 +204,7 @@ export class RoleManager {
       this.#onlineAt.set(id, now);
       return state;
     }
-    // A new leader has had no contact with the members yet, so the time counts from the start of its leadership.
+    // A new leader does not know since when a member is offline, so it counts from its own election.
     const since = now - Math.max(this.#leadingSince, this.#onlineAt.get(id) ?? 0);
     return { ...state, online: since < OFFLINE_MS && role !== 'spare' };
   }
@@ -213,7 +213,7 @@ export class RoleManager {
     return Promise.race([promise, this.#stopping.promise]);
   }
 
-  /** Asks for the members with a temporary client for `servers`, because this node knows no leader. */
+  /** Asks the nodes at `servers`, and the members that they list, for their status. Used while no leader is known. */
   async #askMembers(servers: readonly string[]): Promise<Asked> {
     const { network, random, clock } = this.#context;
     const client = createClient({ network, random, clock, servers });

@@ -13,30 +13,30 @@ import { type NodeServer, type NodeServerOptions, startNodeServer } from './node
 /** The `workerData` of the consensus thread. */
 export interface ConsensusThreadData {
   readonly options: NodeServerOptions;
-  /** Port on which the SQL thread tells the program's thread about shared pages and databases, for local reads. */
+  /** Port over which the program's thread learns where the databases are in shared memory, so it can read them. */
   readonly hostDirectory: MessagePort;
-  /** Memory of the `SharedFreshness`. */
+  /** Shared memory in which this thread reports how up to date the replica is (see `SharedFreshness`). */
   readonly freshness: SharedArrayBuffer;
 }
 
-/** Calls from the program's thread (the host). They wait until the node has started, and fail if its start fails. */
+/** Calls from the program's thread to this one. They wait until the node has started, and fail if it cannot. */
 export interface ConsensusCalls
   extends Omit<NodeServer, keyof Identity | 'joined' | 'accept' | 'confirm'> {
-  /** Includes the compiled SQLite, so that local reads need no file of the package later. */
+  /** Returns the node's id and address, and the compiled SQLite, so that the program need not load that from disk. */
   started(): Identity & { readonly module: WebAssembly.Module };
   joined(): Promise<[code: string, message: string] | undefined>;
   accept(port: MessagePort): void;
   confirm(question: ReadQuestion): Promise<LogIndex | undefined>;
 }
 
-/** A call that the host sends to the consensus thread. */
+/** A call that the program's thread sends to the consensus thread. */
 export interface ToNodeServer {
   readonly request: number;
   readonly call: keyof ConsensusCalls;
   readonly argument: unknown;
 }
 
-/** A message that the consensus thread sends to the host. */
+/** A message that the consensus thread sends to the program's thread. */
 export type FromNodeServer =
   | { readonly kind: 'event'; readonly event: NodeEvent }
   | { readonly kind: 'log'; readonly record: LogRecord }
@@ -76,7 +76,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     setTimeout(exit, STOP_MS);
     starting.then((server) => server.close(false)).then(exit, exit);
   });
-  // An update may replace the package as soon as the start has resolved, so the SQL thread must have its code by then.
+  // Wait until the SQL thread has loaded its code: once the node has started, an upgrade may replace the files.
   const [server] = await Promise.race([Promise.all([starting, loaded.promise]), death.promise]);
   return {
     ...server,
@@ -91,7 +91,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
 function plainError(error: unknown): PlainError {
   if (!(error instanceof Error)) return { code: undefined, message: String(error) };
   const { name, message } = error;
-  // Test by name, because an error that was copied from another thread is no longer an instance of QuorateError.
+  // Recognise a QuorateError by its `name`, since `instanceof` fails for an error copied from another thread.
   const isOurs = name === 'QuorateError' && 'code' in error;
   return { code: isOurs ? String(error.code) : undefined, message };
 }

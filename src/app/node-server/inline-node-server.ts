@@ -26,7 +26,7 @@ import { sqliteModule } from '../threads/sqlite-module.ts';
 import { type NodeServerOptions, startNodeServer } from './node-server.ts';
 import { handleOf, type NodeServerHandle } from './node-server-handle.ts';
 
-/** How long a statement of a temporary node may take, in ms. */
+/** Time limit for a statement on an in-memory node (option `temporary`), in ms. */
 const TEMPORARY_STATEMENT_MS = 30_000;
 
 /**
@@ -39,7 +39,7 @@ export async function startInline(
   listener: (event: NodeEvent) => void,
 ): Promise<NodeServerHandle> {
   const { temporary, memoryBytes } = options;
-  // Temporary nodes get a longer limit: in a test all members share this thread, so no election starts meanwhile.
+  // In-memory test nodes allow long statements: all members share this thread, so none can start an election.
   const statementMs = temporary
     ? TEMPORARY_STATEMENT_MS
     : Math.floor(timersOf(options).electionTimeoutMs / 2);
@@ -51,7 +51,7 @@ export async function startInline(
       module: sqliteModule(),
       clock: systemClock,
       random: new SystemRandom(),
-      // A temporary node has no directory.
+      // An in-memory (`temporary`) node has no data directory in which SQLite could create temporary files.
       temporaryFile: temporary ? undefined : () => openTemporaryFile(options),
       limits,
       statementMs,
@@ -61,7 +61,7 @@ export async function startInline(
       ...shared,
       port: machineEnd,
       cacheBytes: pageMemory(memoryBytes) * SHARE.writerCaches,
-      // The data of a temporary node is in memory anyway, so its pages have no separate limit.
+      // A `temporary` node has no disk to evict pages to, so the memory for its pages is not limited.
       arena: new SlotArena(temporary ? {} : { memoryBytes: pageMemory(memoryBytes) }),
       readPlace: pageFile.read,
     });

@@ -1,7 +1,7 @@
 import { type Clock, withResolvers } from '../../common/base/index.ts';
 import type { Node } from '../../core/node/index.ts';
 
-/** Maximum wait, in ms. A voter that has lost data from its disk may have to ask other nodes before it leads. */
+/** Maximum wait for a sole voter to become leader, in ms. One that has lost data may need to ask others first. */
 const PATIENCE_MS = 2_000;
 
 /**

@@ -53,7 +53,7 @@ export function handleOf(
     engineBytes: options.limits?.engineBytes ?? LIMITS.engineBytes,
     clock: systemClock,
     random: new SystemRandom(),
-    // A temporary node has no directory.
+    // An in-memory (`temporary`) node has no data directory in which SQLite could create temporary files.
     temporaryFile: options.temporary ? undefined : () => openTemporaryFile(options),
     ask: server.confirm,
   };
@@ -92,7 +92,7 @@ export async function startThreaded(
   const server: DialledServer = {
     ...identity,
     joined: new Promise((resolve) => {
-      // If the node ends before it is a member, this promise stays pending; the `stopped` event reports that.
+      // If the node stops before it has joined a cluster, `joined` never settles; the `stopped` event reports that.
       thread.call('joined').then(
         (refusal) => resolve(refusal && new QuorateError(...refusal)),
         () => undefined,

@@ -3,7 +3,7 @@ import type { Limits, Logger } from '../../common/base/index.ts';
 
 /** File descriptors reserved for the node itself: its directory, its threads and connections to other members. */
 const OWN = 128;
-/** Maximum number of guests: connections without database access, such as members and waiting clients. */
+/** Maximum number of connections that use no database, such as those of other members and of waiting clients. */
 const GUESTS = 256;
 
 /** A node's connection limits. */
@@ -14,8 +14,8 @@ export interface Room {
 }
 
 /**
- * Lowers the number of connections if this process may open only few files. A node that can open no more files cannot
- * write its log and has to stop. Windows and macOS do not report a limit here, and Node uses the highest one allowed.
+ * Lowers the connection limit to fit the process's limit on open files, since a node that cannot open its log files
+ * must stop. The limit is read only on Linux. On Windows and macOS, Node.js already uses the highest one allowed.
  */
 export async function roomForConnections(asked: Limits, log: Logger): Promise<Room> {
   const told = await readFile('/proc/self/limits', 'utf8').catch(() => '');
@@ -30,7 +30,7 @@ export async function roomForConnections(asked: Limits, log: Logger): Promise<Ro
   return room;
 }
 
-/** Divides the file descriptors between clients and guests. Guests get `GUESTS`, or a third if there are few. */
+/** Computes the connection limits. A third of the descriptors, up to `GUESTS`, is kept from database clients. */
 export function roomWithin(files: number, asked: number): Room {
   const left = Math.max(3, files - OWN);
   const connections = Math.min(asked, Math.max(Math.floor((left * 2) / 3), left - GUESTS));

@@ -6,7 +6,7 @@ import { outlookOf } from '../../health/index.ts';
 
 const EVERY_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** Free space at which a full disk counts as usable again: the log needs room for two more segments. */
+/** Free space at which a full disk counts as usable again: enough for two more segment files of the Raft log. */
 const ROOM_BYTES = 2 ** 24;
 
 /** Disk space as `statfs` reports it. */
@@ -33,10 +33,10 @@ export function watchOutlook(
   });
   let timer: Timer | undefined;
   let isStopped = false;
-  /** Runs one check at a time, because calls to a hanging disk would block all threads for file I/O. */
+  /** Checks the disk, then schedules the next check. Overlapping checks of a hanging disk would block all file I/O. */
   const look = async (): Promise<void> => {
     const disk = await askRoom().catch(() => undefined);
-    // A node that stops or has failed does not answer.
+    // Ignore errors: a node that is stopping or has failed cannot report the size of its data.
     const data = await node.report().then(dataOf, () => undefined);
     if (isStopped) return;
     if (disk !== undefined && node.profile !== undefined) {
@@ -47,7 +47,7 @@ export function watchOutlook(
     const status = node.status();
     const { freeBytes = 0 } = status.profile ?? {};
     if (status.diskFull) sayFull();
-    // Check the free space too: storing a vote can clear `diskFull` although the next log write would fail.
+    // A cleared `diskFull` is not enough: a small write such as a vote clears it while log writes would still fail.
     else if (freeBytes >= ROOM_BYTES) full.over('the disk has room again: this node stores writes');
     for (const { level, text } of outlookOf(status)) {
       ahead.say(`this node ${text}`, undefined, level);
@@ -61,7 +61,7 @@ export function watchOutlook(
   };
 }
 
-/** Returns the size of all databases, and how much of it is in memory. Capped, since memory also holds old versions. */
+/** Returns the total size of the databases, and how much of it is in memory (never more than that total). */
 function dataOf({ databases, memory }: NodeReport): Partial<NodeProfile> {
   const dataBytes = databases.reduce((sum, { bytes }) => sum + bytes, 0);
   const used = memory.pageBytes - memory.pageBytesFree;

@@ -5,11 +5,11 @@ import { INFO, readText, removeText, replaceText } from './identity.ts';
 const FLAGS = {
   /** Set while the cluster has not added this node yet. A start that finds this flag continues to join. */
   joining: { file: 'join', text: '' },
-  /** Set before this node first asks to be added. Until then, a member with the same id must be another node. */
+  /** Set just before this node first asks to join. While it is unset, a member with this id must be another node. */
   addSent: { file: 'join', text: 'add sent\n' },
   /**
-   * The node has never had a log: it waits, joins or is a spare. The flag distinguishes it from a member that lost its
-   * log, so it is set before the identity is written, and cleared when the log has begun.
+   * Set while the node has never had a Raft log, as when it is joining or a spare. This tells it apart from a member
+   * that has lost its log. The flag is written before `info.yaml`, and cleared once the log has entries.
    */
   fresh: { file: 'quorate-fresh', text: '' },
 };
@@ -31,8 +31,8 @@ export function clearFlag(disk: Disk, flag: 'joining' | 'fresh'): Promise<void> 
 }
 
 /**
- * Call this before founding a cluster in the directory of a node that never managed to join one. After a crash, the
- * directory then counts as empty, not as that of a member that lost its log.
+ * Deletes the identity and join flags of a node that never managed to join a cluster and will now found one. If it
+ * crashes while founding, its directory then looks empty, not like that of a member that has lost its log.
  */
 export async function forgetWaiting(disk: Disk): Promise<void> {
   await removeText(disk, INFO);

@@ -4,8 +4,8 @@ import { askNode } from '../../health/index.ts';
 import type { Identity } from './identity.ts';
 
 /**
- * A member counts as alive, or as gone, only after all checks have agreed for this long. A killed process may have
- * answered a moment ago, and a slow one may answer in a moment.
+ * The member whose address a joining node claims counts as alive, or as gone, only once repeated checks have agreed for
+ * this long. A killed process may have answered a moment ago, and a slow one may be about to answer.
  */
 const PATIENCE_MS = 5_000;
 const ASK_MS = 2_000;
@@ -21,8 +21,8 @@ interface Finding {
 
 /**
  * Decides whether a joining node may replace a member with the same address but another id, usually the same computer
- * before it lost its disk. If the address is a mistake, the removal would cost a healthy voter. So the member counts as
- * gone only if the joining node answers at the address and the leader has no contact with the member.
+ * before it lost its disk. A mistyped address must not remove a healthy voter, so the member counts as gone only if
+ * that address really leads to the joining node, and the leader has no contact with the member.
  */
 export class FormerMember {
   readonly #cluster: Pick<Cluster, 'leader' | 'status'>;

@@ -9,9 +9,9 @@ import { whySilent } from './silent-servers.ts';
 
 /** How long a starting node keeps asking the servers of `join` whether they belong to a cluster. */
 interface Patience {
-  /** Time limit for an address at which no process listens. */
+  /** How long to keep asking a server of the option `join` if no process listens at its address. */
   readonly silentMs: number;
-  /** Time limit for an address at which a process listens but does not answer yet, such as a starting node. */
+  /** How long to keep asking a server of the option `join` that listens but does not answer, as while it starts. */
   startingMs(address: string): number;
 }
 
@@ -35,16 +35,16 @@ export async function checkWithOthers(
   if (others.length === 0) return plan;
   const { address } = plan.identity;
   if (plan.mode === 'bootstrap') {
-    // Wait for nodes that start at the same moment, since one may have restored data. The time limit depends on the
-    // order of addresses, so of two nodes that are both told to found a cluster, one does, and the other joins.
+    // Before founding a cluster, wait for other starting nodes, since one may have restored data. A node waits longer
+    // for addresses that sort before its own. So if two are told to found a cluster, one does and the other joins it.
     const startingMs = (other: string): number =>
       other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
     const found = await lookAround(network, random, others, { silentMs: 2_000, startingMs });
     return joinInstead(plan, found);
   }
   if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
-    // Wait less long than a founding node does, since such a node may be waiting for this one's answer. Still wait a
-    // little for a process that listens but does not answer, which may be a busy member of a cluster.
+    // This node is its cluster's only member, and checks that the others have no second cluster. It waits only briefly,
+    // since a starting node may be waiting for it, but long enough for a busy server to answer.
     const patience = { silentMs: 500, startingMs: () => 3_000 };
     const isMeant = facts.isRestored || options.start === 'bootstrap';
     const found = await lookAround(network, random, others, patience);
@@ -54,9 +54,9 @@ export async function checkWithOthers(
 }
 
 /**
- * Decides whether a node that is to found a cluster joins an existing one instead. `--start bootstrap` stays in a
- * compose file, and the node's disk may be wiped later. A second, empty cluster would answer clients as if their data
- * had never existed.
+ * Makes a node that was told to found a cluster join one instead, if another server already belongs to one. `--start
+ * bootstrap` often stays in the configuration, and after the node's disk is wiped it would found a second, empty
+ * cluster, which would answer clients as if their data had never existed.
  */
 export function joinInstead(plan: StartPlan, found: readonly Found[]): StartPlan {
   const member = found.find(({ state }) => state === 'member');
@@ -74,9 +74,9 @@ export interface LoneCluster {
 }
 
 /**
- * Throws ALREADY_BOOTSTRAPPED if a node with a single-member cluster of its own must not start, because the servers of
- * `join` have or may have another cluster. The node would accept writes that their cluster never gets. It may start if
- * those servers are waiting to join it, as after a restore where all nodes get the same `join` list.
+ * Throws ALREADY_BOOTSTRAPPED if this node has a single-member cluster of its own, while the servers in its option
+ * `join` have or may have another. Starting would let it accept writes that the other cluster never gets. It may start
+ * if those servers are only waiting to join it, as after a restore where all nodes get the same `join` list.
  */
 export function checkNotJoining(
   { directory, address, isMeant }: LoneCluster,
@@ -139,7 +139,7 @@ export async function lookAt(
     const { members, leader } = answer.state;
     return members.length > 0 || leader !== undefined ? 'member' : 'alone';
   }
-  // A C node does not report its status.
+  // A node running C dqlite does not report its status, so count it as a member if a leader can be found.
   const isOfC = answer.kind === 'c';
   const leader = isOfC && (await cluster.leader({ timeoutMs }).catch(() => undefined));
   return leader ? 'member' : 'silent';

@@ -11,7 +11,7 @@ export interface Identity {
 }
 
 export const INFO = 'info.yaml';
-/** Size limit. The files hold only a few lines, and parsing damaged YAML takes time quadratic in its length. */
+/** Maximum size of `info.yaml` and similar files. They have a few lines, and damaged YAML parses in quadratic time. */
 const TEXT_BYTES_MAX = 64 * 1024;
 
 /** Reads `info.yaml`; undefined = there is none. Throws IDENTITY_DAMAGED if it cannot be understood. */
@@ -38,7 +38,7 @@ export async function directoryAddress(
 ): Promise<string | undefined> {
   const path = resolve(dir);
   const found = await stat(path).catch(() => undefined);
-  // Opening a missing directory would create it.
+  // Return early if the directory is missing, because opening it would create it.
   if (found?.isDirectory() !== true) return undefined;
   const disk = await openDirectory({ dir: path, encryptionKey });
   return (await readIdentity(disk))?.address;

@@ -66,7 +66,7 @@ export function joinCluster(
         why === undefined ? [] : `${servers[i]} (${why})`,
       );
       const isAlone = silent.length === servers.length;
-      // If no server answers, log that now, since the attempt takes seconds to fail. The client may know other members.
+      // If no listed server is reachable, log that at once. Still try to join: the client may know other members.
       if (isAlone && !isStopped) notice.say(waitingFor(undefined, silent));
       try {
         await attempt(client.cluster, context, identity, former);
@@ -96,14 +96,14 @@ export function joinCluster(
   };
 }
 
-/** Finds out why there is no leader. If all nodes were started with the same list, there may be no cluster yet. */
+/** Explains why joining timed out: the cluster has no leader, or none of the nodes has founded a cluster yet. */
 async function explain(
   cluster: Cluster,
   servers: readonly string[],
   error: unknown,
 ): Promise<unknown> {
   if (!(error instanceof QuorateError) || error.code !== 'TIMEOUT') return error;
-  // The list may contain this node's own address, where it answers itself.
+  // `servers` may include this node's own address, so one of the answers may be its own.
   const answers = [...(await askAll(cluster, servers)).values()];
   const refused = answers.find((answer) => answer.kind === 'refused');
   if (refused !== undefined) return new QuorateError('TLS_REFUSED', refused.reason);
@@ -114,9 +114,9 @@ async function explain(
 }
 
 /**
- * Makes one attempt to join. A dead member with this node's address but another id is this computer before it lost its
- * disk. That id may have acknowledged entries that are now lost, so it is removed for good (M15). For the same reason,
- * a member with this node's id is taken for this node only if an Add request was sent from this data directory.
+ * Makes one attempt to join the cluster. A dead member with this node's address but another id is removed: it is this
+ * computer before it lost its disk, and may have acknowledged entries that are now lost (M15). Likewise, a member with
+ * this node's id counts as this node only if this data directory has recorded sending a request to join.
  */
 async function attempt(
   cluster: Cluster,
@@ -148,7 +148,7 @@ async function attempt(
   await cluster.add(id, address, options);
 }
 
-/** Returns the reason for waiting. `error` comes from the last attempt in which a server answered. */
+/** Returns the log message on why this node has not joined yet. `error` is undefined if no server answered. */
 function waitingFor(error: unknown, silent: readonly string[]): string {
   const unanswered = silent.length === 0 ? '' : `nobody answers at ${silent.join(', ')}`;
   if (error === undefined) return `${CANNOT_JOIN}${unanswered}. ${LOST}`;

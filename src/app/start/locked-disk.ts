@@ -18,16 +18,16 @@ const ADVICE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Holds a directory's lock from before the first read. So the facts on which the start was decided remain true until
- * the log is opened, and a directory in use is not mistaken for a damaged one.
+ * A data directory that is locked before anything is read from it. So its content cannot change between planning the
+ * node's start and opening the log, and a directory that another process is writing is not mistaken for a damaged one.
  */
 export class LockedDisk extends DiskLayer {
   readonly #lock: DiskLock;
   /** Resolves when another process has taken the directory. */
   readonly lost: Promise<DiskError>;
-  /** Number of parts that rely on the lock: the caller, and the log while it is open. */
+  /** Reference count of the directory lock: one for the caller of `hold`, and one while the Raft log is open. */
   #holders = 0;
-  /** Releases the caller's share of the lock. Idempotent. */
+  /** Drops the reference to the directory lock that the caller of `hold` has. Further calls do nothing. */
   readonly release = this.#share();
 
   private constructor(disk: Disk, lock: DiskLock, lost: Promise<DiskError>) {
@@ -49,7 +49,7 @@ export class LockedDisk extends DiskLayer {
     }
   }
 
-  /** Shares the lock with the log. The lock is released once both the log and the caller have released it. */
+  /** Gives the Raft log a reference to the directory lock. The lock is released when its last reference is dropped. */
   override lock(): Promise<DiskLock> {
     return Promise.resolve({ release: this.#share() });
   }

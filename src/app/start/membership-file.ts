@@ -24,15 +24,15 @@ export function writeAddresses(disk: Disk, addresses: readonly string[]): Promis
   return writeMembers(disk, members);
 }
 
-/** A missing or unreadable file counts as empty, since its addresses only help to find other nodes. */
+/** Returns the addresses in `cluster.yaml`. They are only hints, so a missing or malformed file gives none. */
 export async function readAddresses(disk: Disk): Promise<string[]> {
   const addresses = (await readRows(disk)).map((row) => row.Address);
   return addresses.filter((address) => typeof address === 'string').filter(Boolean);
 }
 
 /**
- * Whether this is the directory of a C dqlite spare. Such a node has an identity but no log, and has never voted or
- * acknowledged entries. A Quorate node would have left other files besides the lock that this start holds.
+ * Whether this directory was last used by a C dqlite node with the role spare. Such a node has an id but no log, and
+ * has never voted or acknowledged entries. Any `quorate-*` file except the lock shows that Quorate has used it.
  */
 export async function wasSpareOfC(disk: Disk, id: NodeId): Promise<boolean> {
   const isOurs = (await disk.list()).some(({ name }) => /^quorate-(?!lock)/.test(name));

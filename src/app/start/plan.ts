@@ -6,23 +6,22 @@ import { type Identity, readIdentity } from './identity.ts';
 import { wasSpareOfC } from './membership-file.ts';
 import { refuseUnfinished } from './unfinished-restore.ts';
 
-/** How a node starts: it resumes its data, founds a cluster, joins one, waits to be added, or is quarantined. */
+/** How a node starts: it resumes, founds or joins a cluster, waits to be added, or has lost its log ('quarantine'). */
 export interface StartPlan {
   readonly mode: 'resume' | 'bootstrap' | 'join' | 'wait' | 'quarantine';
   readonly identity: Identity;
   /** True if the node's id and address must still be written to `info.yaml`. */
   readonly isNew: boolean;
-  /** Reason for the mode 'quarantine', or for a new id in a directory that had one. */
+  /** Warning to log about an unusual start, such as with a lost log or under a new id or address. */
   readonly reason?: string;
 }
 
 /**
- * Decides how to start, from the options and the directory. A directory with data is resumed whatever the options say,
- * or refused. A new cluster is founded only on request, in a directory that is empty or whose node is unknown to all
- * others. An identity without a log means that a member lost its disk. It may have acknowledged lost data, so its id
- * never votes again; with `join` the node returns under a new id. Throws DIRECTORY_OF_ANOTHER_NODE if the options name
- * another id or address than the directory has, and DIRECTORY_UNUSABLE if a restore of the directory was interrupted
- * (M15).
+ * Decides how a node starts, from its options and its data directory. A directory with data is resumed or refused,
+ * never started afresh. A new cluster is founded only on request, and only if the directory is empty or no other node
+ * knows its node. A directory with a node id but no log has lost its data, perhaps with acknowledged entries, so that
+ * id never votes again; with `join` the node returns under a new id (M15). Throws DIRECTORY_OF_ANOTHER_NODE if the
+ * options name another id or address than the directory has, and DIRECTORY_UNUSABLE after an interrupted restore.
  */
 export async function planStart(
   disk: Disk,
@@ -59,7 +58,7 @@ export async function planStart(
     const voters = facts.members.filter(({ role }) => role === 'voter');
     if (voters.length !== 1 || voters[0].id !== known.id)
       throw ofAnotherAddress(disk, known, options);
-    // Require `moved`, because the new address may be a mistake, or the directory may be another application's.
+    // Accept a new address only with the option `moved`, since the address or the directory may be given by mistake.
     if (options.moved !== true) throw ofOnlyVoter(disk, known, options);
     const reason = `this node, the only voter of its cluster, was found at ${known.address} and is at ${address} from now on`;
     return { mode: 'resume', identity: { id: known.id, address }, isNew: true, reason };
@@ -83,7 +82,7 @@ export async function planStart(
   return { mode, identity: { id: options.id ?? newId(), address }, isNew: true };
 }
 
-/** Plans the start of a directory that has lost its log: it has an identity, and no flag of a new node. */
+/** Plans the start of a member that has lost its log: it rejoins under a new id, or else starts unable to vote. */
 function planEmptied(
   disk: Disk,
   known: Identity,

@@ -12,7 +12,7 @@ import { openNetwork, systemClock, type TlsOptions } from '../../common/platform
 
 const QUESTION = new ByteWriter(8).u64(STARTING_QUESTION).finish();
 const ANSWER_BYTES = 64 * 1024;
-/** Time limit for the answer of a starting node. */
+/** Time limit when asking a node that is still starting for its progress. */
 const ANSWER_MS = 1_000;
 
 /** Answers questions about the progress of this node's start, and closes all other connections. */
@@ -61,7 +61,7 @@ export async function askStarting(
   }
 }
 
-/** Does the same as `askStarting`, for a caller without a network of its own. */
+/** Asks a starting node for its progress, like `askStarting`, but sets up the network itself from `tls`. */
 export function startingWork(
   address: string,
   tls: TlsOptions | undefined,

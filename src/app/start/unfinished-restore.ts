@@ -3,8 +3,8 @@ import { readDirectory, removeLog } from '../../core/offline/index.ts';
 import { type Identity, INFO, readIdentity, removeText, writeIdentity } from './identity.ts';
 
 /**
- * Name of `info.yaml` during a restore. When everything else is complete, one rename gives the file its real name.
- * Until then no node starts here, since it would found an empty cluster.
+ * Name of the identity file while a restore runs. Renaming it to `info.yaml` is the restore's last step. No node starts
+ * in a directory that has this file, since it would found an empty cluster.
  */
 const UNFINISHED = 'quorate-restoring';
 
@@ -59,7 +59,7 @@ async function hasLog(disk: Disk): Promise<boolean> {
 }
 
 async function undo(disk: Disk, wasUnfinished: boolean): Promise<void> {
-  // If `info.yaml` exists, the restore is complete and is kept, although the rename may not be durable yet.
+  // Undo nothing once `info.yaml` exists: the restore is complete, and only the final directory sync has failed.
   if ((await readIdentity(disk)) !== undefined) return;
   await removeLog(disk);
   if (!wasUnfinished) await removeText(disk, UNFINISHED);

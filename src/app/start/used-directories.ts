@@ -9,7 +9,7 @@ const KEY = Symbol.for('quorate.used-directories');
 const used: Set<string> = Reflect.get(globalThis, KEY) ?? new Set();
 Reflect.set(globalThis, KEY, used);
 
-/** Throws DIRECTORY_LOCKED if a node of this process uses the directory. The returned function frees it again. */
+/** Reserves a directory until the returned function is called. Throws DIRECTORY_LOCKED if it is reserved already. */
 export function useDirectory(directory: string): () => void {
   if (used.has(directory)) {
     throw new QuorateError(

@@ -13,8 +13,8 @@ const MAP = new RegExp(`^Address: (${PLAIN})\nID: ${NUMBER}\nRole: ${NUMBER}\n$`
 const ITEM = new RegExp(`- Address: (${PLAIN})\n {2}ID: ${NUMBER}\n {2}Role: ${NUMBER}\n`, 'gy');
 
 /**
- * Reads a YAML text, with integers as bigint; undefined = it is not YAML. The library is loaded only for texts that
- * neither Quorate nor go-dqlite writes, since loading it takes longer than opening a small log.
+ * Parses YAML, with integers as bigint; undefined = invalid. The form that Quorate and go-dqlite write is parsed
+ * directly, because loading the `yaml` package would take longer than opening a small Raft log.
  */
 export async function parseYaml(text: string): Promise<unknown> {
   const simple = parseSimple(text);

@@ -16,12 +16,12 @@ export function pageMemory(wanted: number | undefined): number {
   return wanted ?? Math.max(PAGE_MEMORY_MIN, quarter);
 }
 
-/** Limits for SQLite's caches and for each thread's uncollected buffers, as fractions of the memory for pages. */
+/** Limits for SQLite's page caches and for buffers awaiting garbage collection, as fractions of `pageMemory()`. */
 export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 16 } as const;
 
 /**
- * Returns the defaults that depend on the memory for pages. With little memory, a node gets only one reader thread,
- * since each takes 35 MB, keeps less of its log in memory, and writes smaller log entries.
+ * Returns defaults that suit the memory available for database pages. With little memory, a node has only one reader
+ * thread (each takes 35 MB). It also keeps less of its Raft log in memory, and writes smaller log entries.
  */
 export function defaultsFor(memoryBytes: number): { readers: number; limits: Partial<Limits> } {
   if (memoryBytes >= 4 * PAGE_MEMORY_MIN) return { readers: 2, limits: {} };

@@ -3,13 +3,13 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { Connection, ConnectionEvents } from '../../common/base/index.ts';
 
 /**
- * Flow control: consumed bytes are acknowledged to the other end at once when there are this many. Fewer bytes are
- * acknowledged with the next data, or after `TAKEN_MS`.
+ * For flow control, the receiver acknowledges the bytes that it has consumed. It does so at once when this many have
+ * accumulated, and otherwise with the next data that it sends, or after `TAKEN_MS`.
  */
 const TAKEN_BYTES = 128 * 1024;
 const TAKEN_MS = 10;
 
-/** `taken` acknowledges the bytes that the sender of this message has consumed since its last message. */
+/** A message between the pipe's ends. `taken` is how many received bytes the sender has newly consumed. */
 type PipeMessage = 'end' | { readonly bytes: Uint8Array | undefined; readonly taken: number };
 
 /** A stream between two threads of one process, as a socket is between two processes. */
@@ -82,7 +82,7 @@ export class PipeConnection implements Connection {
     this.#post(bytes);
   }
 
-  /** Acknowledges consumed bytes in batches. One message per request would cost as much as the request itself. */
+  /** Acknowledges consumed bytes in batches, since acknowledging each chunk would double the cost of a request. */
   #take(bytes: number): void {
     this.#taken += bytes;
     if (this.#taken >= TAKEN_BYTES) this.#post();

@@ -22,8 +22,8 @@ import {
 import { SHARE } from './page-memory.ts';
 import type { SqlThreadData } from './sql-threads.ts';
 
-// A reader thread. It runs queries on published pages, in memory shared with the SQL thread. Short queries run on the
-// consensus thread instead. The queries here may take long, and must not delay writes or short queries.
+// A reader thread runs long queries on committed pages, in memory shared with the thread that writes. It has a low
+// priority, so that it delays neither writes nor short queries, which run on the consensus thread.
 lowerThreadPriority();
 const { module, port, limits, memoryBytes, files, directoryPorts } = workerData as SqlThreadData;
 const directory = must(directoryPorts[0], 'a reader needs a directory');

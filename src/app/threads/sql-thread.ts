@@ -21,8 +21,8 @@ import { SlotArena } from '../../core/pages/index.ts';
 import { SHARE } from './page-memory.ts';
 import type { SqlThreadData } from './sql-threads.ts';
 
-// The SQL thread: the only thread that changes page stores.
-// All imports have been read by now. The node's start waits for that, but not for SQLite's own start below.
+// This is the SQL thread, the only one that changes database pages. First it reports that its code is loaded. The
+// node's start waits for this message, but not for the initialisation of SQLite below.
 must(parentPort, 'not a worker thread').postMessage('loaded');
 const { module, port, limits, memoryBytes, directoryPorts, files } = workerData as SqlThreadData;
 new Machine({

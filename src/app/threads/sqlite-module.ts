@@ -5,9 +5,7 @@ import { shippedFile } from '../shipped-file.ts';
 
 let compiled: WebAssembly.Module | undefined;
 
-/**
- * Returns SQLite's WebAssembly module, which is shipped beside the code. Each thread that needs it compiles it once.
- */
+/** Returns SQLite's WebAssembly module, which ships with the package. A thread compiles it on its first call. */
 export function sqliteModule(): WebAssembly.Module {
   if (compiled !== undefined) return compiled;
   const file = shippedFile('sqlite3.wasm');
