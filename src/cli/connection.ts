@@ -22,14 +22,14 @@ export const CONNECTION_OPTIONS = {
 
 export type Connection = Pick<ConnectOptions, 'servers' | 'tls'>;
 
-/** Returns the settings in `CONNECTION_OPTIONS`. Throws UsageError. */
+/** Reads --servers and the TLS options from the command line. Throws UsageError. */
 export function connectionOf(input: CommandInput): Connection {
   return { servers: addressList(input.required('servers'), '--servers'), tls: tlsOf(input) };
 }
 
 /**
- * Like `connectionOf`, but without --servers it defaults to the address of a local `quorate start`. That default may be
- * the wrong cluster, so use this only for commands that change nothing unless the user asks them to.
+ * Like `connectionOf`, but --servers defaults to the address of a local `quorate start`. That may be the wrong cluster,
+ * so use this only for commands that are read-only by default, such as `status` and `shell`.
  */
 export function connectionOrLocal(input: CommandInput): Connection {
   if (input.has('servers')) return connectionOf(input);
@@ -49,21 +49,21 @@ export async function withDatabase<T>(
   }
 }
 
-/** Contents of the files in `TLS_OPTIONS`. */
+/** Contents of the files named by --cert, --key and --ca. */
 export interface TlsFiles {
   readonly cert: string;
   readonly key: string;
   readonly ca: string | undefined;
 }
 
-/** Returns the settings in `TLS_OPTIONS`. Throws UsageError, also if a file cannot be read. */
+/** Reads the files named by --cert, --key and --ca; undefined = no TLS. Throws UsageError, as for a missing file. */
 export function tlsOf(input: CommandInput): TlsFiles | undefined {
   const [cert, key, ca] = [input.text('cert'), input.text('key'), input.text('ca')];
   if (cert === undefined && key === undefined && ca === undefined) return undefined;
   if (cert === undefined || key === undefined) {
     throw new UsageError('TLS needs both --cert and --key: members and clients show a certificate');
   }
-  // Warn only on a terminal, because a script may parse stdout and stderr as one stream.
+  // Warn of a world-readable key only on a terminal, because a script may parse stdout and stderr as one stream.
   if (process.stderr.isTTY) warnOfOpenKey(input);
   return {
     cert: contentOf(cert, '--cert'),

@@ -41,7 +41,7 @@ async function runDashboard(input: CommandInput): Promise<number> {
   const token = input.parsed('http-token-file', tokensOf)?.[0];
   const response = await post(new URL('api/ticket', page), token, certificates);
   const ticket = await ticketOf(page, response);
-  // A port that requires no token needs no login ticket in the URL.
+  // The one-time login ticket stands in for the access token in the URL. Without a token, no ticket is needed.
   const address =
     token === undefined ? page.href : `${page.href}#ticket=${encodeURIComponent(ticket)}`;
   console.log(printable(address));
@@ -53,7 +53,7 @@ async function runDashboard(input: CommandInput): Promise<number> {
 const WITHOUT_TOKEN =
   'quorate: this port accepts only browsers with the certificate of the cluster. To use a token instead, start its node with --http-token-file';
 
-/** TLS files for connecting to the HTTP port. With a token, no client certificate is needed. */
+/** TLS files for a node's HTTP port. A user who has an access token needs only the CA, and no client certificate. */
 type Certificates = Partial<TlsFiles> & { readonly ca: string };
 
 /** Returns the TLS files that the options name; undefined = no TLS. Throws UsageError. */
@@ -73,7 +73,7 @@ function pageOf(place: string, scheme: string): URL {
   return new URL(url.pathname.endsWith('/dashboard/') ? url.pathname : '/dashboard/', url.origin);
 }
 
-/** Extracts the login ticket from the HTTP response. Throws QuorateError, also if the node has no dashboard. */
+/** Reads the dashboard's one-time login ticket from a response. Throws QuorateError, such as NO_DASHBOARD. */
 async function ticketOf(page: URL, response: IncomingMessage): Promise<string> {
   const status = response.statusCode ?? 0;
   const text = await textOf(response);

@@ -2,7 +2,7 @@ import { printable, QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import { nearest } from './nearest.ts';
 
-/** Timeout for requests that only produce a hint. A hint is not worth a longer wait. */
+/** Short timeout for requests whose only purpose is a hint to the user, such as "there is no database X yet". */
 const HINT_MS = 2_000;
 
 /**
@@ -14,15 +14,15 @@ export async function silence(database: ClusterDatabase): Promise<string> {
     await database.cluster.members({ timeoutMs: HINT_MS });
     return '';
   } catch (error) {
-    // Only a timeout means "no leader". Any other error will also fail the user's own call, which reports it.
+    // Only a timeout means that there is no leader. Other errors are left for the user's own request to report.
     if (database.closed || !(error instanceof QuorateError) || error.code !== 'TIMEOUT') return '';
     return printable(error.message.replace(/^no result within \d+ ms; /, ''));
   }
 }
 
 /**
- * Returns a hint if the database does not exist, with a similar name if there is one. SQL treats a mistyped name as a
- * database without tables. Returns '' if the database exists or the check fails.
+ * Returns a hint if the database does not exist, suggesting a similar name, or '' if it exists or the check fails.
+ * Without the hint a mistyped name is hard to notice, because SQL sees an empty database under any new name.
  */
 export async function missingDatabase(database: ClusterDatabase): Promise<string> {
   try {
@@ -41,7 +41,7 @@ export async function missingDatabase(database: ClusterDatabase): Promise<string
   }
 }
 
-/** Prints the text of `missingDatabase` after an error that a mistyped name can cause. */
+/** After a "no such table" error, prints a hint if the whole database is missing, since its name may be mistyped. */
 export async function tellDatabase(error: unknown, database: ClusterDatabase): Promise<void> {
   const isAboutTable = error instanceof QuorateError && /^no such table: /.test(error.message);
   const hint = isAboutTable ? await missingDatabase(database) : '';

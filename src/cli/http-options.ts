@@ -2,7 +2,6 @@ import type { NodeOptions } from '../app/index.ts';
 import { type CommandInput, checkAddress, type Options, UsageError } from './command.ts';
 import { contentOf } from './connection.ts';
 
-/** The options of `quorate start` for its HTTP port. */
 export const HTTP_OPTIONS: Options = {
   '--http HOST:PORT': 'serve clients of libSQL at this address, over HTTP and WebSocket',
   '--http-token-file FILE':
@@ -13,7 +12,7 @@ export const HTTP_OPTIONS: Options = {
   '--http-url URL': 'with --http: address of this node alone, for clients behind a load balancer',
 };
 
-/** Returns the settings in `HTTP_OPTIONS`. Throws UsageError, also if the file cannot be read. */
+/** Reads the --http options of `quorate start`. Throws UsageError, for example if the token file is unreadable. */
 export function httpOf(input: CommandInput): NodeOptions['http'] {
   const address = input.text('http');
   if (address === undefined) {

@@ -59,7 +59,7 @@ function textOf(report: InspectedDirectory): string {
       `quorate-pages: all data up to entry ${report.checkpointIndex}, with which a start begins`,
     );
   }
-  // Omit the report's notes while a node is running: they would mistake a write in progress for a torn write.
+  // Omit the notes on the data files if a node is using them: a write in progress would be reported as a torn write.
   if (usedBy === undefined) for (const note of notes) lines.push(`note: ${note}`);
   return [...lines, ...tablesOf(report)].join('\n');
 }
@@ -68,7 +68,7 @@ function logLine({ firstIndex, lastIndex, lastTerm, committed }: InspectedDirect
   if (lastIndex === 0) return 'no log';
   const begin =
     firstIndex > lastIndex ? 'nothing behind the snapshot' : `begins at entry ${firstIndex}`;
-  // The last term and index show which of several logs is the newest. `quorate recover` accepts them in this form.
+  // Print the log's end as TERM:INDEX, which `quorate recover` accepts to find the newest of several nodes' logs.
   return `log: ${begin}, ends at ${lastTerm}:${lastIndex} (term:entry), surely committed up to ${committed}`;
 }
 

@@ -31,7 +31,7 @@ export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>):
   });
 }
 
-/** Runs `run` until done or Ctrl-C, and resolves to the exit code. `left` describes the partial result after Ctrl-C. */
+/** Calls `run` and resolves to its exit code. After Ctrl-C, prints `left()` (what was done so far) and gives 130. */
 export function stoppable(
   run: (signal: AbortSignal) => Promise<number>,
   left: () => string,

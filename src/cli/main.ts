@@ -5,9 +5,7 @@ import { type Command, parseCommand, UsageError } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
 import { chosen } from './subcommand.ts';
 
-/**
- * Each command is loaded when it is used. Otherwise `quorate start` would keep all others in memory as long as it runs.
- */
+/** Commands are imported on first use, so that a long-running `quorate start` does not keep the others in memory. */
 const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['start', async () => (await import('./start.ts')).startCommand],
   ['shell', async () => (await import('./shell/shell.ts')).shellCommand],

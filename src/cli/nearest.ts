@@ -1,4 +1,4 @@
-/** Greatest number of wrong letters in a mistyped name. */
+/** A name is suggested as a correction only if it differs from the typed name in at most this many letters. */
 const WRONG_MAX = 2;
 
 /** Returns the name that is most like a mistyped one; undefined if none is. */

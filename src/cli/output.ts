@@ -16,7 +16,7 @@ export function writeData(text: string): void {
   else process.stdout.write(text);
 }
 
-/** Prints a result: the data with --json, else the text, whose control characters are escaped. */
+/** Prints a command's result: `data` as JSON with --json, otherwise `text()` with control characters escaped. */
 export function printResult(input: CommandInput, data: unknown, text: () => string): void {
   if (input.has('json')) writeData(`${JSON.stringify(data, plainNumber, 2)}\n`);
   else console.log(printableLines(text()));
@@ -28,7 +28,7 @@ function plainNumber(_name: string, value: unknown): unknown {
   return value <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(value) : value.toString();
 }
 
-/** Writes a whole text into an open file. Throws FILE_FAILED with `name`. */
+/** Writes all of `text` to an open file. Throws FILE_FAILED, whose message calls the file `name`. */
 export function writeAll(file: number, name: string, text: string): void {
   try {
     writeFileSync(file, text);

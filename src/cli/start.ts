@@ -31,7 +31,7 @@ import {
 import { HTTP_OPTIONS, httpOf } from './http-options.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
-/** Longest wait for a newly joined node to get its data before the command prints that the node serves. */
+/** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
 const DATA_MS = 5_000;
 /** How long a failed node may take to close its files and connections. */
 const REMAINS_MS = 3_000;
@@ -125,7 +125,7 @@ async function runStart(input: CommandInput): Promise<number> {
   return closeNode(node, await stopSignal);
 }
 
-/** Tells a user who gave no --dir where the data is and how to connect. Scripts expect only one line on stdout. */
+/** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
 function sayWhere(node: QuorateNode, { dir, http }: NodeOptions): void {
   console.error(printable(`quorate: its data is in ${resolve(dir)}`));
   console.error(`quorate: type SQL with: npx quorate shell -s ${node.address} app`);
@@ -143,7 +143,7 @@ async function isServing(node: QuorateNode, options: NodeOptions): Promise<boole
   const { memberRole } = await node.status();
   await node.joined();
   const getsData = memberRole === undefined && options.join !== undefined;
-  // Ignore a timeout of `ready`: a spare never gets data, but can already direct clients to the other members.
+  // Ignore a timeout: a spare (a member without a replica) never gets data, but can direct clients to other members.
   if (getsData && options.roles !== 'manual') {
     await node.ready({ timeoutMs: DATA_MS }).catch(() => undefined);
   }
@@ -173,8 +173,8 @@ async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<num
 }
 
 /**
- * Resolves to the first signal that should stop the node. SIGHUP counts only with a terminal, which was then closed. A
- * service must survive SIGHUP, because `logrotate` sends it on all computers at once.
+ * Resolves to the first signal that should stop the node. On a terminal, SIGHUP stops it, since the terminal was
+ * closed. Without a terminal SIGHUP is ignored, because `logrotate` may send it to all nodes of a cluster at once.
  */
 function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
   const hasTerminal = process.stdin.isTTY;
@@ -194,8 +194,8 @@ function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
 }
 
 /**
- * Returns the data directory and address. A single node has defaults. A cluster member needs both options: its peers
- * must be able to reach it, and its data must not depend on the working directory.
+ * Returns the data directory and address. A single node has defaults. A cluster member needs both --address and --dir:
+ * its peers must be able to reach it, and its data must not depend on the working directory.
  */
 async function placeOf(input: CommandInput): Promise<Place> {
   const isAlone = !input.has('join') && !input.has('start');
@@ -259,7 +259,7 @@ function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
   return 'manual';
 }
 
-/** With `--roles manual`, node 1 bootstraps and others wait to be added, as in C dqlite (roles-and-app.md §13). */
+/** Chooses how to start. With `--roles manual`, id 1 bootstraps and others wait, as in C (roles-and-app.md §13). */
 function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions['start'] {
   const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
   if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');

@@ -18,7 +18,7 @@ export type SchemaAccess = Pick<
 > &
   Partial<Pick<DatabaseHandle, 'declared'>>;
 
-/** Returns a database that this library has opened, with its functions for migrations. */
+/** Exposes the internal migration functions of a database. Throws unless this library has opened the database. */
 export function schemaAccess(database: AnyDatabase): DatabaseHandle {
   return ours(database, DatabaseHandle);
 }
@@ -35,7 +35,7 @@ export function runRaw(
   return ours(place, ExecutorBase).runRaw(request, options);
 }
 
-/** Returns the database that a session or connection of this library belongs to, which gives access to locks. */
+/** Returns the database handle behind a session or connection, for example to take a lock (`Database.lock`). */
 export function wholeDatabase(place: Transactional): DatabaseHandle {
   return ours(place, TransactionalHandle).whole;
 }

@@ -8,31 +8,31 @@ import {
 } from '../common/base/index.ts';
 import { NotAnswered } from './errors.ts';
 
-/** Called if a call ends before its result has arrived. */
+/** Notified if an API call times out, is aborted or is closed before its result has arrived. */
 export interface EndListener {
   callEnded(reason: QuorateError): void;
 }
 
-/** One API call of the program. Its deadline and abort signal cover all attempts together. */
+/** Deadline and abort signal of one API call, such as `execute`. They cover all retries of its request together. */
 export class Call implements Limited {
   readonly clock: Clock;
   readonly deadline: number;
   readonly #deadlines: Deadlines;
   deadlineNumber = 0;
   readonly #signal: AbortSignal | undefined;
-  /** Listeners that are called if `end` ends the call before it has a result. */
+  /** Listeners to notify if this API call times out or is aborted before it has a result. */
   readonly listeners = new Set<EndListener>();
   readonly #timeoutMs: number;
   #unlisten: (() => void) | undefined;
-  /** Reason why the call is over; undefined while it runs. Only `end` sets it. */
+  /** The error, such as TIMEOUT or ABORTED, that has ended this API call early, if any. Only `end` sets it. */
   ended: QuorateError | undefined;
-  /** Key of this call in its database handle's table of running calls. */
+  /** Id under which the database handle tracks this API call, so that `close` can end it. */
   number = 0;
-  /** Error of the last attempt, for the message of a timeout. */
+  /** Error of the last failed attempt, which is included in the TIMEOUT message if the deadline passes. */
   lastFailure: unknown;
-  /** Explains why there is no leader, while the call waits for one. Used in the message of a timeout. */
+  /** Set while this API call waits for a leader. Returns why none was found, for the TIMEOUT message. */
   explain: (() => string) | undefined;
-  /** Describes what blocks the call, such as a lock or a transaction. Added to the message of a timeout. */
+  /** Describes what blocks this API call, such as a lock or an open transaction, for the TIMEOUT message. */
   obstacle: (() => string) | undefined;
 
   constructor(deadlines: Deadlines, timeoutMs: number, signal?: AbortSignal) {
@@ -48,8 +48,8 @@ export class Call implements Limited {
   }
 
   /**
-   * Returns a second call for the same work, whose deadline is `extraMs` later and which ignores this call's signal.
-   * The new call must be finished separately.
+   * Returns a new `Call` for work that must go on after the caller has given up: its deadline is `extraMs` later, and
+   * it ignores this call's abort signal. It needs its own `finish()`.
    */
   outliving(extraMs: number): Call {
     return new Call(this.#deadlines, this.remainingMs + extraMs);
@@ -74,12 +74,12 @@ export class Call implements Limited {
     );
   }
 
-  /** Milliseconds left; at least 1 while the call has not ended. */
+  /** Milliseconds until the deadline, rounded up and never less than 1. */
   get remainingMs(): number {
     return Math.max(1, Math.ceil(this.deadline - this.clock.now()));
   }
 
-  /** Ends the call with an error. If called several times, only the first error counts. */
+  /** Ends this API call with an error and notifies its listeners. Only the first error counts. */
   end(reason: QuorateError): void {
     if (this.ended !== undefined) return;
     this.ended = reason;
@@ -89,24 +89,24 @@ export class Call implements Limited {
     for (const listener of listeners) listener.callEnded(reason);
   }
 
-  /** Frees timer and signal. Must be called when the call has its result. */
+  /** Cancels the deadline and stops listening to the abort signal. Required once the API call has its result. */
   finish(): void {
     this.#deadlines.remove(this);
     this.#unlisten?.();
   }
 
-  /** Adds a listener, or calls it at once if the call is over. */
+  /** Adds a listener for a timeout or abort of this API call, or notifies it at once if that has happened. */
   listen(listener: EndListener): void {
     if (this.ended === undefined) this.listeners.add(listener);
     else listener.callEnded(this.ended);
   }
 
-  /** Throws NotAnswered if the call is over. */
+  /** Throws NotAnswered if this API call has timed out, was aborted, or its database was closed. */
   check(): void {
     if (this.ended !== undefined) throw notSent(this.ended);
   }
 
-  /** Resolves to the promise's result, or rejects with NotAnswered if the call ends first. */
+  /** Resolves to the promise's result, or rejects with NotAnswered if this API call times out or is aborted first. */
   race<T>(promise: Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const listener: EndListener = { callEnded: (reason) => reject(notSent(reason)) };
@@ -115,7 +115,7 @@ export class Call implements Limited {
     });
   }
 
-  /** Waits for `promise` until the call ends. On a timeout, the error message includes the text of `obstacle`. */
+  /** Awaits `promise` within this API call's deadline. `obstacle` describes the wait for the TIMEOUT message. */
   async waitFor(promise: Promise<void>, obstacle: () => string): Promise<void> {
     const before = this.obstacle;
     this.obstacle = obstacle;
@@ -126,7 +126,7 @@ export class Call implements Limited {
     }
   }
 
-  /** Sleeps for `delayMs`, or until `wake` resolves. Throws NotAnswered if the call ends first. */
+  /** Sleeps for `delayMs`, or until `wake` resolves. Throws NotAnswered on a timeout or abort of this API call. */
   async sleep(delayMs: number, wake?: Promise<unknown>): Promise<void> {
     const slept = withResolvers<void>();
     const timer = this.clock.after(delayMs, slept.resolve);

@@ -19,15 +19,15 @@ export interface ClientOptions {
   readonly servers: readonly string[];
   /** The node in this process. Reads are sent to this node first. */
   readonly localServer?: LocalServer | undefined;
-  /** Pages of the node in this process, for `Database.local`. */
+  /** Read access to the replicas of the node in this process, which `Database.local` queries directly. */
   readonly localPages?: LocalPages | undefined;
   /** Direct access to the node in this process, for write transactions and short reads outside `Database.local`. */
   readonly inProcess?: InProcessNode | undefined;
-  /** Registers this program for the migrations of a database. Called for the option `schema`. */
+  /** Starts this program's part in a database's migrations. Called for a database opened with the option `schema`. */
   readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
   /** Resolves the path given to `Database.backup`. Returns a function that opens the target directory. */
   readonly backupDestination?: ((path: string) => () => Promise<FilePlace>) | undefined;
-  /** Whether the process stays alive for a while after its last call, until `close`. Default true. */
+  /** Whether the client's timers keep the process alive for a while after its last API call. Default true. */
   readonly keepsAlive?: boolean | undefined;
   /** Name of this program, which is shown as the holder of its locks. */
   readonly who?: string | undefined;
@@ -35,11 +35,11 @@ export interface ClientOptions {
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }
 
-/** The schema version and the recent SQL that a program reports to the leader, for judging migrations. */
+/** A program's schema version and recent SQL, from which the leader judges whether a migration would break it. */
 export interface DeclaredCode {
-  /** The schema that the program's code knows, as its sessions declare it to the server. */
+  /** The schema version that the program's code was written for. It is sent to the server with each request. */
   readonly declaration: string;
-  /** The program's recent statements. Undefined for tools, whose statements belong to no release of the program. */
+  /** The SQL that the application has sent recently. Undefined for tools such as the CLI, whose SQL is not tracked. */
   readonly sent: SentStatements | undefined;
 }
 
@@ -51,7 +51,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly dispatcher: Pick<Dispatcher, 'run'>;
   readonly inProcess: InProcessReads | undefined;
   readonly transactions: InProcessTransactions | undefined;
-  /** The schema version that the program declares for each database, by database name (docs/migrations.md). */
+  /** For each database name, the schema version that the program's code was written for (docs/migrations.md). */
   readonly declared: Map<string, DeclaredCode>;
   readonly news: News;
   readonly checkOptions: (options: CallOptions) => void;

@@ -42,7 +42,7 @@ export function failureError(failure: ExtensionFailure): QuorateError {
   return error;
 }
 
-/** Codes with which a server reports that it stopped a request as the client asked. */
+/** Error codes with which a server answers a request that the client has cancelled, or whose deadline has passed. */
 const INTERRUPTED: ReadonlySet<string> = new Set([
   'SQLITE_INTERRUPT',
   'INTERRUPTED',
@@ -50,7 +50,7 @@ const INTERRUPTED: ReadonlySet<string> = new Set([
   'ABORTED',
 ]);
 
-/** Whether an error may come from a statement that was interrupted because its call had ended. */
+/** Whether the error may mean that the server stopped a statement because the caller timed out or aborted. */
 export function isInterruption({ code }: QuorateError): boolean {
   return INTERRUPTED.has(code);
 }
@@ -76,7 +76,7 @@ export function undecided(ended: QuorateError): QuorateError {
   return changed(ended, changes, `${ended.message}; ${text}`);
 }
 
-/** Returns the error for a call that ended before any server executed it. A write gets the outcome 'rolled-back'. */
+/** Returns the timeout or abort error for a request that no server executed. A write's outcome is 'rolled-back'. */
 export function notExecuted(ended: QuorateError, write: boolean): QuorateError {
   return write ? withOutcome(ended, 'rolled-back') : ended;
 }
@@ -110,12 +110,12 @@ function changed(
   return copy;
 }
 
-/** Error of a request without an answer: the connection was lost, or the call ended before. Internal. */
+/** Internal error for a request that got no answer: the connection was lost, or the caller timed out or aborted. */
 export class NotAnswered extends Error {
   override readonly name = 'NotAnswered';
   /** False if the server has not seen the request. */
   readonly sent: boolean;
-  /** The error that ended the call (TIMEOUT, ABORTED, CLOSED); undefined if the connection was lost. */
+  /** The error with which the caller gave up (TIMEOUT, ABORTED, CLOSED); undefined if the connection was lost. */
   readonly ended: QuorateError | undefined;
 
   constructor(message: string, sent: boolean, ended?: QuorateError, cause?: unknown) {
@@ -125,8 +125,8 @@ export class NotAnswered extends Error {
   }
 
   /**
-   * Returns the error for the caller, or undefined if the request may be retried. It may not be retried if its call has
-   * ended, or if it is a write that the server may have executed.
+   * Returns the error for the caller, or undefined if the request may be retried. There is no retry after a timeout or
+   * abort, or for a write that the server may have executed.
    */
   final(write: boolean): QuorateError | undefined {
     const isInDoubt = write && this.sent;
@@ -136,8 +136,8 @@ export class NotAnswered extends Error {
 }
 
 /**
- * Returns the TLS_REFUSED error behind `error`, if there is one. Retrying cannot help then: only one side uses TLS, or
- * a certificate is not accepted.
+ * Returns the TLS_REFUSED error behind `error`, if there is one. Retrying cannot help then: either only one of client
+ * and server uses TLS, or a certificate is not accepted.
  */
 export function tlsRefusal(error: unknown): QuorateError | undefined {
   const cause = error instanceof NotAnswered ? error.cause : error;
@@ -160,10 +160,7 @@ export function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }
 
-/**
- * Converts any thrown value to a QuorateError, for places that may throw nothing else. For a call that ended while it
- * was waiting, returns the error that ended the call.
- */
+/** Converts any thrown value to a QuorateError. A NotAnswered from a timeout or abort yields that original error. */
 export function asQuorateError(error: unknown): QuorateError {
   if (error instanceof NotAnswered && error.ended !== undefined) return error.ended;
   if (error instanceof QuorateError) return error;

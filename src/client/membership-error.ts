@@ -17,7 +17,7 @@ const NOT_THERE_YET = {
   message: 'the member cannot be reached, or does not have all data yet, which goes on being sent',
 };
 
-/** dqlite uses one number for all of these errors; only their texts differ (client-protocol.md §10.3). */
+/** Membership errors by message text, since dqlite gives them all the same error number (client-protocol.md §10.3). */
 const MEANINGS: ReadonlyMap<string, Meaning> = new Map([
   ['server ID is not valid', NO_SUCH_MEMBER],
   ['Resource not found', NO_SUCH_MEMBER],

@@ -11,17 +11,17 @@ import {
 import { invalidArgument } from './errors.ts';
 import type { BackupOptions, CallOptions, DatabaseOptions, TransactionOptions } from './types.ts';
 
-/** The default for an omitted `options` argument. Callers recognise it by identity and skip validation. */
+/** The default for an omitted `options` argument. Code that sees this very object skips validating the options. */
 export const NO_OPTIONS: CallOptions = {};
 
 export const MODE = oneWord('write', 'read', 'deferred');
-/** Infinity means no limit. */
+/** Validation rule for a duration, such as `timeoutMs`. Infinity is allowed and means no limit. */
 const MILLISECONDS: OptionRule = [
   'a number of milliseconds, 0 or more',
   (value) => typeof value === 'number' && value >= 0,
 ];
 
-/** Validation rules for all options of calls and databases, since a program may pass one object to both. */
+/** Rules for all options of queries and of databases, in one table: a program may pass the same object to both. */
 const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions> = {
   // Check the signal now: a bad one would otherwise throw later in a timer, where nobody can catch the error.
   signal: ['an AbortSignal', (value) => typeof Object(value).addEventListener === 'function'],
@@ -41,7 +41,7 @@ const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions>
 };
 const RULES: ReadonlyMap<string, OptionRule> = new Map(Object.entries(OPTIONS));
 
-/** Validates `maxStaleness`. A bare number or a misspelt property is refused, since it would set no limit. */
+/** Validates `maxStaleness`. Only `{ ms }` and `{ entries }` pass: anything else would silently set no limit. */
 function isStaleness(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return Object.keys(value).every((name) => name === 'ms' || name === 'entries');
@@ -81,7 +81,7 @@ export function checkOptions(options: CallOptions): void {
   if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader') checkPlace(readFrom);
 }
 
-/** Returns the error for a call that does not support the option `key`. Calls that support it remove it first. */
+/** Returns the error for an idempotency `key` that was passed to a method which does not support one. */
 export function keyMisplaced(): QuorateError {
   return invalidArgument(
     'key: only execute, query, first and batch of a database, session or connection take one, outside of transactions',

@@ -4,9 +4,9 @@ import type { Value } from '../common/base/public.ts';
 export interface RowChangesOptions {
   /** Tables whose changed rows are reported. */
   readonly rows: readonly string[];
-  /** Starts after the change with this `index`. 0 starts with all existing rows. Default: now. */
+  /** Resume after the change with this `index`. With 0, all existing rows are reported first. Default: now. */
   readonly after?: number | undefined;
-  /** Ends the loop with an error when it is aborted. */
+  /** Aborting this signal makes the iteration over the changes throw. */
   readonly signal?: AbortSignal | undefined;
 }
 

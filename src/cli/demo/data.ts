@@ -49,7 +49,7 @@ export const QUERIES: Readonly<Record<string, string>> = {
   'foreign keys hold': 'SELECT count(*) AS broken FROM pragma_foreign_key_check',
 };
 
-/** Inserts the demo's `orders` rows in batches, through all clients concurrently. */
+/** Fills the demo's table `orders` in batches, through all clients concurrently. */
 export async function loadOrders(clients: readonly Database[], ledger: Ledger): Promise<void> {
   const line = new ProgressLine();
   let next = 1;

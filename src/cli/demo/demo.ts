@@ -181,7 +181,7 @@ async function waitUntil(what: string, holds: () => Promise<boolean>): Promise<v
   }
 }
 
-/** Resolves to the exit code. `keep`: the cluster runs on at the end, until Ctrl-C. */
+/** Runs the demo and resolves to its exit code. With `keep`, the cluster stays up afterwards, until Ctrl-C. */
 export async function runDemo(keep: boolean): Promise<number> {
   const demo = new Demo(await makeTemporary(tmpdir(), 'quorate-demo-'));
   const interrupted = new Promise<number>((resolve) => {

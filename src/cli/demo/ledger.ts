@@ -4,7 +4,7 @@ import { type Outcome, QuorateError } from '../../common/base/index.ts';
 export class Ledger {
   readonly #outcomes = new Map<number, Outcome>();
   readonly errors = new Map<string, number>();
-  /** Time of the last acknowledgement, in ms of performance.now(). */
+  /** Time at which a write was last acknowledged to a client, in ms of performance.now(). */
   lastAcknowledgedAt = 0;
   longestGapMs = 0;
 

@@ -18,8 +18,8 @@ export class DemoNode {
   readonly directory: string;
   readonly address: string;
   /**
-   * Set when the demo ends. After Ctrl-C the demo continues for a moment, and must not start processes that nobody
-   * would end.
+   * True once the demo has ended, so that this node refuses to start. After Ctrl-C the demo's steps continue for a
+   * moment, and a process that they started would never be stopped.
    */
   retired = false;
   #process: ChildProcess | undefined;
@@ -34,10 +34,10 @@ export class DemoNode {
     return this.#process?.pid;
   }
 
-  /** Starts the node's process and waits until it prints that it serves. */
+  /** Starts the node's process and waits for the line on its standard output that says that the node is ready. */
   async start(others: readonly string[]): Promise<void> {
     if (this.retired) throw new QuorateError('DEMO_NODE', 'the demo has ended');
-    // Each node runs the same script as the demo itself.
+    // Start the node with the same `quorate` executable that is running this demo.
     const program = process.argv[1] ?? 'quorate';
     const place = ['--dir', this.directory, '--address', this.address];
     const args = [program, 'start', ...place, ...SNAPSHOT_OPTIONS];
@@ -96,7 +96,7 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** Sleeps without keeping the process alive, since the demo continues for a moment after Ctrl-C. */
+/** Sleeps without keeping the process alive, so that a sleeping demo step does not delay the exit after Ctrl-C. */
 export function delay(ms: number): Promise<void> {
   return sleep(ms, undefined, { ref: false });
 }

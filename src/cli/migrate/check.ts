@@ -22,7 +22,7 @@ const EXIT = { fine: 0, waits: 3, bad: 4 } as const;
 const PROBE_MS = 2000;
 /** Timeout for the first request, which finds out whether the cluster answers at all. */
 const ANSWER_MS = 10_000;
-/** A follower is chosen for the dry run only if it has at most this many committed entries left to apply. */
+/** `--dry-run` tries migrations on a follower's data only if at most this many committed entries are unapplied. */
 const BEHIND_MAX = 1000;
 
 export const checkCommand: Command = {
@@ -60,7 +60,7 @@ export const formerCheckCommands: readonly Command[] = [
   {
     ...checkCommand,
     name: 'plan',
-    // `plan` exits with 0, not 3, if a migration would have to wait, as it did in early releases.
+    // For compatibility with early releases, `plan` exits with 0 where `check` exits with 3 (a migration must wait).
     run: async (input) => ((await check(input)) === EXIT.bad ? EXIT.bad : 0),
   },
 ];
@@ -98,7 +98,7 @@ async function check(input: CommandInput): Promise<number> {
   });
 }
 
-/** Returns the exit code for the plans of all namespaces: the most severe result decides. */
+/** Returns the exit code of `migrate check`: 4 if any plan is refused or has errors, 3 if any must wait, else 0. */
 export function checkExit(plans: readonly Pick<MigrationPlan, 'ok' | 'verdict'>[]): number {
   if (plans.some(({ ok }) => !ok)) return EXIT.bad;
   return plans.some(({ verdict }) => verdict === 'waits') ? EXIT.waits : EXIT.fine;

@@ -14,7 +14,6 @@ export const TIMEOUT_OPTION = {
   '--timeout S': 'greatest time to wait, in seconds; default: no limit',
 };
 
-/** Options of every command that examines migrations in a database. */
 export const COMMON_OPTIONS = { ...DATABASE_OPTIONS, ...NAMESPACE_OPTION, '--json': 'print JSON' };
 
 const SECONDS_MAX = 7 * 24 * 3600;
@@ -25,7 +24,7 @@ export function timeoutOf(input: CommandInput): number | undefined {
   return seconds === undefined ? undefined : seconds * 1000;
 }
 
-/** Returns the user's connection options, which are appended to every command that the output suggests. */
+/** Returns the connection options that the user gave, to append them to the commands that the output suggests. */
 export function whereOf(input: CommandInput): Where {
   const tls = ['cert', 'key', 'ca'].flatMap(
     (name) => input.parsed(name, (file, option) => [option, file]) ?? [],
@@ -47,7 +46,7 @@ export async function withOwnDatabase<T>(
   });
 }
 
-/** Like `withOwnDatabase`, for every database that matches the pattern in --database. Resolves to the exit code. */
+/** Calls `run` for every database that matches the pattern in --database. Resolves to the exit code. */
 export function withEachDatabase(
   input: CommandInput,
   did: string,

@@ -55,7 +55,7 @@ export const decisionCommands: readonly Command[] = [
   ),
 ];
 
-/** Hidden commands: old names from the first releases, and rare ones. Messages mention them where needed. */
+/** Commands that --help does not list: old names and rarely needed ones. Error messages suggest them where needed. */
 export const unseenDecisionCommands: readonly Command[] = [
   plainCommand('include', 'COPY', 'wait for an excluded copy again'),
   plainCommand(
@@ -69,7 +69,7 @@ export const unseenDecisionCommands: readonly Command[] = [
   plainCommand('ddl-policy', 'allow|migrations-only', 'the same as policy ddl'),
 ];
 
-/** Builds a command that sends the control action of the same name, such as `repair`, with one argument. */
+/** Builds a subcommand, such as `repair`, that sends its own name and its argument to the leader as a decision. */
 function plainCommand(action: ControlAction, words: string, summary: string): Command {
   return decisionCommand(`${action} ${words}`.trim(), summary, ([value = '']) => [action, value]);
 }
@@ -88,7 +88,7 @@ function decisionCommand(usage: string, summary: string, choose: Choose): Comman
   };
 }
 
-/** Returns `NAME=CHECKSUM` for the named migration, the argument that the leader needs for `rerecord`. */
+/** Returns `NAME=CHECKSUM`, with which `migrate rerecord` replaces the stored checksum of an applied migration. */
 async function withChecksum(name: string, input: CommandInput): Promise<string> {
   if (name.includes('=')) return name;
   for (const { program } of await declaredMigrations(input)) {
@@ -112,7 +112,7 @@ async function decide([action, word]: Choice, input: CommandInput): Promise<numb
   });
 }
 
-/** Whether the database has recorded an attempt to run the migration. True if the read fails: only a hint is lost. */
+/** Whether the migration was ever attempted. True if the read fails, which suppresses "nothing to repair". */
 async function hasBegun(
   database: ClusterDatabase,
   namespace: string,
@@ -125,13 +125,13 @@ async function hasBegun(
 
 const COPIES: ReadonlySet<ControlAction> = new Set(['exclude', 'include']);
 
-/** Converts a node's address to its id: users see participants by address, but the migration tables store ids. */
+/** Converts a node's address to its id: users name a node by its address, but the migration tables store ids. */
 async function idOf({ cluster }: ClusterDatabase, copy: string): Promise<string> {
   const members = await cluster.members().catch(() => []);
   return String(members.find(({ address }) => address === copy)?.id ?? copy);
 }
 
-/** Decisions that succeed even if no program has registered yet. */
+/** Operator actions that succeed even for a namespace (a set of migrations) that no application has used yet. */
 const OF_NAMESPACE: ReadonlySet<ControlAction> = new Set([
   'hold',
   'release',
@@ -140,11 +140,11 @@ const OF_NAMESPACE: ReadonlySet<ControlAction> = new Set([
 ]);
 
 /**
- * Warns if no program has registered the namespace. The name may be mistyped, which makes the decision useless. This is
- * not an error, because the namespace may be registered later.
+ * Warns if no application has announced migrations in this namespace, since the operator may have mistyped its name.
+ * This is not an error, because an application may start to use the namespace later.
  */
 async function warnOfNamespace(database: ClusterDatabase, namespace: string): Promise<void> {
-  // Ignore a failure of this read: the operator's command has succeeded, and only the warning is lost.
+  // Ignore a failure of this read, which only serves a warning: the operator's command has already succeeded.
   const found = await lookAt(database).catch(() => undefined);
   const known = found?.statuses.filter(({ participants, applied }) => {
     return participants.length > 0 || applied.length > 0;

@@ -26,7 +26,7 @@ export interface Step extends Look {
   readonly end?: 'reached' | 'failed' | 'blocked' | undefined;
   /** Explanation that is printed with `end`, such as the error of a failed migration. */
   readonly text?: string | undefined;
-  /** Errors of refused attempts, by migration. */
+  /** For each migration that the leader has refused to start, the error message of the refusal. */
   readonly refusals?: ReadonlyMap<string, string> | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface Following {
 const INTERVAL_MS = { least: 50, most: 1_000 } as const;
 const CALL_MS = 10_000;
 
-/** Polls the migration state until the goal is reached or unreachable, or the timeout expires. */
+/** Polls until the requested migrations are applied, have failed or cannot go on, or until the timeout expires. */
 export async function follow(following: Following): Promise<End> {
   const { view, timeoutMs, signal } = following;
   let intervalMs: number = INTERVAL_MS.least;
@@ -63,7 +63,7 @@ export async function follow(following: Following): Promise<End> {
   return finish(view, signal.aborted ? 'interrupted' : endAtTimeout(last), undefined);
 }
 
-/** Classifies a timeout: a migration needs repair, is blocked by others, or simply needed more time. */
+/** Returns the result to report at a timeout: a migration has failed, is blocked, or just needed more time. */
 export function endAtTimeout({ waits, refusals }: Step): End {
   if (waits.some(({ obstacle }) => obstacle === 'repair')) return 'failed';
   return waits.length > 0 || (refusals !== undefined && refusals.size > 0) ? 'blocked' : 'timeout';

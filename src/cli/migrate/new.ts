@@ -91,7 +91,7 @@ async function tellFindings(input: CommandInput, path: string): Promise<void> {
   for (const line of findingLines(findings)) console.error(line);
 }
 
-/** Returns an empty list if there is no such directory. */
+/** Lists the names in a directory. Returns an empty list if the directory does not exist. */
 async function namesIn(directory: string): Promise<string[]> {
   try {
     return await readdir(directory);
@@ -101,7 +101,7 @@ async function namesIn(directory: string): Promise<string[]> {
   }
 }
 
-/** Detects the layout of the existing files. The new file must match, because layouts cannot be mixed. */
+/** Detects which tool's layout (Flyway, Prisma, …) the directory uses, since a new file must use the same one. */
 async function formatIn(directory: string, names: string[], gaps: boolean): Promise<FolderFormat> {
   if (names.every((name) => name.startsWith('.'))) return 'plain';
   if (names.includes('migration_lock.toml')) return 'prisma';

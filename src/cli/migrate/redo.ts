@@ -68,7 +68,7 @@ async function undo(input: CommandInput): Promise<number> {
   });
 }
 
-/** Calls `run` against --servers or, with --dir, against a node that is started temporarily on that directory. */
+/** Runs a command on the cluster in --servers or, with --dir, on a node started temporarily from that directory. */
 async function withServer(
   input: CommandInput,
   run: (input: CommandInput) => Promise<number>,

@@ -16,8 +16,8 @@ export const SOURCE_OPTIONS = {
 };
 
 /**
- * Loads the migrations from --migrations, filtered by --namespace if it is given. A directory holds only one namespace.
- * Throws UsageError, MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP, BAD_MIGRATIONS.
+ * Loads the migrations in --migrations. --namespace picks one of a module's sets of migrations, or names a directory's
+ * only set. Throws UsageError, MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP, BAD_MIGRATIONS.
  */
 export async function declaredMigrations(input: CommandInput): Promise<readonly Migrations[]> {
   const path = input.required('migrations');
@@ -34,7 +34,7 @@ export async function declaredMigrations(input: CommandInput): Promise<readonly 
   throw new UsageError(`${printable(path)} has no namespace "${namespace}", only ${names}`);
 }
 
-/** Returns the migrations of a command that takes only one namespace. Throws UsageError. */
+/** Loads --migrations for a command that handles one namespace (set of migrations). Throws UsageError for several. */
 export async function oneDeclared(input: CommandInput): Promise<Migrations> {
   const [migrations, other] = await declaredMigrations(input);
   if (migrations !== undefined && other === undefined) return migrations;

@@ -113,7 +113,7 @@ function goalOf(input: CommandInput): Goal {
 
 interface Run {
   readonly input: CommandInput;
-  /** Connection for reading the status. The one that migrates refuses queries until its migrations are applied. */
+  /** Separate connection for reading the status, since the migrating connection refuses queries until it is done. */
   readonly database: ClusterDatabase;
   readonly declared: readonly Migrations[];
   readonly goal: Goal;
@@ -126,7 +126,7 @@ class Up {
   readonly #run: Run;
   readonly #where: Where;
   readonly #history: RecordedHistory;
-  /** The declared migrations as the database has recorded them. */
+  /** The migrations from --migrations, with the kinds and checksums that the database has recorded for applied ones. */
   readonly #wanted: Migrations[];
   readonly #refusals = new Map<string, string>();
   #failed = false;
@@ -158,7 +158,7 @@ class Up {
     try {
       return EXIT[await follow({ view, where: this.#where, timeoutMs, signal, look })];
     } finally {
-      // The result is printed. While the connection closes, print only migrations that still commit or fail.
+      // The final result has been printed. While the connection closes, report only migrations that commit or fail.
       this.#over = true;
       await participant.close();
     }
@@ -195,14 +195,14 @@ class Up {
       const { code, message } = event.error;
       const text = withWhere(message, event.namespace, this.#where);
       if (this.#refusals.get(event.name) === text) return;
-      // Show only MIGRATION_BLOCKED and MIGRATION_HELD. Other refusals end once earlier migrations are applied.
+      // Show the reason for a wait only if it is older code or a hold. Other waits end as earlier migrations apply.
       if (code === 'MIGRATION_BLOCKED' || code === 'MIGRATION_HELD') {
         this.#refusals.set(event.name, text);
       } else this.#refusals.delete(event.name);
     } else if (event.kind === 'committed' || event.kind === 'superseded') {
       this.#refusals.delete(event.name);
     } else if (event.kind === 'failed' || event.kind === 'refused') {
-      // A refusal that follows a failure only repeats its reason, so do not print it.
+      // Do not print a 'refused' event after a migration has failed, since it only repeats the failure's reason.
       if (this.#failed && event.kind === 'refused') return;
       this.#failed = true;
     }

@@ -62,7 +62,7 @@ async function runVerify(input: CommandInput): Promise<number> {
   });
 }
 
-/** Whether a finding is a failure when many databases are checked. A database without migrations is not one. */
+/** Whether a finding counts as a failure when --database is a pattern. Having no migrations at all is accepted. */
 function isBad({ ok, check, subject }: Finding): boolean {
   return !ok && !(check === 'history' && subject === '');
 }

@@ -68,14 +68,14 @@ async function runWait(input: CommandInput): Promise<number> {
   });
 }
 
-/** `to` is a version, or the name of a migration. */
+/** Whether the migration `to`, given by its version number or its name, has been applied. */
 async function isApplied(database: ClusterDatabase, ns: string, to: string): Promise<boolean> {
   const column = /^[0-9]+$/.test(to) ? 'version >= cast(?2 as integer)' : 'name = ?2';
   const sql = `select 1 from __quorate_schema_history where ns = ?1 and ${column}`;
   return (await database.first(sql, [ns, to])) !== undefined;
 }
 
-/** Decides from the preflight reports whether to stop waiting, and what blocks the migrations of --migrations. */
+/** Decides whether `migrate wait` is done, from reports that compare --migrations with the database's state. */
 function forecastOf(found: Step, reports: readonly PreflightReport[], untilReady: boolean): Step {
   const refused = reports.find(({ verdict }) => verdict === 'refused');
   if (refused) return { ...found, end: 'failed', text: `${refused.code}: ${refused.reason}` };

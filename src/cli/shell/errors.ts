@@ -1,7 +1,7 @@
 import { messageOf, printable, QuorateError } from '../../common/base/index.ts';
 import { fileFailure } from '../output.ts';
 
-/** After these errors the connection has ended, or its node no longer leads. */
+/** Error codes which mean that the shell's connection has ended, or that its node is no longer the leader. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);
 
 /** An error, and the place in a script that caused it, such as `dump.sql line 12`. */
@@ -29,7 +29,7 @@ export function isConnectionGone(error: unknown): boolean {
   return error instanceof QuorateError && GONE.has(error.code);
 }
 
-/** Returns a failure on one line: code, reason, outcome, and the place in the script. */
+/** Formats an error as one line: code, message, whether the write was committed, and the place in the script. */
 export function describeError(error: unknown): string {
   const { cause, place } = error instanceof PlacedError ? error : { cause: error, place: '' };
   const suffix = place === '' ? '' : ` [${place}]`;
@@ -38,7 +38,7 @@ export function describeError(error: unknown): string {
   return printable(`${cause.code}: ${cause.message}${outcome}${suffix}`);
 }
 
-/** Returns what the user can do after an error with lasting effects; '' for other errors. */
+/** Returns advice on how to go on after a lost connection or an aborted transaction; '' for other errors. */
 export function nextStep(error: unknown, inTransaction: boolean): string {
   const cause = causeOf(error);
   if (isConnectionGone(cause)) return 'The next statement begins a new connection.';

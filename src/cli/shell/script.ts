@@ -6,7 +6,7 @@ import { linesOf } from './input/lines.ts';
 import { ScriptLoader } from './load/script-loader.ts';
 import type { ShellSession } from './session.ts';
 
-/** The script name for interactive input. Its errors get no line number, since the user can see the line. */
+/** Stands in for the file name when input is typed at a terminal. Errors in such input get no line number. */
 export const TYPED = '';
 
 /** Runs a dot command. `line` includes the leading dot. */
@@ -34,7 +34,7 @@ export class Script {
     return this.#reader.isBetween;
   }
 
-  /** Runs a whole text whose bytes arrive in pieces. */
+  /** Decodes a script from a stream of bytes, and runs it to its end. */
   async read(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const session = this.#session;
     const name = this.#name ?? 'standard input';
@@ -106,7 +106,7 @@ export class Script {
 
   async #placed(run: () => Promise<void>): Promise<void> {
     try {
-      // Stop after Ctrl-C. Otherwise `end` would run a truncated statement, such as a DELETE without its WHERE.
+      // Stop after Ctrl-C, or a half-read statement could run as the script's last, such as a DELETE without WHERE.
       this.#session.checkSignal();
       await run();
     } catch (error) {
@@ -121,7 +121,7 @@ export class Script {
   }
 }
 
-/** Returns the script line of an error from SQLite's offset, since a statement can have thousands of lines. */
+/** Returns the script line at which SQLite reports an error, since one statement can span thousands of lines. */
 function lineOf(error: unknown, { sql, line }: FoundStatement): number {
   const offset = error instanceof QuorateError ? error.offset : undefined;
   if (offset === undefined) return line;

@@ -18,7 +18,7 @@ export class ShellSession {
   /** Set by `.quit`, which may also set `exitCode`. */
   isOver = false;
   exitCode: number | undefined;
-  /** Aborts the running statement. Each new input gets a new signal. */
+  /** Aborts the running statement on Ctrl-C. On a terminal, it is replaced for each line that the user types. */
   signal: AbortSignal | undefined;
   #connection: DatabaseConnection | undefined;
 
@@ -44,8 +44,8 @@ export class ShellSession {
   }
 
   /**
-   * Runs a statement. If the connection has ended, the statement fails, so that the user notices; only the next one
-   * gets a new connection.
+   * Runs a statement. If the connection has been lost, this statement fails, so that the user notices the loss. The
+   * next statement opens a new connection.
    */
   async execute(sql: string): Promise<ResultSet> {
     const connection = await this.connection();

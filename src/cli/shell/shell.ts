@@ -71,7 +71,7 @@ async function runShell(input: CommandInput): Promise<number> {
       await interact(session, process.stdin, process.stdout);
       return session.exitCode ?? 0;
     }
-    // Say why no leader answers, except to scripts that pass --servers: they may parse stdout and stderr together.
+    // Warn if no leader answers. Stay silent in scripts that pass --servers: they may parse stderr along with stdout.
     if (process.stderr.isTTY || !input.has('servers')) {
       void silence(database).then((why) => why && console.error(`quorate: trying on: ${why}`));
     }
@@ -111,9 +111,7 @@ async function runArguments(session: ShellSession, args: readonly string[]): Pro
   if (session.inTransaction) throw new QuorateError('TX_ABORTED', NO_COMMIT);
 }
 
-/**
- * Runs the statements on standard input. At the first failure, prints the error and returns false. Throws after Ctrl-C.
- */
+/** Runs the statements on standard input. Prints the first error and returns false. Throws after Ctrl-C. */
 async function runInput(session: ShellSession): Promise<boolean> {
   let failure: unknown;
   try {

@@ -35,11 +35,11 @@ const COLUMNS: Readonly<Record<string, (member: MemberHealth) => string>> = {
   data: ({ dataBytes }) => sizeText(dataBytes),
   'in memory': shareText,
 };
-/** Maximum number of databases whose locks are shown. */
+/** `quorate status` lists the application's locks (`Database.lock`) for at most this many databases. */
 const DATABASES_MAX = 100;
 /** Time limit for reading the locks of a database, in ms. */
 const LOCKS_MS = 2_000;
-/** Hint for when the default address does not answer. Without -s no other member of the cluster is asked. */
+/** Hint for when no --servers were given and the default address, the only one tried, does not answer. */
 const NOBODY = `quorate: no node answers at ${DEFAULT_ADDRESS}. If others of its cluster run, name one of them: quorate status -s 127.0.0.1:9002. Else start one: npx quorate start`;
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
@@ -90,11 +90,11 @@ interface HeldLock extends LockReport {
   readonly database: string;
 }
 
-/** Reads the held locks from any replica, so that the command works without a leader. */
+/** Lists the held locks (`Database.lock`) of a database from any replica, so that this works without a leader. */
 async function locksIn(connection: Connection, name: string): Promise<readonly HeldLock[]> {
   const options = { consistency: 'local', readFrom: 'any', timeoutMs: LOCKS_MS } as const;
   const locks = await withDatabase({ ...connection, database: name }, (database) =>
-    // Ignore errors here, because the cluster status already shows what is wrong.
+    // Show no locks if the read fails: the status of the members already shows what is wrong.
     heldLocks(database, options).catch(() => []),
   );
   return locks.map((lock) => ({ database: name, ...lock }));

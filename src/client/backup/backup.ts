@@ -14,13 +14,13 @@ import { plainFailure } from '../links/plain-failure.ts';
 import type { BackupOptions } from '../types.ts';
 import { BackupFile, type FilePlace } from './file.ts';
 
-/** The backup fails if the node sends nothing for this long while the connection is not paused. */
+/** The backup fails if the node sends nothing for this long. Pauses to let the local disk catch up do not count. */
 const SILENCE_MS = 30_000;
 
 export interface BackupSource {
   readonly address: string;
   readonly database: string;
-  /** A new connection on which nothing has been sent yet. */
+  /** A new connection to the node, dedicated to this backup. Nothing may have been sent on it yet. */
   readonly connection: Connection;
 }
 
@@ -53,7 +53,7 @@ export async function receiveBackup(
   }
 }
 
-/** Passes the pages of a dump to the file, and resolves to their number. Closes the connection in any case. */
+/** Requests the database from the node, writes its pages to `file` and counts them. Always closes the connection. */
 function transfer(
   { connection, address, database }: BackupSource,
   file: BackupFile,

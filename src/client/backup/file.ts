@@ -24,7 +24,7 @@ const RUN_PAGES = 64;
 const FIRST_PAGES = 4;
 /** Back-pressure threshold: the download pauses while this many bytes wait to be written to disk. */
 const HIGH_BYTES = 4 * 1024 * 1024;
-/** Offsets of the bytes in page 1 that select WAL mode (2) or a rollback journal (1). */
+/** Offsets of the two bytes in SQLite's file header that select WAL mode (value 2) or a rollback journal (value 1). */
 const FORMAT_BYTES = [18, 19] as const;
 
 /** Consecutive pages that are written together. */
@@ -55,10 +55,7 @@ export class BackupFile {
     this.#file = file;
   }
 
-  /**
-   * `suffix` makes the temporary name unique, so that two backups never share a file. Throws FILE_EXISTS, DISK_FULL,
-   * FILE_FAILED.
-   */
+  /** Creates the file under a temporary name, made unique by `suffix`. Throws FILE_EXISTS, DISK_FULL, FILE_FAILED. */
   static async create(place: FilePlace, suffix: string): Promise<BackupFile> {
     const { disk, name } = place;
     try {
@@ -70,7 +67,7 @@ export class BackupFile {
     }
   }
 
-  /** Resolves when the disk has caught up. Undefined if the sender need not wait for it. */
+  /** A promise that resolves when the queued pages are written; undefined if too few are queued to need a pause. */
   get backlog(): Promise<void> | undefined {
     return this.#waitingBytes < HIGH_BYTES ? undefined : this.#last;
   }
@@ -113,14 +110,14 @@ export class BackupFile {
     );
   }
 
-  /** Resolves when the file has its name and is durable. Throws the errors of `create`. */
+  /** Syncs the file and gives it its final name, durably. Throws FILE_EXISTS, DISK_FULL, FILE_FAILED. */
   async finish(pages: number): Promise<void> {
     this.#flush();
     await this.#last;
     if (this.#failure !== undefined) throw this.#failure;
     const { disk, name } = this.#place;
     try {
-      // The WAL may have shrunk the database, so the dump's main file can have too many pages.
+      // Cut off surplus pages: the node sends a main file and then a WAL, which may have shrunk the database.
       await this.#file.truncate(pages * PAGE_SIZE_BYTES);
       await this.#file.sync();
       await this.#file.close();
@@ -140,7 +137,7 @@ export class BackupFile {
   }
 }
 
-/** Throws FILE_EXISTS if the name is taken, or if there is a leftover journal, which SQLite would apply to the file. */
+/** Throws FILE_EXISTS if the backup's file exists, or a leftover WAL or journal that SQLite would apply to it. */
 async function refuseExisting(place: FilePlace): Promise<void> {
   const { name } = place;
   for (const taken of [name, `${name}-wal`, `${name}-journal`]) {

@@ -28,10 +28,10 @@ const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
 
 type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
 
-/** Reports table changes to all listeners of one database object. Waiting listeners share one request at a time. */
+/** Reports table changes to the listeners of one database handle. They share one request that waits for changes. */
 export class TableChanges {
   readonly #site: Site;
-  /** `#newest` is the log index of the database's latest change, as read at the log index `#seen`. */
+  /** `#newest` is the log index of the database's latest known change. `#seen` is the index up to which we checked. */
   #newest = 0;
   #seen = 0;
   #asking: Promise<void> | undefined;
@@ -62,8 +62,8 @@ export class TableChanges {
   }
 
   /**
-   * Yields the changes for one listener. The listener reads through its own session, so answers never go back in time,
-   * and a start index that the cluster has never reached is refused.
+   * Yields the changes for one listener. Its reads use session consistency, so they never see an older state than
+   * before, and they fail if the listener's start index is one that the cluster has never reached.
    */
   async *#follow(
     began: number | Promise<number>,
@@ -82,13 +82,13 @@ export class TableChanges {
       const isNews = change.index > after;
       if (isNews) after = change.index;
       if (tables.length > 0) yield { index: change.index, tables };
-      // Avoid a busy loop: the node that answered may lag behind the node that reported a newer change.
+      // No new change: this replica may lag behind the one that announced a change. Pause to avoid a busy loop.
       if (!isNews) await this.#rest(signal);
       await this.#until(after, signal);
     }
   }
 
-  /** Resolves the listener's names to tables. Warns of unknown names, since the listener would never be notified. */
+  /** Resolves the table and view names that a listener watches. Warns of unknown names, which would never match. */
   async #namesOf(
     wanted: readonly string[],
     session: Session,
@@ -99,7 +99,7 @@ export class TableChanges {
       return tableNames(wanted, await this.patiently(signal, query));
     };
     const seen = await read('session');
-    // A node that is behind may lack a table that was just created.
+    // Check unknown names again with a linearizable read: a lagging replica may lack a newly created table.
     const { unknown, toldBy } = seen.unknown.length === 0 ? seen : await read('linearizable');
     if (unknown.length > 0) {
       const text = `changes of ${unknown.join(', ')}: the database ${this.#site.name} has no such table`;
@@ -135,7 +135,7 @@ export class TableChanges {
       const row = await this.patiently(signal, () =>
         session.first<{ answer: string | null }>(LOOK, [after], { signal }),
       );
-      // NULL means that the node applied another change while the query was under way, so ask again.
+      // `quorate_changes` returns NULL if the node applied another change during the query. Ask again then.
       if (typeof row?.answer === 'string') return JSON.parse(row.answer) as Change;
     }
   }
@@ -155,7 +155,7 @@ export class TableChanges {
     { tables, ...options }: LiveOptions & { readonly signal: AbortSignal },
   ): AsyncGenerator<R[], void, undefined> {
     const { signal } = options;
-    // Later reads go through a session, so any replica that has the change can answer them.
+    // Only the first read uses the caller's consistency options. Later ones accept any replica that has the change.
     const { consistency: _, maxStaleness: __, ...later } = options;
     let shown: string | undefined;
     let result: ResultSet = await this.#site.execute(sql, args, options);

@@ -10,14 +10,14 @@ import { mayPass, withTables } from './tables.ts';
 
 /** Pause in ms between two checks of a job's lock while another program holds it. */
 const LOOK_MS = 1_000;
-/** Longest pause in ms before a program reads the leader's clock again, since that clock may be changed. */
+/** Longest sleep in ms before a waiting job reads the leader's clock again, in case that clock has been changed. */
 const ASK_MS = 60_000;
 /**
  * Number of a job's latest runs that keep a row each. Older runs are merged into time ranges (spans), which still
  * prevent a second run for the same scheduled time if the clock is set back.
  */
 const KEPT = 1_000;
-/** Runs more than this many intervals apart, as after a clock jump, are recorded in separate time ranges (spans). */
+/** Old runs are stored as time ranges. A gap of over this many job intervals (a clock jump) begins a new range. */
 const GAP = 1_000;
 /** How long `close` waits for a running job to finish, in ms. */
 const CLOSE_MS = 15_000;
@@ -35,14 +35,14 @@ const IS_PAST =
   'exists (select 1 from __quorate_job_span where name = ?1 and ?2 between first and last)';
 const BEGUN = `
   select exists (select 1 from __quorate_job where name = ?1 and time = ?2) or ${IS_PAST} as begun`;
-/** Records a start. The unique key prevents two runs for the same scheduled time, whoever holds the lock (ONCE). */
+/** Records that a job's run has started. The unique key prevents a second run for the same scheduled time (ONCE). */
 const BEGIN = `
   insert or ignore into __quorate_job (name, time, token) select ?1, ?2, ?3 where not ${IS_PAST}`;
 const NEWEST = 'select time, token from __quorate_job where name = ? order by number desc limit 1';
 const OLD = `
   from __quorate_job where name = ?1
   and number <= (select number from __quorate_job where name = ?1 order by number desc limit 1 offset ${KEPT})`;
-/** Returns SQL that keeps a job's newest `KEPT` runs as rows, and merges the older run into a time range (span). */
+/** Returns SQL that keeps one row for each of a job's newest `KEPT` runs, and merges older runs into time ranges. */
 const prune = (everyMs: number): readonly string[] => [
   `update __quorate_job_span set last = max(last, (select max(time) ${OLD})) where name = ?1
   and exists (select 1 ${OLD} and time between first and last + ${GAP * everyMs})`,
@@ -129,7 +129,7 @@ export class ScheduledJob implements Job {
     return { readFrom: 'leader', signal: this.#controller.signal };
   }
 
-  /** Records the start and runs the job, unless it has already run for this due time. Returns true if it threw. */
+  /** Records a job's start and runs it, unless it has already run for this due time. True if the job threw. */
   async #begin(lock: Lock): Promise<boolean> {
     const { last } = await this.#times();
     const statements: readonly BatchStatement[] = [
@@ -138,7 +138,7 @@ export class ScheduledJob implements Job {
       [NEWEST, [this.#name]],
     ];
     let results = await lock.batch(statements).catch(unlessUnknown);
-    // Retrying is safe: the newest row has this holder's lock token only if one of these attempts inserted it.
+    // Retrying an unknown outcome is safe: the newest row has our lock token only if we recorded this run.
     while (results === undefined) results = await lock.batch(statements).catch(unlessUnknown);
     const row = results.at(-1)?.rows[0];
     if (row === undefined || Number(row.token) !== lock.token) return false;
@@ -171,7 +171,7 @@ export class ScheduledJob implements Job {
     const ended = this.#ended.then(() => {
       hasEnded = true;
     });
-    // Limit the wait, because the job's own function may have called `close` and would wait for itself.
+    // Wait only `CLOSE_MS` for the running job: if the job itself has called `close`, it would wait for itself.
     await new Call(this.#site.context.deadlines, Number.POSITIVE_INFINITY).sleep(CLOSE_MS, ended);
     if (!hasEnded) this.#warn('is not closed yet', 'its run goes on, or waits for close() itself');
   }

@@ -17,7 +17,7 @@ import type {
 } from '../types.ts';
 import { FENCE, mayPass, withTables } from './tables.ts';
 
-/** The newest `KEPT` keys are always kept, whatever the clocks say. At most `KEPT_MAX` keys are kept. */
+/** The newest `KEPT` idempotency keys are always kept, regardless of their age. At most `KEPT_MAX` are kept. */
 const KEPT = 10_000;
 const KEPT_MAX = 1_000_000;
 const KEPT_MS = 24 * 3_600_000;
@@ -35,7 +35,7 @@ const TABLES = [
 ];
 const KNOWN = 'select write, answer from __quorate_key where key = ?';
 const KEEP = `insert into __quorate_key (key, write, answer, at_ms) values (?, ?, ?, ${NOW_MS})`;
-/** Stores a write's key together with `changes()` and `last_insert_rowid()`, in the JSON format of `KeptResult`. */
+/** Stores an idempotency key with its write's `changes()` and `last_insert_rowid()`, as the JSON of `KeptResult`. */
 const KEEP_COUNTERS = KEEP.replace(
   '?, ?, ?',
   `?, ?, json_array(json_object('columns', json_array(), 'columnTypes', json_array(), 'rows', json_array(),
@@ -44,13 +44,13 @@ const KEEP_COUNTERS = KEEP.replace(
 /** Matches statements that return no rows, only the counters `rowsAffected` and `lastInsertRowid`. */
 const COUNTED = /^\s*(?:insert|replace|update|delete)\b(?![\s\S]*\breturning\b)/i;
 
-/** The fields of a statement's result that are stored with the write's key, as JSON. */
+/** The part of a statement's result that is stored as JSON with the idempotency key, to be returned on a retry. */
 interface KeptResult extends Omit<StatementResult, 'lastInsertRowid'> {
   readonly rows: Packed[][];
   readonly lastInsertRowid: string;
 }
 
-/** An empty result, returned for the fence statement (the check that a lock is still held). */
+/** An empty result, which stands in for that of the statement that checks whether a lock is still held (`FENCE`). */
 const NOTHING: KeptResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
 
 /** An SQL value in JSON. JSON has no 64-bit integers, blobs or infinite numbers, so these are wrapped in objects. */
@@ -62,16 +62,16 @@ type Packed =
   | { readonly float: string }
   | { readonly blob: string };
 
-/** The answer to a write, as it is stored with the key. */
+/** The results of a write that has an idempotency key, and the node that executed the write. */
 interface Answered {
   readonly results: readonly KeptResult[];
   readonly executedBy: ResultSet['executedBy'];
 }
 
 /**
- * Runs a write that takes effect only once for its key. The first attempt stores its answer with the key in the same
- * transaction, and later attempts return that answer. So an attempt with an unknown outcome can be retried until `call`
- * ends. Throws KEY_REUSED.
+ * Runs a write at most once for its idempotency key. The result is stored with the key in the write's own transaction,
+ * and later attempts return that result. So an attempt with an unknown outcome can be retried until the deadline of
+ * `call`. Throws KEY_REUSED if the key was used for a different write.
  */
 export async function keyedWrite(
   database: Transactional,
@@ -83,8 +83,8 @@ export async function keyedWrite(
   if (typeof key !== 'string' || key === '' || key.length > KEY_MAX) {
     throw invalidArgument(`key: a text of 1 to ${KEY_MAX} characters`);
   }
-  // A lock's fence statement is left out of the write's digest, since the lock's next holder sends the same write with
-  // another token.
+  // A hash of the statements detects a key that is reused for a different write. It omits the check that a lock is held
+  // (`FENCE`), since the lock's next holder repeats the same write with another lock token.
   const fence = texts[0].sql === FENCE ? texts[0] : undefined;
   const statements = fence === undefined ? texts : texts.slice(1);
   const write = digestOf(JSON.stringify(statements.map(packStatement)));
@@ -93,7 +93,7 @@ export async function keyedWrite(
     if (fence !== undefined) await tx.execute(statementOf(fence));
     return (await known(tx, key, [write, earlier])) ?? (await thorough(tx, key, write, statements));
   };
-  // Most writes are sent only once, so first try a single batch (`brief`), which takes one round trip. If the batch
+  // An idempotency key is usually new, so first send the write and the key as one batch, in one round trip. If that
   // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
   let isBrief = texts.length === 1 && fence === undefined && COUNTED.test(texts[0].sql);
   let doubt: QuorateError | undefined;
@@ -119,8 +119,8 @@ export async function keyedWrite(
 }
 
 /**
- * Sets `outcome` on an error that lacks it, as errors inside a transaction do. The outcome is 'rolled-back', or
- * 'unknown' if an earlier attempt, which failed with `doubt`, may still take effect.
+ * Adds an `outcome` to an error that has none, such as the error of a statement inside a transaction: 'unknown' if an
+ * earlier attempt of the write may have committed (`doubt` is that attempt's error), otherwise 'rolled-back'.
  */
 function ofWholeWrite(error: QuorateError, doubt: QuorateError | undefined): QuorateError {
   if (error.outcome !== undefined) return error;
@@ -139,7 +139,7 @@ async function brief(
   return { results: [pack(result)], executedBy: result.executedBy };
 }
 
-/** Returns the stored answer for a key; undefined = the key is free. */
+/** Returns the result stored for an idempotency key; undefined if the key is unused. Throws KEY_REUSED. */
 async function known(
   transaction: Transaction,
   key: string,
@@ -154,8 +154,8 @@ async function known(
 }
 
 /**
- * Runs the statements and stores their answer with the key, in one transaction. So a retry finds either both the
- * changes and the key, or neither (ONCE).
+ * Runs the statements and stores their results with the idempotency key, in one transaction. So a retry finds either
+ * both the changes and the key, or neither (ONCE).
  */
 async function thorough(
   transaction: Transaction,
@@ -179,7 +179,7 @@ function statementOf({ sql, parameters }: StatementText): { sql: string; args: A
   return { sql, args: kind === 'positional' ? values : Object.fromEntries(values) };
 }
 
-/** Normalises a statement for its digest, ignoring the order of named parameters and whether an integer is a bigint. */
+/** Normalises a statement for hashing, ignoring the order of named parameters and whether an integer is a bigint. */
 function packStatement({ sql, parameters: { kind, values } }: StatementText): unknown {
   if (kind === 'positional') return [sql, values.map(packEqual)];
   const named = values.map(([name, value]) => [name, packEqual(value)] as const);
@@ -191,7 +191,7 @@ function packEqual(value: Value): Packed {
   return packValue(typeof value === 'bigint' && Number.isSafeInteger(number) ? number : value);
 }
 
-/** Packs a statement as earlier builds of version 0.1.0 did, so that the digests which they stored still match. */
+/** Serialises a statement for hashing as earlier builds of 0.1.0 did, so that their stored hashes still match. */
 function packAsEarlier({ sql, parameters: { kind, values } }: StatementText): unknown {
   if (kind === 'positional') return [sql, values.map(packValue)];
   return [sql, values.map(([name, value]) => [name, packValue(value)])];
@@ -209,7 +209,7 @@ function pack(result: ResultSet): KeptResult {
   return { columns, columnTypes, rows, rowsAffected, lastInsertRowid: `${lastInsertRowid}` };
 }
 
-/** Returns a stored result in the form that the caller wants. */
+/** Rebuilds a write's stored result, with the row format and integer type that the caller has asked for. */
 export function unpack(
   kept: KeptResult,
   form: RowForm,

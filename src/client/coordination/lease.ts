@@ -11,8 +11,8 @@ export const BEAT_MS = 3_000;
 /** A lock becomes free when its holder has sent no heartbeat for this long. */
 const DEAD_MS = 15_000;
 /**
- * Cap on the time that one check of a lock adds to the holder's time without a heartbeat. A longer gap between two
- * checks proves nothing: writes may have been blocked, nobody may have checked, or the clock may have jumped.
+ * Waiting programs add up the time since a lock holder's last heartbeat, but add at most this much per check. A longer
+ * gap between checks does not show that the holder is dead: writes may have been blocked, or the clock has jumped.
  */
 const GAP_MS = 3_000;
 /**
@@ -20,11 +20,11 @@ const GAP_MS = 3_000;
  * signal is aborted before another program gets the lock, unless the holder's process was paused.
  */
 export const GIVE_UP_MS = DEAD_MS - GAP_MS;
-/** Pause in ms between two writes by which a waiting program stays in the queue. */
+/** Interval in ms at which a program that waits for a lock renews its row in the lock's queue. */
 const WAIT_MS = 2_000;
-/** A waiting program that has not renewed its place for this long counts as having left the queue. */
+/** A program that waits for a lock loses its place in the queue if it has not renewed the place for this long. */
 const LEFT_MS = 3 * WAIT_MS;
-/** Polling interval of a lock waiter in ms, per waiter ahead of it. The first waiter checks after each new entry. */
+/** Pause in ms between a waiter's checks of a lock, multiplied by the number of waiters ahead of it in the queue. */
 const PLACE_MS = 50;
 const CALL_MS = 10_000;
 const AT_LEADER = { consistency: 'linearizable', readFrom: 'leader' } as const;
@@ -33,8 +33,8 @@ const NAME_MAX = 255;
 
 export const LOST = 'LOCK_LOST: the lock is not held any more';
 /**
- * A free lock has no row. Earlier builds of version 0.1.0 know only `__quorate_lock`, and programs that use those
- * builds may take, renew and release locks concurrently with this build.
+ * The tables behind locks. A lock has a row in `__quorate_lock` only while it is held. Earlier builds of version 0.1.0
+ * know only that table, and may take, renew and release locks concurrently with this build.
  */
 const TABLES = [
   `create table if not exists __quorate_lock (
@@ -51,7 +51,7 @@ const TABLES = [
     number integer primary key, name text not null, holder text not null unique, seen_ms integer not null
   )`,
   'create index if not exists __quorate_lock_waiter_name on __quorate_lock_waiter (name)',
-  // How long the holder with this token has been silent, that is, has not increased its heartbeat counter `beat`.
+  // For each lock, how long its holder has not sent a heartbeat (has not increased the counter `beat`).
   `create table if not exists __quorate_lock_silence (
     name text primary key, token integer not null, beat integer not null, silent_ms integer not null, at_ms integer not null
   )`,
@@ -74,9 +74,9 @@ const AHEAD = `
   from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ${LEFT_MS}
   and number < coalesce((select number from __quorate_lock_waiter where holder = ?2), 9e18)`;
 /**
- * Takes the lock, unless it is held or another waiter is first. The new fencing token exceeds the recent log index ?3.
- * No token exceeds the index of the log entry that wrote it, so tokens keep growing even if the lock tables or their
- * counters were emptied, dropped or restored from a backup.
+ * Takes the lock, unless it is held or another waiter is first. The new fencing token is greater than ?3, a recent log
+ * index. A token never exceeds the index of the log entry that wrote it, so the new token is greater than earlier ones
+ * even if the lock tables were emptied, dropped or restored from a backup.
  */
 const TAKE = `
   insert into __quorate_lock (token, name, holder, beat)
@@ -93,7 +93,7 @@ const TAKEN = 'select token from __quorate_lock where holder = ?';
 const LOOK = `
   select (select holder from __quorate_lock where name = ?1) as holder, (select count(*) ${AHEAD}) as ahead`;
 const BEAT = 'update __quorate_lock set beat = beat + 1 where token = ?';
-/** Reads how long the holder has gone without a heartbeat, as the waiting programs have recorded it. */
+/** Reads how long a lock's holder has sent no heartbeat, as recorded by the programs that wait for the lock. */
 const HEARD = `
   select coalesce((select silent_ms from __quorate_lock_silence where token = lock.token and beat = lock.beat), 0) as silent
   from __quorate_lock as lock where token = ?`;
@@ -118,7 +118,7 @@ export interface Site extends Database {
     readonly who?: string | undefined;
     readonly warn?: ((error: QuorateError) => void) | undefined;
   };
-  /** Runs `run` as a call with the time limit and abort signal of `options`. */
+  /** Calls `run` with a `Call` that carries the time limit and abort signal of `options`. */
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
 }
 
@@ -134,17 +134,17 @@ export interface LockReport {
 }
 
 export interface TakeOptions extends LockOptions {
-  /** Name of the holder. Default: this program. */
+  /** Name to show as the lock's holder. Default: the name of this program. */
   readonly who?: string | undefined;
   /** Returns true if the caller's own database handle holds the lock. Used to explain a timeout. */
   readonly isOurs?: (() => boolean) | undefined;
-  /** Minimum pause between two checks of the lock, in ms. Default 0: the first waiter checks after each change. */
+  /** Minimum pause between two checks of the lock, in ms. Default 0: the next in line checks after each commit. */
   readonly restMs?: number | undefined;
 }
 
 /**
- * Locks as rows of the database, so that its transactions can check them. A token identifies the holder: every program
- * that knows the token can renew and release the lock.
+ * Implements locks as rows of the database, so that a transaction can check that a lock is still held. A token
+ * identifies the holder: every program that knows the token can renew and release the lock.
  */
 export class Leases {
   readonly site: Site;
@@ -156,7 +156,7 @@ export class Leases {
     this.site = site;
   }
 
-  /** Waits for the lock and returns the token. */
+  /** Waits until the lock is acquired, and returns its fencing token. */
   async take(name: string, options: TakeOptions): Promise<number> {
     if (typeof name !== 'string' || name === '' || name.length > NAME_MAX) {
       throw invalidArgument(`the name of a lock has 1 to ${NAME_MAX} characters`);
@@ -164,7 +164,7 @@ export class Leases {
     const { random, who = '' } = this.site.context;
     const { timeoutMs, signal } = options;
     const holder = `${randomId(random).toString(36)} ${options.who ?? who}`;
-    // A timeout of 0 means a single attempt, which still needs time to run.
+    // `timeoutMs: 0` means "try once without waiting", so give that one attempt the normal time limit of a request.
     const limitMs = timeoutMs === 0 ? CALL_MS : timeoutMs;
     return await this.site.within({ timeoutMs: limitMs, signal }, async (call) => {
       try {
@@ -244,7 +244,7 @@ export class Leases {
     return this.#change(BEAT, token, CALL_MS);
   }
 
-  /** Returns false if the lock was not held any more. */
+  /** Releases the lock. Returns false if it was no longer held with this token. */
   release(token: number): Promise<boolean> {
     return this.#change(RELEASE, token, LEAVE_MS);
   }

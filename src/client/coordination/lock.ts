@@ -133,8 +133,8 @@ class HeldLock implements Lock {
   }
 
   /**
-   * Keeps the lock alive while a long transaction blocks its heartbeat. The transaction also blocks the waiters, so the
-   * holder may count from the time without a heartbeat that they have recorded.
+   * Keeps the lock while a long transaction blocks the holder's heartbeat. Waiters cannot write then either, so the
+   * time without a heartbeat that they record stops growing. The holder restarts its give-up timer from that record.
    */
   async #listen(): Promise<void> {
     const sentAt = this.#clock.now();
@@ -143,7 +143,7 @@ class HeldLock implements Lock {
     else this.#lives(sentAt - silentMs);
   }
 
-  /** Aborts the lock's signal, to warn the callback that the lock may be lost. The program may still hold it. */
+  /** Aborts the lock's signal, to tell the callback that holds the lock to stop. Does not release the lock. */
   lose(reason: QuorateError): void {
     if (!this.#over) this.#controller.abort(reason);
   }
@@ -156,7 +156,7 @@ class HeldLock implements Lock {
     try {
       return await this.#leases.release(this.token);
     } catch {
-      // The release has failed, but the lock becomes free anyway once the heartbeats have stopped for long enough.
+      // Releasing the lock has failed, but the lock expires by itself now that its heartbeats have stopped.
       return !this.signal.aborted;
     }
   }

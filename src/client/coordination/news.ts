@@ -6,7 +6,7 @@ import type { Run } from '../links/link.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { withoutParameters } from '../rows/values.ts';
 
-/** Minimum pause in ms between two wake-ups. It also limits polling of nodes that cannot wait for a new entry. */
+/** Minimum pause in ms between two polls for new log entries. Also paces polls of older nodes, which answer at once. */
 const PACE_MS = 50;
 const CALL_MS = 30_000;
 const LIMIT_MS = 60_000;
@@ -30,8 +30,8 @@ export class News {
   }
 
   /**
-   * Waits up to `limitMs` for a log entry newer than `index`; may return early. Returns the newest known log index,
-   * which the caller must read at and pass as `index` next time. The first call passes 0.
+   * Waits up to `limitMs` for a log entry newer than `index` (0 at first); may return early. Returns the newest known
+   * log index. The caller must then read a state at least that new, and pass this index to the next call.
    */
   async after(index: number, database: string, call: Call, limitMs = LIMIT_MS): Promise<number> {
     if (index >= this.#newest) {
@@ -50,7 +50,7 @@ export class News {
       const { index } = await this.#dispatcher.run(run, call, (link) => link.run(run, call));
       this.#newest = Math.max(this.#newest, index);
     } catch {
-      // Ignore the error. The waiters now run their own queries, which report the error if it persists.
+      // Ignore a failed poll. The lock waiters and listeners wake anyway, and their own queries report a lasting error.
     }
     call.finish();
     const restMs = this.#toldAt + PACE_MS - clock.now();

@@ -11,7 +11,7 @@ import type { Database, PlainRow, RowChange, RowChangesOptions } from '../types.
 import { endable, type TableChanges } from './changes.ts';
 import { createTables } from './tables.ts';
 
-/** Number of entries of the row log that one query reads. */
+/** Number of changed rows that one query reads from the internal table in which triggers log them. */
 const ENTRIES = 200;
 const PLAIN = { rows: 'plain', integers: 'auto' } as const;
 const FOUND = `
@@ -31,7 +31,7 @@ interface Entry extends PlainRow {
   readonly new: string | null;
 }
 
-/** Makes the engine log the changed rows of these tables, and returns the number of the newest entry. */
+/** Turns on logging of changed rows for these tables. Returns the sequence number of the newest logged change. */
 export async function logRows(
   database: Pick<Database, 'first' | 'batch'>,
   tables: readonly string[],
@@ -43,7 +43,7 @@ export async function logRows(
     if (found === undefined) {
       throw new QuorateError('NO_SUCH_TABLE', `rows of ${table}: there is no table with this name`);
     }
-    // This view only marks the table: the engine creates row-logging triggers for every table marked this way.
+    // Request logging by creating a dummy view named after the table. The node then adds triggers that log its rows.
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
     await createTables(database, [...ROW_LOG_TABLES, FIRST_ENTRY, ...begin]);
@@ -81,7 +81,7 @@ export function followRows(
     if (after === 0) yield* present(database, tables, last, signal);
     else last = after ?? last;
     const wanted = new Set(tables.map((name) => name.toLowerCase()));
-    // Get a current log index for the session: a lagging replica may not yet have entry `last` of the change table.
+    // Get the current commit index, so that later reads use only replicas that have the logged change `last`.
     const { index } = await changes.patiently(signal, () =>
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );
@@ -107,7 +107,7 @@ export function followRows(
   return endable(follow, options.signal);
 }
 
-/** Yields all existing rows as inserts. Only the last row carries `index`, since the scan cannot be resumed midway. */
+/** Yields all existing rows as inserts. Only the last gets a resume position (`index`): a scan cannot be resumed. */
 async function* present(
   database: Database,
   tables: readonly string[],
@@ -116,7 +116,7 @@ async function* present(
 ): AsyncGenerator<RowChange, void, undefined> {
   let before: RowChange | undefined;
   for (const wanted of tables) {
-    // Spell the table's name as the row log does, even if the listener has used different upper and lower case.
+    // Report the table's name as the schema spells it, like later changes do, even if the caller used another case.
     const { name: table = wanted } =
       (await database.first<{ name: string }>(FOUND, [wanted])) ?? {};
     const all = `select * from ${quoteIdentifier(table)}`;

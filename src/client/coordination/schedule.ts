@@ -17,7 +17,7 @@ export interface Schedule {
   around(nowMs: number): { readonly last: number; readonly next: number };
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Builds a job's schedule from its options `every`, `at` and `timeZone`. Throws INVALID_ARGUMENT. */
 export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   const everyMs = durationMs(every);
   if (everyMs === undefined || every.length > EVERY_MAX) {

@@ -15,7 +15,7 @@ interface Definition {
   readonly text: string;
 }
 
-/** Maps the tables that have changed to the names that are reported to a listener. */
+/** Given the tables that have changed, returns which of the tables and views that a listener watches are affected. */
 export type ToldBy = (changed: readonly string[]) => readonly string[];
 
 /**
@@ -50,7 +50,7 @@ export function tableNames(
   return { unknown, toldBy };
 }
 
-/** Returns a name and all tables that its definition may depend on. May include too many tables, but never too few. */
+/** Returns a table or view together with all tables that it may read. May include too many, but never too few. */
 function sourcesOf(first: string, definitions: ReadonlyMap<string, Definition>): Set<string> {
   const sources = new Set([first]);
   for (const name of sources) {

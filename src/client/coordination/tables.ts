@@ -6,8 +6,8 @@ export const FENCE = 'insert into __quorate_fence values (?, ?)';
 const MISSING = /no such table: (?:main\.)?__quorate_/;
 
 /**
- * Runs code that uses internal tables for locks, jobs or write keys, and creates the tables only if they turn out to be
- * missing. Their names are reserved, so that migrations do not mistake the tables for changes of the schema.
+ * Calls `run`, which uses the internal tables for locks, jobs or idempotency keys. If they are missing, creates them
+ * and retries. Their names are reserved, so that migrations do not mistake them for changes to the user's schema.
  */
 export async function withTables<T>(
   database: Pick<Database, 'batch'>,
@@ -42,7 +42,7 @@ export function explained(error: unknown): unknown {
   return new QuorateError('NOT_SUPPORTED', text, { outcome: 'rolled-back', cause: error });
 }
 
-/** Whether the same call may succeed later: there is no leader, an answer was lost, or too many calls wait. */
+/** Whether the error is temporary, so that a retry may succeed: no leader, a lost answer, a timeout or a full queue. */
 export function mayPass(error: unknown): boolean {
   if (!(error instanceof QuorateError)) return false;
   return error.retryable || error.outcome === 'unknown' || error.code === 'TIMEOUT';

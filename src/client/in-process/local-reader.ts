@@ -21,14 +21,14 @@ import type {
   Statement,
 } from '../types.ts';
 
-/** Purpose of a view of the local replica: one statement, or a snapshot for several statements. */
+/** How a view of the local replica is used: for one statement, or for all statements of one `local.snapshot()`. */
 export type LocalMode = 'statement' | 'snapshot';
 
 export interface LocalPages {
   /**
-   * Opens a view of the local replica. `declaration` is the program's schema version; '' = none. Throws
-   * DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. The version is checked when a snapshot opens, or else for each statement:
-   * SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED, SCHEMA_UNDECLARED.
+   * Opens a view of the local replica. Throws DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. `declaration` is the program's
+   * schema version ('' = none), which is checked once in mode 'snapshot' and otherwise for each statement. That check
+   * throws SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED or SCHEMA_UNDECLARED.
    */
   open(database: string, mode: LocalMode, declaration: string): LocalView;
 }
@@ -39,7 +39,7 @@ export interface LocalQuery extends StatementText {
   readonly rowsMax: number;
 }
 
-/** Returns the query of a request with one statement. */
+/** Converts a single-statement request into a query for the replica in this process. */
 export function localQuery({ statements: [{ sql, parameters }], integers }: Run): LocalQuery {
   const bigints = integers === INTEGER_READERS.bigint;
   return { sql, parameters, bigints, rowsMax: Number.POSITIVE_INFINITY };
@@ -58,7 +58,7 @@ export interface LocalView {
   close(): void;
 }
 
-/** Row factories, keyed by a statement's array of column names. That array stays the same until it is recompiled. */
+/** Caches row-building functions, keyed by a statement's column array, which is stable until a recompile. */
 const FACTORIES: Readonly<Record<RowForm, WeakMap<readonly string[], RowFactory>>> = {
   indexed: new WeakMap(),
   plain: new WeakMap(),
@@ -67,20 +67,20 @@ const FACTORIES: Readonly<Record<RowForm, WeakMap<readonly string[], RowFactory>
 type Defaults = Pick<LocalOptions, 'integers' | 'rows'>;
 
 interface Watch {
-  /** Throws for bad options. */
+  /** Validates the options of a local read, and throws if one is invalid. */
   check(options: LocalOptions): void;
   note?(sql: string): void;
 }
 
 /**
- * Implements `Database.local`. Each call sees the newest version that this replica has applied; within a snapshot, all
- * calls see the same version.
+ * Implements `Database.local`, which reads this process's replica. Each query sees the newest applied version of the
+ * database, except that all queries inside one `snapshot()` callback see the same version.
  */
 export class DatabaseReader implements LocalReader {
   readonly #open: (mode: LocalMode) => LocalView;
   readonly #defaults: Defaults;
   readonly #watch: Watch;
-  /** Set only in the reader of a snapshot. Returns the snapshot's view, or throws if the snapshot has ended. */
+  /** Set only in the reader passed to a `snapshot()` callback. Returns its fixed view, or throws after the callback. */
   readonly #pinned: (() => LocalView) | undefined;
 
   constructor(

@@ -37,7 +37,7 @@ interface KeptTurn {
   readonly idleMs: number;
 }
 
-/** Maximum number of databases whose write lock is kept between transactions. Each keeps a stream open. */
+/** Maximum number of databases whose write lock is kept for the next transaction. Each ties up a server connection. */
 const KEPT_MAX = 64;
 /**
  * Maximum time in ms for which consecutive statements occupy the thread before yielding to the event loop. The
@@ -45,7 +45,7 @@ const KEPT_MAX = 64;
  */
 const TURN_MS = 4;
 
-/** Interval in ms between the keep-alive messages that a transaction sends to a remote leader. */
+/** Interval in ms at which a transaction on this thread tells a remote leader that it still needs the write lock. */
 const SIGN_MS = 1_000;
 
 const BEGIN = /^\s*begin\s+immediate(?:\s+transaction)?[\s;]*$/i;
@@ -53,9 +53,9 @@ const NO_RESULTS = [NO_RESULT];
 const NOTHING = (): void => undefined;
 
 /**
- * Runs write transactions of clients in the process of a node. The leader grants the turn to write, the statements run
- * on this thread on the local node's pages, and COMMIT sends the changed pages to the leader. A round trip to the
- * leader for each statement would cost many times as much as running most statements.
+ * Runs the write transactions of a client that shares its process with a node. The leader grants the write lock, the
+ * statements run on the caller's thread against the local replica, and COMMIT sends the changed pages to the leader. A
+ * round trip to the leader for each statement would cost many times as much as running most statements.
  */
 export class InProcessTransactions {
   readonly node: InProcessNode;
@@ -66,7 +66,7 @@ export class InProcessTransactions {
     this.node = node;
   }
 
-  /** Opens a stream to the leader. If possible, the stream's write transactions run on this thread. */
+  /** Opens a stream (an SQLite connection at the leader). If possible, its write transactions run on this thread. */
   openStream(place: Place, options: StreamOptions): LinkStream {
     const stream = place.openStream(options);
     if (options.readOnly || place.protocol !== 'extension') return stream;
@@ -96,26 +96,26 @@ export class InProcessTransactions {
   }
 }
 
-/** A stream to the leader whose write transactions run on this thread as long as their statements are short. */
+/** Wraps an SQLite connection at the leader, and runs its write transactions on this thread while they are fast. */
 class LocalStream implements LinkStream {
   readonly #owner: InProcessTransactions;
   readonly #options: StreamOptions;
   #stream: LinkStream;
   /** The open transaction, while it runs on this thread. */
   #transaction: LocalTransaction | undefined;
-  /** Database version, log index and declared schema version with which the current transaction began. */
+  /** Database version, log index and the program's schema version at the start of the current transaction. */
   #begun: Pick<KeptTurn, 'lent' | 'index' | 'declaration'> | undefined;
   /** True once the leader has confirmed its leadership after BEGIN, which proves that the data read is not stale. */
   #isProven = false;
-  /** True if only transactions have run on the stream, so that the next transaction may reuse it. */
+  /** True if no statement has run outside a transaction, so the next transaction may reuse the leader's connection. */
   #isPlain = true;
-  /** True if the turn to write was kept for the next transaction. The stream then stays open. */
+  /** True if the write lock was kept for the next transaction, in which case `close` leaves `#stream` open. */
   #isKept = false;
   /** True if the leader is this process's node. */
   readonly #isOwn: boolean;
   /** Time of the last message to the leader about the transaction. */
   #heardAt = 0;
-  /** True if the caller has seen a count of changed rows, so leadership must be confirmed before the end. */
+  /** True if the caller has seen a row count, so leadership must be confirmed before the transaction ends. */
   #owesProof = false;
   /**
    * Resolves when the latest request that begins or ends a transaction has finished. Until then it is unknown whether
@@ -194,7 +194,7 @@ class LocalStream implements LinkStream {
     }
     const lent = new TextAnswer();
     const done = await this.#stream.run({ ...run, borrows: true, rows: lent.rows }, call);
-    // An empty answer means that the leader runs the transaction itself: the database is empty, or the leader is old.
+    // No grant in the answer: the leader runs the transaction itself, as for an empty database or an older release.
     if (lent.text !== '') await this.#lent(lent.text, done.index, run, call);
     return { ...done, results: NO_RESULTS };
   }
@@ -207,7 +207,7 @@ class LocalStream implements LinkStream {
     else {
       const following = node.follow(database, lent, index);
       const followed = await call.race(following).catch((error: unknown) => {
-        // The caller has timed out or aborted. Roll the transaction back if `follow` still starts it.
+        // The caller has timed out or aborted. If the local transaction still starts later, roll it back.
         following.then((late) => late?.transaction.end(false), NOTHING);
         throw error;
       });
@@ -218,7 +218,7 @@ class LocalStream implements LinkStream {
     await this.#stream.run(changesRun(run, nothingOf(lent), 'go on'), call);
   }
 
-  /** Sends a keep-alive if one is due. Without it, a remote leader gives the turn to write to a waiting writer. */
+  /** Sends a keep-alive if one is due. Without it, a remote leader gives the write lock to a waiting writer. */
   #tellLife(run: Run, call: Call): void {
     const { idleMs } = this.#options;
     const isDue = call.clock.now() - this.#heardAt > (idleMs === 0 ? SIGN_MS : idleMs / 4);
@@ -237,9 +237,10 @@ class LocalStream implements LinkStream {
     return { index, executedBy: { id, address }, inTransaction, results };
   }
 
-  /** Runs a statement on this thread. Returns undefined if the node must take over the transaction. */
+  /** Runs a statement on this thread. Returns undefined if the transaction must move to the node to run it. */
   #runHere(transaction: LocalTransaction, run: Run): ReturnType<LocalTransaction['run']> {
-    // Leave RETURNING to the node if INTEGER_RANGE is possible, since that error must report the write's outcome.
+    // With `integers: 'number'`, RETURNING runs at the node: if it fails with INTEGER_RANGE, the error must say whether
+    // the write took effect.
     const isExact = run.integers === INTEGER_READERS.number;
     if (isExact && /returning/i.test(run.statements[0].sql)) return undefined;
     requireStack();
@@ -259,7 +260,8 @@ class LocalStream implements LinkStream {
     run: Run,
     call: Call,
   ): Promise<RunEnd> {
-    // A deposed leader has stale data, so confirm leadership before returning rows. Row counts are confirmed later.
+    // A deposed leader has stale data, so confirm leadership before returning rows or reporting that no row changed.
+    // After a write that changed rows, the confirmation can wait until the transaction ends.
     if (!this.#isProven && (result.rowsAffected === 0 || columns.length > 0)) {
       await this.#prove(transaction, run, call);
     }
@@ -270,7 +272,7 @@ class LocalStream implements LinkStream {
     return this.#end(true, [result]);
   }
 
-  /** Confirms that the node which granted the turn to write is still the leader. Throws if that is not certain. */
+  /** Confirms that the node which granted the write lock is still the leader. Throws if that is not certain. */
   async #prove(transaction: LocalTransaction, run: Run, call: Call): Promise<void> {
     if (!this.#isOwn) await this.#askLeader(run, call);
     else if ((await this.#confirm(transaction.epoch, run, call)) === undefined) {
@@ -287,7 +289,7 @@ class LocalStream implements LinkStream {
     try {
       return await call.race(new Promise((resolve) => node.confirm(epoch, resolve)));
     } catch (error) {
-      // The statement has already run on this thread, so report a write as possibly executed (`sent`).
+      // The caller gave up after its write had already run on this thread, so report the write as possibly executed.
       if (!(error instanceof NotAnswered) || isRead(run)) throw error;
       throw new NotAnswered(error.message, true, error.ended);
     }
@@ -334,8 +336,8 @@ class LocalStream implements LinkStream {
   }
 
   /**
-   * Moves the transaction to the node, and runs this request there. The changes and the request are sent back to back,
-   * so that no other request comes between them.
+   * Hands the pages changed on this thread to the leader, which continues the transaction with the request `run`. The
+   * pages and the request are sent back to back, so that no other request comes between them.
    */
   async #move(
     transaction: LocalTransaction,
@@ -369,7 +371,7 @@ class LocalStream implements LinkStream {
   }
 }
 
-/** Builds an empty set of changes for the transaction that the leader has described in `lent`. */
+/** Builds an empty change set for a transaction. `lent` is the JSON in which the leader granted the write lock. */
 function nothingOf(lent: string): TransactionChanges {
   const { turn, epoch, sequence, counters: texts } = JSON.parse(lent);
   const [lastInsertRowid, changes, totalChanges] = texts.map(BigInt);

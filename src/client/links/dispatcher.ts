@@ -30,8 +30,8 @@ export interface Task {
 export type Attempt<T> = (place: Place) => Promise<T>;
 
 /**
- * Runs a task on a suitable node, and retries it on another one after a failure, until the call ends. A write is
- * retried only if it was certainly not executed (S3).
+ * Runs a request on a suitable node, and retries it on another node after a failure, until the caller's deadline or
+ * abort. A write is retried only if it was certainly not executed (S3).
  */
 export class Dispatcher {
   readonly #tracker: LeaderTracker;
@@ -49,7 +49,7 @@ export class Dispatcher {
       if (call.ended !== undefined) throw notExecuted(call.ended, task.write);
       const address = task.readFrom === 'leader' ? undefined : this.#choose(task, failed);
       try {
-        // Fast path: the link is usually open already, so there is nothing to await.
+        // The connection to the node is usually open already, so try to get it without an `await` first.
         link = address === undefined ? tracker.leading : tracker.ready(address);
         link ??= await (address === undefined ? tracker.leader(call) : tracker.link(address, call));
         return await attempt(link);
@@ -75,7 +75,7 @@ export class Dispatcher {
     return readFrom === 'any' ? this.#tracker.pick(failed) : undefined;
   }
 
-  /** Decides whether to retry a failed attempt: returns its error to retry, or throws the error for the caller. */
+  /** Decides whether to retry a failed attempt. Returns its error if so, and otherwise throws the caller's error. */
   #judge(error: unknown, task: Task, link: Link | undefined, call: Call): Error {
     if (error instanceof NotAnswered) {
       if (link?.closed) this.#tracker.onLost(link.address);
@@ -98,7 +98,7 @@ export class Dispatcher {
   }
 }
 
-/** Errors of the write queue are not retried, since `writeQueueMs` sets how long a write may wait for its turn. */
+/** Errors of the leader's write queue. A retry would make a write wait longer than `writeQueueMs` allows. */
 const QUEUE: ReadonlySet<string> = new Set(['WRITE_QUEUE_TIMEOUT', 'WRITE_QUEUE_FULL']);
 
 function mayRepeat(error: QuorateError, write: boolean): boolean {

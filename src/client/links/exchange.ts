@@ -25,17 +25,17 @@ import type { RowsHandler, Run } from './link.ts';
 export type SenderKind = 'free' | 'begun' | 'writer' | 'reader';
 
 /**
- * Kinds of senders, highest priority first: open transactions continue before others begin. Writers may not fill the
- * whole request window, so that there is always room for readers.
+ * Priority classes of requests, highest first: open transactions continue before others begin. Requests that may wait
+ * for the write lock get only a share of the requests in flight on a connection, so that reads always find room.
  */
 const KINDS = ['free', 'begun', 'writer', 'reader'] as const;
 
-/** Whether a sender of this kind may wait for its turn to write. */
+/** Whether requests of this priority class may have to wait at the server for the database's write lock. */
 function mayWait(kind: SenderKind): boolean {
   return kind === 'begun' || kind === 'writer';
 }
 
-/** A source of requests that are sent in call order: a stream, or a single request outside of any stream. */
+/** A source of requests that must be sent in order: a transaction, a dedicated connection, or a single request. */
 export interface Sender {
   kind: SenderKind;
 }
@@ -52,20 +52,20 @@ export type FinalResponse = Extract<ExtensionResponse, { request: number }>;
 export interface Pending {
   /** Clock.now() in ms after which nobody waits for the answer. */
   readonly until: number;
-  /** Kind of the request's sender at the time when the request was sent. */
+  /** Priority class that the request had when it was sent. Its sender's class may change afterwards. */
   readonly senderKind: SenderKind;
   rows(response: RowsResponse): void;
   /** Called with the final answer, or with an error if the connection ends first. */
   end(result: FinalResponse | Error): void;
 }
 
-/** Time that the client waits beyond a request's deadline for the server's own answer, which has the outcome. */
+/** Extra wait after a request's deadline for the server's answer, which tells whether a write was committed. */
 const ANSWER_GRACE_MS = 250;
 const NOTHING = (): void => undefined;
 
 export interface ExchangePort {
   readonly clock: Clock;
-  /** Sends a request for which the request window has room. If this throws, nothing was sent. */
+  /** Sends a request that fits within the limit of requests in flight. If this throws, nothing was sent. */
   begin(exchange: Exchange): void;
   send(request: ExtensionRequest): void;
   /** Gives up a request: removes it from the queue or, if it was already sent, ignores its answer. */
@@ -73,8 +73,8 @@ export interface ExchangePort {
 }
 
 /**
- * One request, from its creation to its final answer or the end of its call. For a request that runs SQL, it also
- * decodes the rows, and lets the server send more as the caller consumes them.
+ * One request to a node, from its creation until the final answer arrives or the caller times out or aborts. For a
+ * request that runs SQL, it also decodes the rows, and lets the server send more as the caller consumes them.
  */
 export class Exchange implements Pending, Waiter, EndListener {
   readonly #answer = withResolvers<FinalResponse>();
@@ -84,13 +84,13 @@ export class Exchange implements Pending, Waiter, EndListener {
   /** Encodes the request with the id that it is given when it is sent. */
   readonly encode: (request: number) => Uint8Array;
   readonly call: Call;
-  /** Number of the request; 0 = not sent. */
+  /** Id of the request on its connection; 0 = not sent yet. */
   request = 0;
   readonly #port: ExchangePort;
   readonly #run: Run | undefined;
   readonly #handler: RowsHandler | undefined;
   readonly #readers: ExtensionRowsReader[] = [];
-  /** Saved value of `call.explain`, which is replaced while the request is queued and restored when it is sent. */
+  /** Saves `call.explain` (the text for a TIMEOUT error), which is replaced for as long as the request is queued. */
   #explainBefore: (() => string) | undefined;
   #grace: Timer | undefined;
   /** Number of row batches that were delivered to the caller but not yet consumed. */
@@ -121,14 +121,14 @@ export class Exchange implements Pending, Waiter, EndListener {
     return this.call.deadline + ANSWER_GRACE_MS;
   }
 
-  /** Called when the request must queue for the request window. `explain` gives the reason for a timeout's message. */
+  /** Called when the request is queued because too many are in flight. `explain` gives the text for a TIMEOUT error. */
   wait(explain: () => string): void {
     this.#explainBefore = this.call.explain;
     this.call.explain = explain;
     this.call.listeners.add(this);
   }
 
-  /** Sends a request that has been waiting for room in the request window. */
+  /** Sends a request that was queued because too many requests were in flight on the connection. */
   send(): void {
     this.call.explain = this.#explainBefore;
     try {
@@ -178,7 +178,7 @@ export class Exchange implements Pending, Waiter, EndListener {
       values = reader.batch(batch);
     } catch (error) {
       if (error instanceof DecodeError || !(error instanceof QuorateError)) throw error;
-      // INTEGER_RANGE: drop the remaining rows. A read is cancelled, but a write goes on so that its outcome is known.
+      // An integer is too large, so drop all further rows. Cancel a read, but let a write finish to learn its outcome.
       this.refused = error;
       if (run.write) this.#credit();
       else this.#port.send({ type: 'cancel', request: this.request });
@@ -193,10 +193,7 @@ export class Exchange implements Pending, Waiter, EndListener {
     else this.#handler(statementIndex, reader.columns ?? [], values, taken);
   }
 
-  /**
-   * Called when the next request on the stream waits for this one to end. From now on, rows that the caller does not
-   * consume are buffered.
-   */
+  /** Turns back-pressure off and buffers unread rows, since the next request of the transaction waits for this one. */
   awaited(): void {
     this.#isAwaited = true;
     while (this.#untaken > 0) this.#taken();
@@ -215,9 +212,9 @@ export class Exchange implements Pending, Waiter, EndListener {
 }
 
 /**
- * Limits the requests in flight on one connection to the number that the server accepts, and queues the others. Part of
- * the window is reserved: if requests that wait for the turn to write filled all of it, the transaction that has the
- * turn could never finish.
+ * Limits the requests in flight on one connection to the number that the server accepts, and queues the others. Some
+ * capacity is reserved: if requests that wait for the write lock used all of it, the transaction that holds the lock
+ * could never finish.
  */
 export class RequestWindow {
   readonly #unanswered = new IdTable<Pending>();
@@ -230,7 +227,7 @@ export class RequestWindow {
   waiting = 0;
   /** Number of unanswered requests that the server accepts. */
   size = 1;
-  /** Number of unanswered requests that may wait for their turn to write. */
+  /** Number of unanswered requests that may be waiting at the server for a database's write lock. */
   #writers = 0;
 
   get unanswered(): number {
@@ -245,7 +242,7 @@ export class RequestWindow {
     return this.#unanswered.values();
   }
 
-  /** Whether a request of this kind may be sent now. `before` is the number of queued requests ahead of it. */
+  /** Whether a request of this priority class may be sent now. `before` counts the queued requests ahead of it. */
   isFree(kind: SenderKind, before: number = this.#waiting[kind].length): boolean {
     if (before > 0) return false;
     const { size } = this;
@@ -266,7 +263,7 @@ export class RequestWindow {
     this.#unanswered.set(request, { until: 0, senderKind, rows: NOTHING, end });
   }
 
-  /** Removes a request from the window. Returns the object that waits for its answer. */
+  /** Stops counting an answered request as in flight. Returns the object that waits for its answer. */
   answered(request: number): Pending | undefined {
     const pending = this.#unanswered.take(request);
     if (pending !== undefined && mayWait(pending.senderKind)) this.#writers--;
@@ -291,7 +288,7 @@ export class RequestWindow {
     return waiter;
   }
 
-  /** Fails all requests, since the connection has ended. Queued requests fail through their attempt to send. */
+  /** Fails all requests, since the connection has ended. Queued requests are told to send, which makes them fail. */
   close(reason: Error): void {
     const unanswered = this.all();
     this.#unanswered.clear();
@@ -301,7 +298,7 @@ export class RequestWindow {
     for (const waiter of waiting) waiter.send();
   }
 
-  /** Changes the kind of a sender, and moves its waiting requests to the queue of that kind. */
+  /** Changes the priority class of a sender, such as a transaction, and moves its queued requests to that class. */
   change(sender: Sender, kind: SenderKind): void {
     if (sender.kind === kind) return;
     for (const waiter of this.#waiting[sender.kind].splice(0)) {

@@ -34,14 +34,14 @@ export class LeaderTracker implements LinkEvents {
   readonly #configured: readonly string[];
   /** Address of the node in this process. */
   readonly local: string | undefined;
-  /** Links to nodes that are known to be in the same cluster as the node in this process. */
+  /** Connections to nodes that are known to be in the same cluster as the node in this process. */
   readonly #trusted = new WeakSet<Link>();
   /** Last known id and member list of the node in this process, for use when that node no longer answers. */
   #own: { readonly id: NodeId; readonly members: readonly LinkMember[] } = { id: 0n, members: [] };
   #learned: readonly string[] = [];
   /** Address of the server that is believed to be the leader. Only `#follow` changes it. */
   #current: string | undefined;
-  /** The open link to the leader. Most requests need nothing else. */
+  /** The open connection to the leader, cached so that most requests need no lookup or search. */
   leading: Link | undefined;
   /** Address that another server has named as the leader. A search asks this address first. */
   #hint: string | undefined;
@@ -71,7 +71,7 @@ export class LeaderTracker implements LinkEvents {
     return distinct([...this.#configured, ...this.#learned]).slice(0, SERVERS_MAX);
   }
 
-  /** Returns the link to a server, if it is open and the server is known to belong to this cluster. */
+  /** Returns the connection to a server, if it is open and the server is known to belong to this cluster. */
   ready(address: string): Link | undefined {
     const link = this.pool.ready(address);
     return link !== undefined && this.#trusts(link) ? link : undefined;
@@ -83,8 +83,8 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Returns the link to a server. Throws NotAnswered if the link cannot be opened before the call ends, or if the
-   * server belongs to another cluster.
+   * Returns the connection to a server, opening it if needed. Throws NotAnswered if that fails, if the caller times out
+   * or aborts first, or if the server belongs to another cluster.
    */
   async link(address: string, call: Call): Promise<Link> {
     const link = await this.pool.get(address, call);
@@ -112,7 +112,7 @@ export class LeaderTracker implements LinkEvents {
       call.check();
     }
     const { id, members } = this.#own;
-    // C nodes do not report their ids.
+    // Match a C dqlite node by its address, since it does not report its id (`nodeId` is 0).
     const isThere = (member: LinkMember): boolean =>
       link.nodeId === 0n ? sameAddress(member.address, link.address) : member.id === link.nodeId;
     if (members.length > 0 && !members.some(isThere)) {
@@ -135,7 +135,7 @@ export class LeaderTracker implements LinkEvents {
       if (claim.address === '' || this.#isCurrent(claim.address)) return;
       this.#hint = claim.address;
       this.#changed();
-      // Search again: the known leader may be partitioned, and not know that it has been replaced.
+      // This server names a different leader, so search again: the one we know may be partitioned and deposed.
       if (this.#current !== undefined) this.onSilent(this.#current);
     }
   }
@@ -248,7 +248,7 @@ export class LeaderTracker implements LinkEvents {
     return this.#round;
   }
 
-  /** Asks the servers one after another without waiting for slow ones. The first one that leads wins. */
+  /** Asks the servers in turn who leads, without waiting for slow ones. Resolves to the first that says it does. */
   #searchRound(except?: string): Promise<string | undefined> {
     const call = new Call(this.#deadlines, ROUND_MS);
     const queue = this.#searchOrder();
@@ -294,7 +294,7 @@ export class LeaderTracker implements LinkEvents {
     try {
       const link = await this.link(address, call);
       const claim = await link.leaderClaim(call);
-      // An extension link returns a cached claim of leadership, so distrust it just after a NOT_LEADER answer.
+      // A Quorate node's claim to lead comes from a cache, so distrust it just after the node answered NOT_LEADER.
       const stale =
         link.protocol === 'extension' &&
         this.#deadlines.clock.now() < (this.#refused.get(address) ?? 0);
@@ -315,7 +315,7 @@ export class LeaderTracker implements LinkEvents {
       const members = await link.members(call);
       if (members.length > 0) this.#learned = members.map((member) => member.address);
     } catch {
-      // Keep the old member list. It is requested again when the leader changes.
+      // If the request fails, keep the old member list. It is requested again when the leader changes.
     } finally {
       call.finish();
     }

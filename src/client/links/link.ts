@@ -27,7 +27,7 @@ export class TextAnswer {
 
 /** What to run on a database, and who receives its rows. */
 export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | 'statements'> {
-  /** Called for each attempt. If missing, the rows are dropped. */
+  /** Returns the handler for the result rows, anew for each attempt. If it is missing, the rows are dropped. */
   readonly rows?: (() => RowsHandler) | undefined;
   /**
    * Returns whether the request may still be retried, which ends once the caller has seen rows. Omitted if the caller
@@ -38,14 +38,14 @@ export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | '
   readonly write?: boolean | undefined;
 }
 
-/** A request with the options of its call, as links send it. */
+/** A request combined with the caller's options, ready to be sent to a node. */
 export interface Run extends DatabaseRequest, ExtensionWork {
   readonly write: boolean;
-  /** The request belongs to the open transaction of its stream. */
+  /** True if the request runs inside a transaction that is already open. */
   readonly inTransaction: boolean;
   readonly readFrom: ReadFrom | undefined;
   readonly integers: IntegerReader;
-  /** Form of the rows for the caller. */
+  /** Whether the caller gets rows as plain objects, or as objects that can also be indexed by position. */
   readonly form: RowForm;
 }
 
@@ -57,7 +57,7 @@ export interface RunEnd {
 }
 
 export interface LeaderClaim {
-  /** HOST:PORT; '' = unknown. */
+  /** HOST:PORT of the leader, according to the node that was asked; '' if that node knows no leader. */
   readonly address: string;
   readonly self: boolean;
 }
@@ -71,7 +71,7 @@ export interface StreamOptions {
   readonly idleMs: number;
 }
 
-/** A sequence of statements on one SQLite connection at the server. It ends with its network link (`place`). */
+/** A dedicated SQLite connection at the server, as for a transaction. It ends with its network connection (`place`). */
 export interface LinkStream {
   readonly place: Place;
   readonly closed: boolean;
@@ -81,7 +81,7 @@ export interface LinkStream {
 }
 
 /**
- * Where statements run: a node, or one connection to a node that the program holds. Methods throw QuorateError for
+ * Where statements run: a node, or a dedicated connection from `Database.connection`. Methods throw QuorateError for
  * errors from the server, and NotAnswered if no answer arrives.
  */
 export interface Place {
@@ -93,7 +93,7 @@ export interface Place {
   describe(database: string, sql: string, call: Call): Promise<StatementInfo>;
 }
 
-/** A connection to one node, with our extension or with plain dqlite. */
+/** A connection to one node, using either dqlite's original ("plain") protocol or Quorate's extension of it. */
 export interface Link extends Place {
   readonly nodeId: NodeId;
   /** Returns the leader that the node knows. */

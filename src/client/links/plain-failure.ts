@@ -16,7 +16,7 @@ const ERROR = 1;
 const BUSY = 5;
 const IO_ERROR = 10;
 const NOT_FOUND = 12;
-/** The greatest base code that a statement can return (SQLITE_NOTADB). */
+/** The greatest primary SQLite result code that is an error (SQLITE_NOTADB). */
 const LAST_OF_SQLITE = 26;
 
 /**

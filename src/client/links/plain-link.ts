@@ -38,11 +38,11 @@ const IDLE_MAX = 8;
  * request would be lost.
  */
 const IDLE_MS = 20_000;
-/** A node that has not answered a request for this long may be dead, or just running a long statement. */
+/** After this long without an answer the node may be dead, so the client checks whether another node now leads. */
 const SILENT_MS = 1_000;
 const UNKNOWN_FORMAT = 2n;
 
-/** A node that speaks plain dqlite. */
+/** A node that speaks only dqlite's original protocol, without Quorate's extension. */
 interface PlainNode {
   readonly address: string;
   /** Whether the node is C dqlite 1.11 or older, which does not answer unknown requests at all. */
@@ -62,7 +62,7 @@ interface OpenDatabase {
   idleSince: number;
 }
 
-/** A node with plain dqlite. Each request or transaction that runs at the same time has its own connection. */
+/** Talks to a node in dqlite's original protocol, with one connection for each concurrent request or transaction. */
 export class PlainLink implements Link {
   readonly protocol = 'plain';
   readonly address: string;
@@ -106,7 +106,7 @@ export class PlainLink implements Link {
     this.#events.onLost(this.address);
   }
 
-  /** Waits for the turn to write. Returns a function that ends the turn. */
+  /** Waits for this client's earlier write transactions. Returns a function that lets the next one begin. */
   takeTurn(database: string, call: Call): Promise<() => void> {
     const turns = this.#turns.get(database) ?? new Order();
     this.#turns.set(database, turns);
@@ -216,7 +216,7 @@ export class PlainLink implements Link {
     return { address, self };
   }
 
-  /** Detects C dqlite 1.11, the only version that accepts this invalid request (client-protocol.md §8.13). */
+  /** Whether the node accepts an invalid member-list request, as only C dqlite 1.11 does (client-protocol.md §8.13). */
   async refusesNothing(call: Call): Promise<boolean> {
     const request = { type: 'cluster', format: UNKNOWN_FORMAT } as const;
     return (await this.#ask((admin) => admin.exchange(request, call))).type === 'servers';
@@ -235,9 +235,9 @@ function mayLeaveState({ kind, statements }: Run): boolean {
 class PlainStream implements LinkStream {
   readonly place: PlainLink;
   readonly #options: StreamOptions;
-  /** The stream's connection, which is acquired when the first statement runs. */
+  /** The connection that this transaction or dedicated session uses. It is acquired when the first statement runs. */
   #opening: Promise<OpenDatabase> | undefined;
-  /** Lets this client's next write transaction begin. Set once this transaction has reached the head of the queue. */
+  /** Lets this client's next queued write transaction begin. Set once this transaction may begin itself. */
   #endTurn: (() => void) | undefined;
   #session: OpenDatabase | undefined;
   #closed = false;
@@ -254,10 +254,10 @@ class PlainStream implements LinkStream {
     return this.#closed || this.place.closed || this.#session?.connection.closed === true;
   }
 
-  /** Statements of one stream run one after another. */
+  /** Runs a statement after all earlier ones on this connection have finished. */
   async run(run: Run, call: Call): Promise<RunEnd> {
     const ended = await this.#statements.take(call);
-    // An abandoned read still runs to its end, since cancelling it would close the connection and its transaction.
+    // Let a read finish even if its caller gives up: cancelling it would close the connection and its transaction.
     const patient = isRead(run) ? call.outliving(READ_ON_MS) : undefined;
     this.#running++;
     const end = this.#run(run, patient ?? call).finally(() => {
@@ -271,7 +271,7 @@ class PlainStream implements LinkStream {
 
   async #run(run: Run, call: Call): Promise<RunEnd> {
     const { database } = this.#options;
-    // Queue only transactions that start with BEGIN IMMEDIATE. Other writers fail at once if the database is locked.
+    // BEGIN IMMEDIATE queues behind this client's earlier writers. Other writes fail at once on a locked database.
     if (this.#opening === undefined && run.statements[0].sql === 'begin immediate') {
       this.#endTurn = await this.place.takeTurn(database, call);
     }
@@ -315,7 +315,7 @@ class PlainStream implements LinkStream {
   }
 }
 
-/** How long an abandoned read may keep running beyond its caller's deadline. Its rows are dropped. */
+/** How long a read may keep running after its caller's deadline, to preserve its transaction. Its rows are dropped. */
 const READ_ON_MS = 10_000;
 
 /**
@@ -334,7 +334,7 @@ async function isInTransaction(connection: PlainConnection, call: Call): Promise
   return false;
 }
 
-/** Lets tasks run one after another. */
+/** A first-in, first-out mutex, which lets asynchronous tasks run one after another. */
 class Order {
   /** Resolves at the end of the newest task. */
   #last: Promise<void> = Promise.resolve();

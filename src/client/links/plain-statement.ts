@@ -14,7 +14,7 @@ import type { PlainConnection } from './plain-connection.ts';
 import { refuseWrites } from './statement-effects.ts';
 
 const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'REPLACE', 'WITH']);
-/** SQLite's text for success. A C node fails with this text if a queried statement has no result columns. */
+/** SQLite's text for success. A C dqlite node fails with it if a statement sent as a Query has no result columns. */
 const NO_COLUMNS = 'not an error';
 const RETURNING = /\breturning\b/i;
 
@@ -77,7 +77,7 @@ async function runStatement(
   try {
     await connection.expect('rows', request, call, committing, undefined, take);
   } catch (error) {
-    // C nodes refuse a Query without columns, and only SQLite knows whether a pragma has any. So retry it as Exec.
+    // C dqlite refuses a Query request for a pragma without result columns, so resend it as an Exec request.
     const isWithoutColumns = error instanceof QuorateError && error.message === NO_COLUMNS;
     if (keyword !== 'PRAGMA' || !isWithoutColumns) throw error;
     return execute();
@@ -86,7 +86,7 @@ async function runStatement(
   return { rowsAffected: returning ? count : 0, lastInsertRowid: 0n, columns, columnTypes };
 }
 
-/** Returns the request that executes a text without parameters. */
+/** Builds the dqlite request that executes SQL without parameters. */
 export function execSql(sql: string): ClientRequest {
   return { type: 'exec-sql', db: 0n, sql, schema: 0, parameters: [] };
 }
@@ -107,7 +107,7 @@ export async function runPlain(
   }
   if (run.kind === 'statement') return [await runStatement(plain, first)];
   if (run.kind !== 'script') return runBatch({ ...plain, inTransaction: true });
-  // If a script fails, an unknown number of its statements stay in effect.
+  // Report a failed script's outcome as unknown: the server does not say how many of its statements took effect.
   const extra = { outcome: 'unknown', retryable: false } as const;
   await connection.expect('result', execSql(first.sql), call, true, extra);
   return [];
@@ -115,7 +115,7 @@ export async function runPlain(
 
 async function runBatch(plain: PlainRun): Promise<StatementResult[]> {
   const { mode = 'write', statements } = plain.run;
-  // The client must enforce read-only mode: dqlite has none, and a retried batch would repeat a hidden write.
+  // dqlite has no read-only mode, so refuse writes here. A read batch may be retried, which would repeat the write.
   if (mode === 'read') {
     for (const statement of statements)
       refuseWrites({ kind: 'statement', statements: [statement] });

@@ -12,7 +12,7 @@ import { ExtensionLink, NotSupported } from './extension-link.ts';
 import type { Link, LinkEvents } from './link.ts';
 import { PlainLink } from './plain-link.ts';
 
-/** How long to wait for the answer to Hello. C dqlite 1.11 never answers unknown requests (client-protocol.md §8.3). */
+/** Time limit for the Hello handshake, which C dqlite 1.11 never answers (client-protocol.md §8.3). */
 const HELLO_MS = 1_000;
 const DIAL_MS = 5_000;
 
@@ -29,7 +29,7 @@ export interface LinkPoolOptions {
   readonly localServer?: LocalServer | undefined;
 }
 
-/** Keeps one link for each node, opened when it is first needed and again after it was lost. */
+/** Keeps one connection to each node, opened when it is first needed and again after it was lost. */
 export class LinkPool {
   readonly #options: LinkPoolOptions;
   readonly #links = new Map<string, Promise<Link>>();
@@ -42,13 +42,13 @@ export class LinkPool {
     this.#events = events;
   }
 
-  /** The open link to an address, if there is one. */
+  /** The open connection to an address, if there is one. */
   ready(address: string): Link | undefined {
     const link = this.#open.get(address);
     return link?.closed ? undefined : link;
   }
 
-  /** Returns the link to an address. Throws NotAnswered if it cannot be opened within the call. */
+  /** Returns the connection to an address, opening it if needed. Throws NotAnswered on failure, timeout or abort. */
   get(address: string, call: Call): Promise<Link> {
     if (this.#closed) return Promise.reject(closedError('client'));
     if (this.#open.get(address)?.closed) {
@@ -105,9 +105,9 @@ export class LinkPool {
   }
 
   /**
-   * Handles a node that has not answered Hello: either C dqlite 1.11, or a busy Quorate node. The latter must not get
-   * plain dqlite, which cannot declare the schema that the code knows (M16). To tell them apart, sends a request that
-   * only 1.11 accepts. A node that refuses this request will answer Hello.
+   * Handles a node that has not answered the Hello handshake: it is C dqlite 1.11, or a busy Quorate node. A Quorate
+   * node must not be used with the original protocol, which cannot carry the program's schema version (M16). So this
+   * sends a request that only 1.11 accepts, and keeps waiting for the answer to Hello if the node refuses it.
    */
   async #unanswered(address: string, hello: ExtensionLink): Promise<Link> {
     const call = new Call(this.#options.deadlines, DIAL_MS);
@@ -128,7 +128,7 @@ export class LinkPool {
     }
   }
 
-  /** Opens a connection to an address, without any protocol. */
+  /** Opens a raw connection to an address. No handshake is sent. */
   dial(address: string): Promise<Connection> {
     const { network, localServer } = this.#options;
     if (localServer !== undefined && sameAddress(localServer.address, address))
@@ -136,7 +136,7 @@ export class LinkPool {
     return network.dial(address, Math.min(DIAL_MS, LIMITS.handshakeMs));
   }
 
-  /** Like `dial`, but throws NotAnswered if that fails or the call ends first. A late connection is closed. */
+  /** Like `dial`, but throws NotAnswered on failure, timeout or abort. A connection that opens too late is closed. */
   async dialWithin(address: string, call: Call): Promise<Connection> {
     call.check();
     const dialled = this.dial(address);

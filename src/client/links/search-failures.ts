@@ -12,7 +12,7 @@ const SYSTEM: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'no connection in time',
 };
 
-/** Records for each server why the search for a leader failed there. Used in the error message of a waiting call. */
+/** Records for each server why the search for a leader failed there, for the message of a TIMEOUT error. */
 export class SearchFailures {
   /** The last failure for each server address. `refusal` is set for TLS errors, which a retry cannot fix. */
   readonly #failures = new Map<string, { reason: string; refusal?: QuorateError | undefined }>();
@@ -28,7 +28,7 @@ export class SearchFailures {
     this.#failures.set(address, { reason: claim.self ? 'is not ready to lead yet' : known });
   }
 
-  /** Returns the reasons of all servers in one line. */
+  /** Returns one line that says for each server why no leader was found there. */
   describe(servers: readonly string[]): string {
     const each = servers.map(
       (server) => `${server}: ${this.#failures.get(server)?.reason ?? 'no answer yet'}`,

@@ -35,7 +35,7 @@ export type TransactionEnd = 'commit' | 'rollback';
 
 /** Whether a request commits or rolls back its transaction; undefined = neither. Doing both counts as a commit. */
 export function transactionEnd({ kind, statements }: Texts): TransactionEnd | undefined {
-  // A schema request inside a transaction always completes a migration, and so commits.
+  // The only request of kind 'schema' inside a transaction is the one that commits a migration.
   if (kind === 'schema') return 'commit';
   let end: TransactionEnd | undefined;
   for (const { sql } of statements) {
@@ -68,7 +68,7 @@ function endOf(sql: string): TransactionEnd | undefined {
 
 const DEFERRED = /^begin(?:\s+deferred)?(?:\s+transaction)?[\s;]*$/i;
 
-/** Whether running this request may give its transaction the turn to write (the database's write lock). */
+/** Whether running this request may make its transaction acquire the database's write lock. */
 export function mayTakeTurn({ write, statements }: Pick<Run, 'write' | 'statements'>): boolean {
   if (!write) return false;
   return statements.some(({ sql }) => {
@@ -78,7 +78,7 @@ export function mayTakeTurn({ write, statements }: Pick<Run, 'write' | 'statemen
   });
 }
 
-/** Pragmas that change how statements behave, with their default values on C nodes. */
+/** Pragmas that change how later statements on the same connection behave, with their defaults in C dqlite. */
 const SETTINGS: ReadonlyMap<string, boolean> = new Map([
   ['foreign_keys', true],
   ['recursive_triggers', false],
@@ -107,8 +107,8 @@ export function leavesState(sql: string): boolean {
 }
 
 /**
- * Checks a statement for a shared connection. Throws SESSION_STATE if it changes or reads connection state, which ends
- * with the call. Throws TRANSACTION_OPEN if it begins a transaction, which would include other callers' writes.
+ * Checks a statement for a pooled connection. Throws SESSION_STATE if it sets or reads connection state, which is not
+ * kept between API calls. Throws TRANSACTION_OPEN for BEGIN, since other callers' writes would join the transaction.
  */
 export function checkLone(sql: string): void {
   if (begins(sql)) {

@@ -74,7 +74,7 @@ export function jsonValue(value: Value): string | number | null {
 
 export type RowFactory = (values: Value[]) => Row;
 
-/** Maximum number of result shapes that are remembered; programs have few. */
+/** Maximum number of column lists for which a row-building function is cached. Programs use few distinct lists. */
 const SHAPES_MAX = 512;
 const shapes = new Map<string, RowFactory>();
 
@@ -83,7 +83,7 @@ const shapes = new Map<string, RowFactory>();
  * and V8 reads rows faster if they all have the same shape.
  */
 export function rowFactory(columns: readonly string[], form: RowForm): RowFactory {
-  // NUL is a safe separator, since names in SQLite cannot contain it.
+  // Join the column names with NUL for the cache key, since names in SQLite cannot contain it.
   const key = `${form}${columns.length}\0${columns.join('\0')}`;
   let factory = shapes.get(key);
   if (factory === undefined) {
@@ -102,10 +102,10 @@ export function isRow(value: object): boolean {
 }
 
 /**
- * Returns a function whose rows share one prototype with getters for indices, an iterator and `length`. Columns are own
- * enumerable properties; of several columns with the same name, the first one counts. JavaScript cannot distinguish
- * `row[0]` from `row['0']`, so a column with such a name, or named `length`, hides the property of the prototype. Code
- * that does not know the names reads rows by their iterator.
+ * Returns a function that builds rows which can be read by name and by position. Columns are own enumerable properties,
+ * and the first of several with the same name wins. Positions, `length` and the iterator come from a shared prototype.
+ * A column named `0` or `length` hides the inherited property, so code that does not know the column names must read
+ * rows through the iterator.
  */
 function newRowFactory(columns: readonly string[]): RowFactory {
   const inherited = new Set(['__proto__', ...columns.map((_, index) => String(index))]);
@@ -115,7 +115,7 @@ function newRowFactory(columns: readonly string[]): RowFactory {
   return isSimple ? simpleFactory(columns) : generalFactory(columns);
 }
 
-/** Returns a unique property name for each column of a plain row. Duplicates get a suffix, as in `name:1`. */
+/** Returns a unique property name for each column, for `rows: 'plain'`. Duplicates get a suffix, as in `name:1`. */
 export function plainNames(columns: readonly string[]): string[] {
   const taken = new Set(columns);
   return columns.map((name, position) => {
@@ -136,7 +136,7 @@ function newPlainFactory(columns: readonly string[]): RowFactory {
       if (hasSetter) setOwn(row, names[i], values[i]);
       else row[names[i]] = values[i];
     }
-    // Internal code uses the type `Row` for both forms. The public overloads give callers the type `PlainRow`.
+    // Internal code types plain and indexable rows alike as `Row`. The public overloads give callers `PlainRow`.
     return row as unknown as Row;
   };
 }
@@ -167,14 +167,14 @@ function generalFactory(columns: readonly string[]): RowFactory {
   };
 }
 
-/** Creates the common part of all rows of a shape: access to the values by position. */
+/** Creates the prototype shared by all rows with these columns, which gives access to the values by position. */
 function newPrototype<T extends object>(
   columns: readonly string[],
   at: (row: T, index: number) => Value,
 ): object {
   const prototype: object = {};
   prototypes.add(prototype);
-  // A read-only `length` on the prototype would prevent assigning a column named "length" to the rows.
+  // Omit `length` if a column has that name: a read-only inherited property would prevent assigning the column.
   if (!columns.includes('length')) {
     Object.defineProperty(prototype, 'length', { value: columns.length });
   }

@@ -6,7 +6,7 @@ import type { StatementText } from '../links/link.ts';
 import type { Args, BatchStatement } from '../types.ts';
 import { isRow } from './results.ts';
 
-/** SQLITE_RANGE, the raw code of the error PARAMETERS. Servers use the same one. */
+/** SQLITE_RANGE, the numeric code that both client and server give to the error PARAMETERS (a missing value). */
 const RANGE = 25;
 const NO_PARAMETERS: ExtensionParameters = { kind: 'positional', values: [] };
 
@@ -64,7 +64,7 @@ function describeType(value: unknown): string {
 
 /**
  * Converts parameters for the protocol. Throws the errors of `toValue`, and INVALID_ARGUMENT for anything but an array
- * or a plain object. Other objects may have no entries, so nothing would be bound, and the database would store NULL.
+ * or a plain object: a Map, for example, has no enumerable properties, so NULL would silently be bound.
  */
 export function toParameters(args: Args | undefined): ExtensionParameters {
   if (args === undefined) return NO_PARAMETERS;
@@ -149,7 +149,7 @@ export function toScript(sql: string): StatementText {
   return withoutParameters(sql);
 }
 
-/** Wraps a text without checking it. Only for texts that are not SQL, or that certainly have no placeholder. */
+/** Wraps a string as a statement without checking for placeholders. Only for SQL that has none, or non-SQL payloads. */
 export function withoutParameters(sql: string): StatementText {
   return { sql, parameters: NO_PARAMETERS };
 }
@@ -166,7 +166,7 @@ function refuseMissing(
     const hasValue =
       given === undefined ? number <= values.length : name !== '?' && takeName(given, name);
     if (hasValue) continue;
-    // EXPLAIN runs nothing, so a plan can be requested without values.
+    // Allow missing parameter values for EXPLAIN, which does not run the statement.
     if (firstKeyword(sql) === 'EXPLAIN') return;
     const place = name === '?' ? number : name;
     const message = `parameter ${place} has no value; pass null for an SQL NULL`;
@@ -174,7 +174,7 @@ function refuseMissing(
   }
 }
 
-/** Whether `given` has a value for a placeholder. A name without prefix, `a`, binds only the first of `:a` and `@a`. */
+/** Whether `given` has a value for a placeholder. If SQL has both `:a` and `@a`, the key `a` binds only the first. */
 function takeName(given: Set<string>, name: string): boolean {
   const byBareName = given.delete(name.slice(1));
   return byBareName || given.has(name);

@@ -9,9 +9,9 @@ export type SchemaEvent =
       /** Counter that grows with every change of the schema's state. */
       readonly generation: number;
     }
-  /** The program may use the database. */
+  /** The schema now fits this program's code, so the program may use the database. */
   | { readonly kind: 'serving'; readonly namespace: string; readonly version: number }
-  /** The program may not use the database yet, or no longer. `reason` says what would help. */
+  /** The schema does not fit this program's code, which may not use the database. `reason` says what would help. */
   | {
       readonly kind: 'waiting';
       readonly namespace: string;
@@ -33,9 +33,9 @@ export type SchemaEvent =
       readonly pages: number;
       readonly ms: number;
     }
-  /** Another program has applied the migration meanwhile. */
+  /** Another program has applied the migration `name` while this program was trying to. */
   | { readonly kind: 'superseded'; readonly namespace: string; readonly name: string }
-  /** A migration is blocked by older code, a hold or the order of migrations. It will be retried. */
+  /** A migration must wait for programs with older code, an operator's hold or earlier migrations. It is retried. */
   | {
       readonly kind: 'blocked';
       readonly namespace: string;
@@ -52,7 +52,7 @@ export type SchemaEvent =
   | { readonly kind: 'refused'; readonly error: QuorateError }
   /** The program was using the database, but a migration that breaks its code has now been applied. */
   | { readonly kind: 'fenced'; readonly error: QuorateError }
-  /** Older code has blocked a migration for longer than `policy.lagging` allows. */
+  /** A running program with older code has blocked a migration for longer than `policy.lagging` allows. */
   | {
       readonly kind: 'lagging';
       readonly namespace: string;
@@ -61,7 +61,7 @@ export type SchemaEvent =
       readonly release: string;
       readonly waitedMs: number;
     }
-  /** Older code blocks a migration on a node that has been silent for longer than `policy.absent` allows. */
+  /** A program with older code blocks a migration, and has been silent for longer than `policy.absent` allows. */
   | {
       readonly kind: 'absent';
       readonly namespace: string;
@@ -70,7 +70,7 @@ export type SchemaEvent =
       readonly release: string;
       readonly silentMs: number;
     }
-  /** `policy.lagging` or `policy.absent` has excluded a participant, so migrations no longer wait for it. */
+  /** Migrations no longer wait for the program `participant`, because of `policy.lagging` or `policy.absent`. */
   | { readonly kind: 'excluded'; readonly namespace: string; readonly participant: string }
   /** This program has run a migration task. If `error` is set, the task has failed and will be retried. */
   | {
@@ -80,8 +80,8 @@ export type SchemaEvent =
       readonly error?: QuorateError;
     }
   /**
-   * A hook has run. If `error` is set, the hook has failed and will run again; nothing is undone. 'listener' means that
-   * a listener of these events, or of `database.on`, has thrown.
+   * A migration hook has run. If `error` is set, the hook has failed and will run again, and no migration is undone.
+   * `hook: 'listener'` reports instead that a listener of these events, or of `database.on`, has thrown.
    */
   | {
       readonly kind: 'hook';
@@ -90,14 +90,14 @@ export type SchemaEvent =
       readonly name: string;
       readonly error?: QuorateError;
     }
-  /** Follows `failed`: somebody changed the schema without a migration. */
+  /** Emitted after a `failed` event if the cause is that somebody changed the schema without a migration. */
   | {
       readonly kind: 'drift';
       readonly namespace: string;
       readonly name: string;
       readonly error: QuorateError;
     }
-  /** Follows `failed`: the migration is not tried again until an operator allows it. */
+  /** Emitted after a `failed` event if the migration will not be tried again until an operator allows it. */
   | {
       readonly kind: 'stuck';
       readonly namespace: string;

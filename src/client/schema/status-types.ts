@@ -9,22 +9,22 @@ export type {
   Wait,
 } from '../../common/migration-rules/public.ts';
 
-/** A pending migration, with what the registered programs know about it. */
+/** A migration that is not applied yet, as reported by the programs that use the database. */
 export interface PendingStatus {
   readonly name: string;
   readonly kind: string;
-  /** Ids of active participants whose code does not know the migration and would break. */
+  /** Ids of the running programs whose code does not know this migration and would be broken by it. */
   readonly blockedBy: readonly string[];
-  /** Unfinished tasks that must be done first; absent = none. */
+  /** Unfinished migration tasks that must complete before this migration can be applied; absent = none. */
   readonly openTasks?: readonly OpenTask[] | undefined;
   readonly attempts: number;
   /** Error of the last attempt. */
   readonly error: string;
   /** Number of rows that a backfill migration has processed in its current pass over the table. */
   readonly done: number;
-  /** True if the program that began the migration was stopped, and no running program has the migration. */
+  /** True if the program that began the migration was stopped, and no running program's code contains it. */
   readonly leftBehind?: boolean | undefined;
-  /** Result of a trial on a copy of the data, made while older code blocks the migration; absent = not tried. */
+  /** Result of trying the migration on a copy of the data while outdated programs block it; absent = not tried. */
   readonly trial?: Trial | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface AppliedStatus {
   readonly pages: number;
 }
 
-/** Complete status of one namespace. */
+/** Complete migration status of one namespace (an independent set of migrations in the database). */
 export interface NamespaceStatus {
   readonly namespace: string;
   readonly version: number;
@@ -67,7 +67,7 @@ export type FindingKind =
 export interface Finding {
   readonly check: FindingKind;
   readonly ok: boolean;
-  /** Name of a namespace or node; '' for the whole database. */
+  /** Name of the migration namespace or the node that the finding is about; '' for the whole database. */
   readonly subject: string;
   readonly text: string;
   /** Arguments of `quorate migrate` that would solve the problem. */

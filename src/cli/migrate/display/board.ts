@@ -4,15 +4,15 @@ import { waitLines } from './wait.ts';
 
 /** Display lines that show a database's migration state and what the migrations are waiting for. */
 export interface Board {
-  /** Lines that change rarely. */
+  /** Status lines that rarely change: the schema versions, and the migrations that wait or have failed. */
   readonly lines: readonly string[];
   /** Progress of backfills, which changes all the time. */
   readonly progress: readonly string[];
 }
 
 /**
- * Builds the status display for a user who is waiting for migrations. `refusals` maps a migration to the error of its
- * refused attempt, which is shown if the migration tables do not explain the wait.
+ * Builds the status display for a user who is waiting for migrations. `refusals` holds the error with which the leader
+ * refused to start each migration. That error is shown unless the migration tables already explain the wait.
  */
 export function boardOf(
   { statuses, waits }: Look,
@@ -26,7 +26,7 @@ export function boardOf(
     .map(({ name, error }) => printable(`${name} failed and is tried again: ${error}`));
   const refused = [...refusals]
     .filter(([name]) => !explained.has(name))
-    // The leader's message may already begin with the migration's name.
+    // Prefix the migration's name, unless the leader's error message already begins with it.
     .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} waits: ${why}`));
   const progress = pending
     .filter(({ done }) => done > 0)

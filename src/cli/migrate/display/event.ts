@@ -21,7 +21,7 @@ function textOf(event: SchemaEvent, where: Where): string | undefined {
     case 'refused':
       return `refused: ${event.error.code}: ${withWhere(event.error.message, 'app', where)}`;
     case 'waiting':
-      // SCHEMA_TOO_OLD is not worth showing: the missing migration is the one that this command is applying.
+      // Hide SCHEMA_TOO_OLD: it only says that a migration is not applied yet, and this command is about to apply it.
       return event.code === 'SCHEMA_TOO_OLD' ? undefined : `waits: ${event.code}: ${event.reason}`;
     case 'excluded':
       return `${event.participant} is excluded by the policy on who lags behind or is absent`;

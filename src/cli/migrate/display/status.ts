@@ -31,7 +31,7 @@ export function statusText(
   const names = new Map(participants.map((each) => [each.id, participantName(each)]));
   const parts = [
     phase === 'idle' ? headline : `${headline} (${phase})`,
-    // The Set avoids a repeated line: an operator's newest permission is stored under two keys (`permissionKey`).
+    // Drop duplicate lines: an operator's latest permission to apply a migration is stored twice (`permissionKey`).
     ...new Set(
       Object.entries(controls).map(([key, value]) => printable(`  ${key} ${value}`.trimEnd())),
     ),

@@ -11,7 +11,6 @@ export interface Screen {
 
 const COLUMNS = 80;
 
-/** The `Screen` that writes to standard output. */
 export const standardScreen: Screen = {
   get columns() {
     // Some terminals do not know their width and say 0.
@@ -50,13 +49,13 @@ export class View {
     else if (text !== undefined) this.#redraw([text], this.#shown);
   }
 
-  /** Prints the result below everything else. */
+  /** Prints the command's final result below the migration events and status lines. */
   end(text: string, json: object): void {
     this.#shown = [];
     this.#lines([this.#json ? JSON.stringify(json) : text]);
   }
 
-  /** Shows the current state if it differs from the last one. */
+  /** Shows the current migration status, unless it is the same as the status shown last. */
   board({ lines, progress }: Board, json: object): void {
     if (this.#json) {
       this.#once([JSON.stringify(json)]);

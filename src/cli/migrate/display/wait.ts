@@ -22,7 +22,7 @@ export function waitLines(wait: Wait, where: Where): readonly string[] {
   ];
 }
 
-/** The JSON form of `waitLines`. */
+/** Returns the reason why a migration waits, and the commands that would unblock it, for JSON output. */
 export function waitJson(wait: Wait, where: Where): object {
   const commands = wait.commands.map((words) => migrateLine(words, wait.namespace, where));
   return { ...wait, commands };
@@ -37,16 +37,16 @@ function participantText(participant: ParticipantStatus): string {
   return `${participantName(participant)} (${code}${silence})`;
 }
 
-/** Returns the participant's address if it is known; otherwise its kind and id from the migration tables. */
+/** Names a running copy of the application: by its address if that is known, otherwise by its kind and id. */
 export function participantName({ id, kind, address }: ParticipantStatus): string {
   return address ?? `${kind} ${id}`;
 }
 
-/** Describes when the leader last heard from a participant. */
+/** Describes when the leader last heard from a participant (a running copy of the application). */
 export function heardText(participant: ParticipantStatus): string {
   const { silentMs } = participant;
   if (silentMs === undefined) return 'unknown';
-  // Show a duration, not a time: a new leader does not know when the previous one last heard from the participant.
+  // Show how long it has been silent, not since when: a new leader does not know the time of the last contact.
   return isSilent(participant) ? `not for ${roughDuration(silentMs)}` : 'now';
 }
 

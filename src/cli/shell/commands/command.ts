@@ -1,6 +1,6 @@
 import type { ShellSession } from '../session.ts';
 
-/** Commands by name and arguments, as the help shows them: '.read FILE'. */
+/** The shell's dot commands, keyed by their usage text in the help, such as '.read FILE'. */
 export type ShellCommands = Readonly<Record<string, ShellCommand>>;
 
 export interface ShellCommand {

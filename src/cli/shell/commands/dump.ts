@@ -16,7 +16,7 @@ const USAGE = '[--data-only] [--nosys] [--preserve-rowids] [PATTERN…]';
 const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 /** The dump's output is buffered, and flushed after about this many characters. */
 const PIECE_LENGTH = 64 * 1024;
-/** Tables with the state of migrations, which only the engine may write. */
+/** Matches Quorate's internal tables, such as the migration history, which users cannot write and dumps omit. */
 const OWN = /^__quorate_/i;
 const VIRTUAL = /^\s*create\s+virtual\s/i;
 /** SQLite's names for the rowid. A real column can hide each of them, so the dump uses the first one that is free. */
@@ -121,7 +121,7 @@ class Dump {
     return found?.wr === 0 ? ROWID_NAMES.find((name) => !taken.has(name)) : undefined;
   }
 
-  /** Writes the AUTOINCREMENT counters of the dumped tables, so that no id is reused. Other counters are kept. */
+  /** Dumps the AUTOINCREMENT counters of the dumped tables, so that loading the dump does not lead to reused ids. */
   async #counters(tables: readonly SchemaObject[]): Promise<void> {
     const isThere = "SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'";
     if ((await this.#connection.first(isThere)) === undefined) return;

@@ -15,11 +15,11 @@ import type { ShellCommands } from './command.ts';
 
 const USAGE =
   '[--skip N] [--null TEXT] [--decimal-comma] [--no-quotes] [--encoding NAME] FILE TABLE';
-/** Number of rows that are read before the file's layout (title, header, columns) is determined. */
+/** Number of CSV rows that are read first, to find the header row, any caption lines above it, and the columns. */
 const HEAD_ROWS = 20;
 
 interface ImportFlags extends CellRules {
-  /** Number of rows to skip at the beginning; by default the title and header rows are detected and skipped. */
+  /** Number of leading rows to skip (--skip). By default, the header and any caption above it are detected. */
   skipped?: number;
   /** Text encoding of the CSV file. Default: the shell's `.encoding`. */
   encoding?: string;
@@ -69,7 +69,7 @@ async function* rowGroups(
     if (reader === undefined) {
       const first = /^[^\n]*\n?/.exec(piece)?.[0] ?? '';
       const told = toldSeparator(first);
-      // Replace the `sep=` line with an empty line, so that line numbers stay correct.
+      // Blank out Excel's `sep=;` line, which only declares the separator. Removing it would shift the line numbers.
       if (told !== undefined) text = `\n${piece.slice(first.length)}`;
       const separator =
         session.output.settings.separator ?? told ?? separatorOf(piece, hasPlainQuotes);
@@ -94,13 +94,13 @@ async function undoable<T>(connection: DatabaseConnection, run: () => Promise<T>
       ? await withMissingReferences(connection, failure)
       : failure;
     const undo = isPart ? ['ROLLBACK TO quorate_import', 'RELEASE quorate_import'] : ['ROLLBACK'];
-    // If SQLite has already rolled the transaction back, these statements fail, which is harmless.
+    // The rollback fails if SQLite has already rolled the transaction back by itself, which is harmless.
     for (const sql of undo) await connection.execute(sql).catch(() => undefined);
     throw error;
   }
 }
 
-/** Starts an import: creates the table if it is missing, and passes the file's first rows (`head`) to a new writer. */
+/** Starts an import: creates the table if it is missing, and returns a `RowWriter` with the first rows queued. */
 async function begin(
   connection: DatabaseConnection,
   options: ImportOptions,

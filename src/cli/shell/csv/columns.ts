@@ -20,7 +20,7 @@ export interface Layout {
 
 const plain = (name: string): string => name.trim().toLowerCase();
 
-/** Removes empty cells at the end, which spreadsheets write. */
+/** Removes the empty cells that spreadsheets write at the end of a row. */
 function trimmed(cells: readonly string[]): readonly string[] {
   let length = cells.length;
   while (length > 0 && cells[length - 1].trim() === '') length--;
@@ -40,9 +40,9 @@ function namedIn(row: CsvRow, columns: readonly TableColumn[]): readonly TableCo
 }
 
 /**
- * Works out the layout of a CSV file for an existing table from the file's first rows, ignoring `skipped` of them. A
- * header that names the columns gives their order; rows above it are titles. Without a header, the cells are in the
- * table's column order. Throws CSV_HEADER if the first row is neither a valid header nor data.
+ * Maps a CSV file to an existing table, from the file's first rows after the `skipped` ones. A header row gives the
+ * order of the columns, and rows above it are dropped as captions. Without a header, the cells are in the table's
+ * column order. Throws CSV_HEADER if the first row looks like a header but does not match the table's columns.
  */
 export function layoutFor(
   columns: readonly TableColumn[],
@@ -51,7 +51,7 @@ export function layoutFor(
 ): Layout {
   const rows = head.slice(skipped ?? 0);
   const above = skipped === undefined ? undefined : head[skipped - 1];
-  // With --skip 0 the first row is data, so no later one can be the header.
+  // Search the first rows for a header, except with --skip 0, which declares that the data begins in row 1.
   for (const [i, row] of rows.slice(0, skipped === 0 ? 0 : HEAD_ROWS).entries()) {
     const named = namedIn(row, columns);
     if (named === undefined || (named.length === 1 && i > 0)) continue;
@@ -66,8 +66,8 @@ export function layoutFor(
 }
 
 /**
- * Returns the columns for a file without a header. Generated columns are included only if the rows are wide enough: an
- * export of `SELECT *` has them, but other programs leave them out.
+ * Returns the table columns for a file without a header. Generated columns count only if the rows have more cells than
+ * the table has ordinary columns: an export of `SELECT *` includes them, but other exports do not.
  */
 function columnsInOrder(
   columns: readonly TableColumn[],
@@ -94,16 +94,15 @@ function refuseHeader(columns: readonly TableColumn[], [first, second]: readonly
   );
 }
 
-/**
- * Returns the columns of a new table from the header. Throws CSV_HEADER if the first row looks like a title above it.
- */
+/** Takes a new table's columns from the file's first row. Throws CSV_HEADER if that row looks like a caption. */
 export function headerOf(head: readonly CsvRow[], skipped = 0): Layout {
   const begin = head.findIndex(({ isEmpty }, i) => i >= skipped && !isEmpty);
   if (begin < 0) throw new QuorateError('CSV_HEADER', 'there is no header, and no row');
   const [first, ...rows] = head.slice(begin);
   const names = trimmed(first.cells);
   const widest = rows.reduce((width, { cells }) => Math.max(width, trimmed(cells).length), 0);
-  // A short first row is a title if it has one name or too few cells. Empty cells at its end are unnamed columns.
+  // A first row that names fewer columns than the data has is a caption, not the header, if only its first cell is
+  // filled or if it has fewer cells than the data. Otherwise its trailing empty cells stand for unnamed columns.
   const isTitle = names.length === 1 || first.cells.length < widest;
   if (names.length < widest && isTitle) {
     throw new QuorateError(

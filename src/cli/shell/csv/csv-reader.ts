@@ -12,7 +12,7 @@ export interface CsvRow {
 
 const PLAIN_QUOTES = '--no-quotes reads all quotes of the file as part of the texts';
 const ENCLOSED = /^".*"\s*$/s;
-/** Matches a cell's closing quote: not an escaped quote (`""`), nor the chunk's last character, which may begin one. */
+/** Matches a cell's closing quote. Skips `""`, and a quote at the end of the chunk, which may be half of a `""`. */
 const CLOSING = /(?<!")"(?:"")*(?!"|$)/;
 
 export interface CsvOptions {
@@ -25,9 +25,9 @@ export interface CsvOptions {
 /**
  * A streaming CSV parser. Quoted cells may contain separators, line breaks and doubled quotes.
  *
- * Many programs write files without quoting, so a value may begin with a literal quote: `"Shaft" in Africa`. The first
- * cell that begins with a quote decides what quotes mean in the whole file. A file with cells of both kinds is refused,
- * because quotes would be lost or added.
+ * Many programs never quote cells, so a value may begin with a literal quote: `"Shaft" in Africa`. The first cell that
+ * begins with a quote decides whether quotes enclose cells or are data in the whole file. A file that uses quotes in
+ * both ways is refused, because its values would lose or gain quotes.
  */
 export class CsvReader {
   readonly #separator: string;
@@ -35,7 +35,7 @@ export class CsvReader {
   readonly #special: RegExp;
   /** Whether this file uses quotes to enclose cells, or as plain data; undefined until a cell begins with a quote. */
   #quotes: 'enclose' | 'data' | undefined;
-  /** Line of the first cell that began with a quote, for error messages; undefined with `hasPlainQuotes`. */
+  /** Line of the first cell that began with a quote, for error messages; undefined if the user gave --no-quotes. */
   #quotesLine: number | undefined;
   #cells: string[] = [];
   #emptyTexts: number[] = [];
@@ -67,7 +67,7 @@ export class CsvReader {
 
   /** Parses the next chunk of the file, and returns the rows that the chunk completes. Throws TEXT_UNREADABLE. */
   add(piece: string): CsvRow[] {
-    // Parsing restarts at the cell's first character, so wait until a long quoted cell may be complete.
+    // An unfinished quoted cell is reparsed from its start, so only buffer chunks until one may have its closing quote.
     const isOpen = this.#isOpen && !this.#mayClose(piece);
     this.#held.push(piece);
     if (isOpen) {
@@ -158,7 +158,7 @@ export class CsvReader {
       this.#quotes = 'enclose';
       this.#quotesLine = this.#line;
     }
-    // A cell with both tabs and line breaks is more likely several unquoted rows, merged by two stray quotes.
+    // Refuse a quoted TSV cell with both tabs and line breaks: it is probably several rows between two stray quotes.
     if (this.#separator === '\t' && text.includes('\t') && text.includes('\n')) {
       throw this.#wrong(
         this.#line,
@@ -171,7 +171,7 @@ export class CsvReader {
     this.#line += linesIn(text);
   }
 
-  /** Treats quotes as data from now on, since text followed a closing quote. Throws if earlier cells were quoted. */
+  /** Called when text follows a closing quote: quotes are data from now on. Throws if earlier cells were quoted. */
   #beginPlainQuotes(line: number, behind: string): void {
     if (this.#quotes === 'enclose') {
       throw this.#wrong(

@@ -6,8 +6,8 @@ import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 
 /**
- * Length of one multi-row INSERT in characters: it doubles from FIRST_LENGTH to GROUP_LENGTH. The first INSERTs are
- * small because foreign keys to later rows of the file are slow to check until `#awaitsLaterRows` adds an index.
+ * Length of a multi-row INSERT in characters, which doubles from FIRST_LENGTH to GROUP_LENGTH. Starting small detects
+ * rows that refer to later rows early: their foreign keys are slow to check until `#awaitsLaterRows` adds an index.
  */
 const FIRST_LENGTH = 4 * 1024;
 const GROUP_LENGTH = 128 * 1024;
@@ -24,7 +24,7 @@ const DECIMAL_COMMA = /^\s*[-+]?(?:\d{1,3}(?:[. \u00a0\u202f']\d{3})+|\d+)(?:,\d
  * https://www.sqlite.org/datatype3.html#determination_of_column_affinity
  */
 const KEEPING_TYPE = /^$|char|clob|text|blob/i;
-/** Type names that are meant for text but have numeric affinity, so SQLite converts number-like text. */
+/** Matches column types such as STRING or UUID: meant for text, but SQLite gives them numeric affinity. */
 const MISTAKEN_TYPE = /string|uuid|guid|uniqueid|enum|inet|cidr|xml/i;
 const TIME_TYPE = /date|time/i;
 const TEXT_TYPE = new RegExp(
@@ -39,7 +39,7 @@ const NUMBER_TYPE = /bool|int|num|dec|real|floa|doub/i;
 const TRUE_WORD = /^(?:t|yes|y|on)$/;
 const FALSE_WORD = /^(?:f|no|n|off)$/;
 const NUMBER = /^\s*[-+]?(\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?\s*$/i;
-/** A number in the form in which SQLite returns it. */
+/** Matches a number that reads the same after SQLite has stored it: no plus sign, exponent or needless zeros. */
 const PLAIN_NUMBER = /^(?:0|-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/;
 /** Number of significant decimal digits that a double always preserves. */
 const SAFE_DIGITS = 15;
@@ -121,7 +121,7 @@ export class RowWriter {
   /** Returns notes about what was not stored exactly as it is in the file. */
   notes(): string[] {
     const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.#layout;
-    // Warn of trailing separators unless the header and all rows have one: the separator may be part of the last value.
+    // A trailing separator may belong to the last value, so warn unless the header and all rows end with a separator.
     const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
     const notes = [
       this.rows === 0 && 'there are no rows in it',
@@ -219,8 +219,8 @@ export class RowWriter {
   }
 
   /**
-   * Defers foreign key checks to COMMIT, because rows of a self-referencing table may refer to later rows of the file.
-   * SQLite then searches for pending references to each new row, so this adds temporary indexes to avoid full scans.
+   * Lets rows of a self-referencing table refer to later rows of the file, by deferring foreign key checks to COMMIT.
+   * SQLite then looks for rows that refer to each new row, so this also adds temporary indexes to avoid full scans.
    * Returns false if the table does not refer to itself, or if the checks are already deferred.
    */
   async #awaitsLaterRows(): Promise<boolean> {
@@ -242,9 +242,9 @@ export class RowWriter {
 }
 
 /**
- * Converts a boolean word in a numeric column: TRUE and FALSE become 1 and 0, as in SQL. Boolean columns also accept
- * PostgreSQL's short forms. 'unclear' = the word must be refused: any other word in a boolean column, or a short form
- * in an integer column. undefined = the word is not a boolean.
+ * Converts TRUE and FALSE in a numeric column to 1 and 0. Boolean columns also accept PostgreSQL's t, f, yes, no, on,
+ * off, y and n. Returns 'unclear' if the cell must be refused: any other word in a boolean column, or one of
+ * PostgreSQL's words in an integer column. Returns undefined if the cell is not a boolean.
  */
 function truthOf(cell: string, type: string): '1' | '0' | 'unclear' | undefined {
   const word = cell.trim().toLowerCase();
@@ -265,7 +265,7 @@ function isTextMadeNumber(text: string, type: string): boolean {
   return TIME_TYPE.test(type) && /^\s*0\d/.test(text);
 }
 
-/** Whether storing the number in this column would change its digits. False for floating-point columns. */
+/** Whether storing the number in this column would round it. False for REAL columns, where rounding is expected. */
 function isRounded(text: string, type: string): boolean {
   const isInteger = /int/i.test(type);
   if (!isInteger && (KEEPING_TYPE.test(type) || APPROXIMATE_TYPE.test(type))) return false;

@@ -12,8 +12,8 @@ export function toldSeparator(line: string): string | undefined {
 
 /**
  * Guesses the separator from the start of the file: the character that splits the most rows into the same number of
- * cells. In a tie, a character that would split a quoted cell loses. The comma is tried last, because numbers and
- * sentences contain commas too.
+ * cells. In a tie, a character that would split a quoted cell loses. The comma loses any other tie, because commas are
+ * also common inside numbers and sentences.
  */
 export function separatorOf(head: string, hasPlainQuotes = false): string {
   let best = { separator: ',', rows: 0, isPlain: false };
@@ -36,8 +36,8 @@ export function hasBlanks(head: string, separator: string, hasPlainQuotes = fals
 }
 
 /**
- * Scores a candidate separator by the number of rows that have the most common cell count. Returns 0 if the file seems
- * to have a single column in which the character merely occurs.
+ * Scores a candidate separator by the number of rows that it splits into the most common number of cells. Returns 0 if
+ * the file seems to have a single column, some of whose values happen to contain the character.
  */
 function rowsCut(rows: readonly CsvRow[]): number {
   const counts = new Map<number, number>();
@@ -47,7 +47,7 @@ function rowsCut(rows: readonly CsvRow[]): number {
   const [width = 0, count = 0] = [...counts].sort(([, a], [, b]) => b - a)[0] ?? [];
   const begin = rows.findIndex(({ cells }) => cells.length > 1);
   if (begin <= 0) return count;
-  // The file begins with single-cell rows. Treat them as a title only if most later rows form a table.
+  // The first rows lack the separator. Accept them as a caption only if most later rows have equally many cells.
   const filled = rows.filter(({ cells }) => cells.length === width && cells[1].trim() !== '');
   return filled.length > 1 && 2 * count > rows.length - begin ? count : 0;
 }
@@ -65,7 +65,7 @@ function look(
     const all = rows.length > 0 ? rows : reader.end();
     return { rows: all.slice(0, LOOKED_AT_ROWS), isPlain: reader.hasPlainQuotes };
   } catch {
-    // The quotes are malformed, so parse again with quotes as plain data. The import itself will report them.
+    // The quotes are malformed, so parse again with quotes as plain data. The real import reports the error later.
     return look(head, separator, true);
   }
 }

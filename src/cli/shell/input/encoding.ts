@@ -63,7 +63,7 @@ export async function* decodedText(
   yield decode(Buffer.concat(waiting), false);
 }
 
-/** Returns the error for the first line that is not UTF-8. `first`: the line in which the bytes begin. */
+/** Builds the error that names the first invalid UTF-8 line in `bytes`. `first` is the line number of their start. */
 function notUtf8(bytes: Uint8Array, name: string, first: number): QuorateError {
   const lines = Buffer.from(bytes).toString('latin1').split('\n');
   const at = lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1')));

@@ -3,7 +3,7 @@ import { isBlank, tokens } from '../../../common/sql/index.ts';
 /** Lines that arrived together, without their line endings. */
 export interface LineGroup {
   readonly lines: readonly string[];
-  /** Number of the first line. */
+  /** Line number of the first line in this group. */
   readonly first: number;
 }
 
@@ -38,7 +38,7 @@ export async function* linesOf(
   if (begun.length > 0) yield { lines: [finished(begun.join(''))], first };
 }
 
-/** Whether lines end with a lone CR, as on classic Mac OS. A CR inside an SQL string literal does not count. */
+/** Whether lines end with a lone CR, as on classic Mac OS. False if the first CR is inside an SQL string literal. */
 function hasOldEnds(text: string): boolean {
   const at = text.indexOf('\r');
   return (

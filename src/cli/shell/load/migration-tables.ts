@@ -5,14 +5,14 @@ const HISTORY = /^["'`[]?__quorate_schema_history\b/i;
 /** Matches the start of a row of the migration history (seq, ns, version, name) and captures the name. */
 const APPLIED = /^\(\s*\d+\s*,\s*'(?:[^']|'')*'\s*,\s*\d+\s*,\s*'([^']+)'/;
 
-/** Whether a statement of a dump creates or fills a table of migrations. Only the engine may write these. */
+/** Whether a statement of a dump creates or fills one of Quorate's migration tables, which users cannot write. */
 export function isOfMigrations(sql: string): boolean {
   return OWN.test(sql);
 }
 
 /**
- * Returns the name of the highest-numbered migration: `before`, or the one that this INSERT adds to the history table.
- * The last row is not always the highest, because a contract migration may be applied after higher-numbered ones.
+ * Returns the higher-numbered of two migrations: `before`, and the one that this INSERT adds to the history table. The
+ * history is not sorted by number, since a migration that breaks older code may be applied after later ones.
  */
 export function furthestApplied(before: string | undefined, sql: string): string | undefined {
   const insert = insertValues(sql);

@@ -12,26 +12,26 @@ import { VirtualTables } from './virtual-tables.ts';
 const NO_TABLE = /^no such table: /;
 const BEGIN = /^begin\b/i;
 const END = /^(?:commit|end)\b/i;
-/** A transaction counts as a dump if its first statement after BEGIN matches this. */
+/** A transaction is treated as a dump if its first statement after BEGIN is CREATE TABLE or DROP TABLE. */
 const DUMPED = /^(?:create|drop)\s+table\b/i;
-/** Statements that may run while INSERTs are postponed, because they do not depend on the postponed rows. */
+/** Statements that do not need the rows of INSERTs that were postponed for a foreign key, and so may run first. */
 const INDIFFERENT =
   /^(?:insert|pragma|analyze|create\s+(?:table|virtual|index|unique|view)|delete\s+from\s+["']?sqlite_sequence)\b/i;
 
 /**
- * Runs a script, adapting dumps that assume foreign keys are off and the schema is writable, such as those of SQLite's
- * shell, Python and DB Browser. Other scripts behave as if they ran directly.
+ * Runs an SQL script. Dumps, such as those of SQLite's shell, Python and DB Browser, are adapted, because they assume
+ * that foreign keys are off and that sqlite_schema is writable. Other scripts keep their usual behaviour.
  */
 export class ScriptLoader {
   readonly #session: ShellSession;
   readonly #runner: StatementRunner;
   readonly #queue: StatementQueue;
   readonly #virtualTables: VirtualTables;
-  /** Postponed INSERTs by table. After one INSERT violates a foreign key, all later ones into its table wait too. */
+  /** INSERTs to retry later, by table: the first one that violated a foreign key, and all later ones of its table. */
   readonly #waiting = new Map<string, FoundStatement[]>();
   #hasJustBegun = false;
   #isDump = false;
-  /** Highest migration in the dump's history table. That table is not loaded, so the user gets a hint instead. */
+  /** Highest migration in the dump's history table, which is skipped. The user is told to run `migrate baseline`. */
   #applied: string | undefined;
 
   constructor(session: ShellSession, runner: StatementRunner) {
@@ -74,7 +74,7 @@ export class ScriptLoader {
     if (!INDIFFERENT.test(sql)) await this.#endWaiting();
     try {
       await (END.test(sql) ? this.#commit(statement) : this.#runner(statement));
-      // Leave dump mode when the transaction ends: a later INSERT that violates a foreign key must fail at once.
+      // A dump ends with its transaction. After that, an INSERT that violates a foreign key fails and is not postponed.
       this.#isDump &&= (await this.#session.connection()).inTransaction;
     } catch (error) {
       if (table === undefined || !isReference(error)) throw error;
@@ -83,9 +83,9 @@ export class ScriptLoader {
   }
 
   /**
-   * Runs the postponed INSERTs once the dump's other rows are loaded, in rounds, until each finds the rows that it
-   * refers to. Foreign key checks are deferred to COMMIT only for circular references, because deferring makes SQLite
-   * scan whole tables for each row.
+   * Retries the INSERTs of a dump that violated a foreign key, in rounds, until each finds the rows that it refers to.
+   * If a round makes no progress, the references are circular, and foreign key checks are deferred to COMMIT. Deferring
+   * is the last resort, because it makes SQLite scan whole tables for each row.
    */
   async #endWaiting(): Promise<void> {
     let before = Number.POSITIVE_INFINITY;

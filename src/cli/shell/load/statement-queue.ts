@@ -5,7 +5,7 @@ import type { ShellSession } from '../session.ts';
 /** INSERTs are merged until they total about this many characters. Larger groups are no faster. */
 const GROUP_LENGTH = 128 * 1024;
 const STATEMENT_LENGTH = 16 * 1024;
-/** Matches the error of a C dqlite node that cannot run a batch inside a transaction. Grouping then stops. */
+/** Matches the error of a C dqlite node that cannot run a batch in a transaction. INSERTs are then sent singly. */
 const NO_GROUPS = /within a transaction/;
 
 /** Runs a statement and shows its result. Throws its error. */
@@ -57,7 +57,7 @@ export class StatementQueue {
 
   /**
    * Inserts the rows as one batch. Returns false if a row was refused and the batch had no effect. The last row gets
-   * its own statement, so that changes() returns the same as without grouping.
+   * its own INSERT, so that changes() afterwards returns the same as if the INSERTs had not been merged.
    */
   async #runGroup(head: string, rows: readonly string[]): Promise<boolean> {
     const connection = await this.#session.connection();

@@ -22,13 +22,13 @@ export function systemStatements(sql: string, isDump: boolean): readonly string[
   const table = INSERT.exec(sql)?.[1].toLowerCase();
   const insert = table === undefined ? undefined : insertValues(sql);
   if (insert === undefined) return undefined;
-  // Drop the rowids that `.dump --preserve-rowids` writes, because the rows get new ones here.
+  // Drop the rowids that `.dump --preserve-rowids` writes: the target's internal table assigns its own.
   const isNumbered = /^\(\s*["'`[]?(?:_?rowid_?|oid)\b/i.test(insert.columns);
   const columns = isNumbered ? '' : insert.columns;
   const rows = isNumbered ? insert.rows.map((row) => row.replace(/^\([^,]*,/, '(')) : insert.rows;
   const stored = `INSERT INTO ${table}${columns} VALUES${rows.join(',')}`;
   if (table === 'sqlite_sequence') {
-    // The dump's counters replace those that were created by inserting its rows.
+    // Inserting the dump's rows has already created AUTOINCREMENT counters. Replace those with the dumped counters.
     const names = `SELECT column1 FROM (VALUES${rows.join(',')})`;
     const made = `DELETE FROM sqlite_sequence WHERE name IN (${names})`;
     return isDump ? [made, stored] : [stored];

@@ -19,28 +19,28 @@ const SCHEMA_ROW =
 const CREATE = /^create\s+(?:virtual\s+)?table\b/i;
 const END = /^(?:commit|end)\b/i;
 const SHADOWS = "SELECT name FROM pragma_table_list WHERE type = 'shadow'";
-/** Matches the two rows of NAME_data that even an empty FTS5 table has: averages and structure. */
+/** Matches the two rows (averages and structure) that the `_data` shadow table has even for an empty FTS5 table. */
 const FTS5_OWN_ROWS = /^\((?:1|10),/;
 const LEAF_ROW = /^\(\s*(-?\d+)\s*,\s*(-?\d+)\s*(?:,\s*([\s\S]*))?\)$/;
 const NODE_ROW = /^\(\s*(-?\d+)\s*,\s*x'([0-9a-f]*)'\s*\)$/i;
 
 /** A virtual table whose content appears in a dump as shadow tables, named `NAME_…`. */
 interface ShadowedTable {
-  /** Returns what to run instead of an INSERT into `NAME_suffix`. */
+  /** Returns the statements to run instead of an INSERT into the shadow table whose name ends with `_suffix`. */
   insert(suffix: string, insert: InsertValues): readonly string[];
   finish(): readonly string[];
 }
 
 /**
  * Translates the statements with which a dump restores virtual tables. A dump writes directly to sqlite_schema and to
- * the shadow tables, which is not allowed here. So the rows are inserted into the virtual table instead, which rebuilds
- * its index.
+ * the shadow tables, which Quorate does not allow. So the rows are inserted into the virtual table instead, which
+ * rebuilds its index.
  */
 export class VirtualTables {
   readonly #tables = new Map<string, ShadowedTable>();
-  /** Names that SQLite lists as shadow tables. Ordinary tables may have the prefix `NAME_` too. */
+  /** Names that SQLite lists as shadow tables. A name such as `docs_data` alone could also be an ordinary table. */
   readonly #shadows = new Set<string>();
-  /** Virtual tables whose shadow tables have not appeared in the dump yet. Any left at the end is an error. */
+  /** Virtual tables whose shadow tables have not appeared in the dump yet. Loading fails if they never appear. */
   readonly #bare = new Set<string>();
   readonly #connection: () => Promise<Executor>;
 
@@ -95,7 +95,7 @@ export class VirtualTables {
     const columns = await columnNames(connection, name);
     if (module === 'fts5') this.#tables.set(name, searchTable(name, columns, create));
     else {
-      // NAME_rowid has the id, a node number and the auxiliary columns. All other columns are coordinates.
+      // Count the R*Tree columns that are not coordinates (id and auxiliary ones), using its `_rowid` shadow table.
       const others = (await columnNames(connection, `${name}_rowid`)).length - 1;
       this.#tables.set(name, spaceTable(name, columns.length - others, module === 'rtree_i32'));
     }
@@ -109,7 +109,7 @@ export async function columnNames(connection: Executor, table: string): Promise<
   return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
 }
 
-/** Clears a virtual table, because DB Browser dumps rows twice: for the table, then for its shadow tables. */
+/** Returns SQL that empties a virtual table before it is filled from shadow tables: DB Browser dumps its rows twice. */
 function emptied(table: string): string {
   return `DELETE FROM ${table}`;
 }
@@ -121,12 +121,12 @@ export function searchContent(create: string): 'own' | 'other' | 'none' {
   return /^['"]{2}$/.test(content) ? 'none' : 'other';
 }
 
-/** FTS5: https://www.sqlite.org/fts5.html#fts5_data_structures */
+/** Restores an FTS5 table from its shadow tables: https://www.sqlite.org/fts5.html#fts5_data_structures */
 function searchTable(name: string, columns: readonly string[], create: string): ShadowedTable {
   const table = quoteIdentifier(name);
   const content = searchContent(create);
   let hasOwnRows = false;
-  /** The columns of NAME_content are id, c0, c1, … */
+  /** Maps a column of the `_content` shadow table (id, c0, c1, …) to the column of the FTS5 table itself. */
   const columnOf = (written: string): string => {
     const own = nameIn(written.trim()).toLowerCase();
     if (own === 'id') return 'rowid';

@@ -18,7 +18,7 @@ export const BYTE_ORDER_MARK = '\ufeff';
 export interface FileOptions {
   /** Whether to write a byte-order mark, which spreadsheets need to recognize UTF-8. */
   readonly hasMark: boolean;
-  /** Whether to write CSV in which cells that look like formulas stay texts. */
+  /** Whether to write CSV for a spreadsheet, with cells escaped so that it does not evaluate them as formulas. */
   readonly isForSpreadsheet: boolean;
   /** Whether only the next result goes to the file (`.once`). */
   readonly isOnce: boolean;
@@ -44,7 +44,7 @@ export class Output {
     this.#standard = standard;
   }
 
-  /** Prints the rows of a statement, if it can have any. */
+  /** Prints a statement's result. Prints nothing for a statement without result columns. */
   show({ columns, rows }: Pick<ResultSet, 'columns' | 'rows'>): void {
     if (columns.length === 0) return;
     const isForSpreadsheet =
