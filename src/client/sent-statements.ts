@@ -1,13 +1,10 @@
 import { statementShape } from '../common/sql/index.ts';
 
 const STATEMENTS_MAX = 500;
-/**
- * Maximum number of SQL texts that are remembered per round (`ROUND_MS`). A limit is needed because programs that
- * inline their values send a new text each time.
- */
+/** Maximum number of SQL texts remembered per `ROUND_MS`. Programs that inline values send ever new texts. */
 const TEXTS_MAX = 1000;
 const CHARACTERS_MAX = 8192;
-/** Length of a round, after which the set of seen SQL texts is cleared. A repeated text is recorded once per round. */
+/** Interval at which the set of SQL texts already seen is cleared, so that a text still in use is recorded again. */
 const ROUND_MS = 60_000;
 
 /** A statement that the program has sent, without its literal values, and how long ago it was sent. */

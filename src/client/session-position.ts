@@ -11,13 +11,13 @@ export class Position {
   /** Newest log index that the session has seen. Only this class changes it. */
   index: LogIndex = logIndex(0);
   /**
-   * `untold` is the number of results so far that had no log index. The first `#covered` of them are known to be
-   * included in `index`, because a later linearizable read has returned an index.
+   * `untold` counts the results that arrived without a log index. `#covered` counts how many of them were followed by a
+   * linearizable read that returned an index, which is then at least as new as those results.
    */
   untold = 0;
   #covered = 0;
 
-  /** Continues the position of an earlier session if its token is given. Throws INVALID_TOKEN. */
+  /** With the `token` of an earlier session, starts at the log index that it had seen. Throws INVALID_TOKEN. */
   constructor(token?: string) {
     if (token === undefined) return;
     const [, digits = '', unknown] = TOKEN.exec(token) ?? [];
@@ -38,8 +38,8 @@ export class Position {
   }
 
   /**
-   * Advances the position to the log index of a result; 0 = the result has none. A linearizable read passes as `before`
-   * the value of `untold` at its start, since its index includes all results up to then.
+   * Records that the session has seen a result with this log index; 0 = the result has none. For a linearizable read,
+   * `before` is the number of results without an index (`untold`) when it began: its index is at least as new as those.
    */
   saw(index: LogIndex, before = 0): void {
     if (index === 0) this.untold++;

@@ -1,4 +1,4 @@
-/** Limits of one call. */
+/** Abort signal and timeout for one call of a `Tokens` method. */
 interface TokenCall {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
@@ -17,7 +17,7 @@ export interface TokenInfo extends Required<TokenOptions> {
   readonly created: Date;
 }
 
-/** Access tokens for the HTTP API of all nodes, in addition to a node's startup tokens. Only hashes are stored. */
+/** Access tokens for the HTTP API of all nodes, besides those configured at a node's start. Only hashes are stored. */
 export interface Tokens {
   /** Makes a token and returns its text, which cannot be read again. Throws TOKEN_EXISTS. */
   add(name: string, options: TokenOptions, call?: TokenCall): Promise<string>;

@@ -33,7 +33,7 @@ const NAME = /^[^\p{C}]{1,100}$/u;
 const FIND_MS = 5_000;
 
 export interface StoredToken {
-  /** SHA-256 of the text, in hexadecimal digits. */
+  /** SHA-256 of the whole token string, in hexadecimal digits. */
   readonly digest: string;
   /** Name or pattern of the databases that the token gives access to. */
   readonly databases: string;
@@ -47,7 +47,7 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
     opened ??= open();
     return opened;
   };
-  /** Returns whether the statement has changed a token. */
+  /** Runs a statement that adds or removes a token, and returns whether it changed a row. */
   const change = async (statement: BatchStatement, call?: CallOptions): Promise<boolean> => {
     const [, changed] = await database().batch([TABLE, statement], 'write', call);
     return changed?.rowsAffected === 1;
@@ -90,7 +90,7 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
   };
 }
 
-/** Looks up a token in TOKENS_DATABASE by the id in `text`; undefined = none. The caller must check the checksum. */
+/** Finds a stored token by the id in the token string `text`, if any. The caller must verify `text` by its hash. */
 export async function findToken(
   database: Database,
   text: string,

@@ -22,7 +22,7 @@ export type * from './token-types.ts';
 
 /**
  * Values that a parameter can have. Booleans become 1 and 0, buffers become blobs, and a `Date` becomes a text like
- * `2026-12-20T09:00:00.000Z`. To compare it with results of datetime(), use `timestamp(date)` or `datetime(?)`.
+ * `2026-12-20T09:00:00.000Z`. To compare a date with results of datetime(), use `timestamp(date)` or `datetime(?)`.
  */
 export type InValue = Value | boolean | Date | ArrayBuffer;
 
@@ -34,7 +34,7 @@ export type Args = readonly InValue[] | Readonly<Record<string, InValue>> | Name
 
 /**
  * Named parameters in an object whose type is an interface, which TypeScript does not accept as a Record. Its values
- * are checked at run time. The symbols rule out arrays, dates, maps, buffers and functions.
+ * are checked at run time. The `never` properties rule out arrays, dates, maps, buffers and functions.
  */
 export type NamedObject = object & {
   readonly [Symbol.iterator]?: never;
@@ -46,7 +46,7 @@ export type NamedObject = object & {
 /** SQL text, or an object with SQL and its arguments, such as the template tag `sql` returns. */
 export type Statement = string | { readonly sql: string; readonly args?: Args | undefined };
 
-/** A statement of a batch. It can also be a pair of text and parameters. */
+/** One statement of a batch: a `Statement`, or a pair of SQL text and parameters. */
 export type BatchStatement = Statement | readonly [sql: string, args?: Args | undefined];
 
 /**
@@ -121,7 +121,7 @@ export type ReadFrom = 'leader' | 'any' | (string & {});
 
 /** Options of a single call. Options of a database apply to all of its calls that do not set their own. */
 export interface CallOptions {
-  /** Ends the call. A write already sent may still take effect; the error's `outcome` tells what is known. */
+  /** Aborts the call. A write that was already sent may still take effect; the error's `outcome` says what is known. */
   readonly signal?: AbortSignal | undefined;
   /** Time limit of the whole call with all its retries, in milliseconds. Default 30 000. */
   readonly timeoutMs?: number | undefined;
@@ -135,31 +135,27 @@ export interface CallOptions {
   readonly maxStaleness?:
     | { readonly ms?: number | undefined; readonly entries?: number | undefined }
     | undefined;
-  /**
-   * Server for reads. Default: the node in this process if there is one, otherwise the leader. Writes always go to the
-   * leader.
-   */
+  /** Server for reads (writes go to the leader). Default: the node in this process if any, otherwise the leader. */
   readonly readFrom?: ReadFrom | undefined;
   /**
-   * Makes a write take effect only once: if it is sent again with the same key, even by another process, it returns the
-   * first answer. For `execute`, `query`, `first` and `batch` of a database, session or connection. Keys are kept for a
-   * day. Throws KEY_REUSED if the key belongs to another write.
+   * Idempotency key: a write that is sent again with the same key, even by another process, does not run again and
+   * returns its first result. For `execute`, `query`, `first` and `batch` of a database, session or connection. Keys
+   * are kept for a day. Throws KEY_REUSED if the key belongs to another write.
    */
   readonly key?: string | undefined;
 }
 
-/** A transaction waits for its turn among writers when it begins ('write'), or at its first write ('deferred'). */
+/** When a transaction waits for the write lock: as it begins ('write'), or at its first write ('deferred'). */
 export type TransactionMode = 'write' | 'read' | 'deferred';
 
 /** Options of `transaction`. */
 export interface TransactionOptions extends CallOptions {
   /**
-   * Time limit of the whole transaction in milliseconds, from the wait for its turn to the end of its commit, with all
-   * retries. Its calls may have shorter limits. Default: no limit for the whole; each call has the limit of its
-   * database.
+   * Time limit of the whole transaction in ms, including the wait for the write lock, the commit and all retries. Its
+   * calls may have shorter limits. Default: no overall limit, but each call has the database's `timeoutMs`.
    */
   readonly timeoutMs?: number | undefined;
-  /** Default 'write'. */
+  /** Whether the transaction takes the write lock at once, at its first write, or only reads. Default 'write'. */
   readonly mode?: TransactionMode | undefined;
   /** The server rolls the transaction back when nothing arrives for this long, in milliseconds. Default 5 000. */
   readonly idleMs?: number | undefined;
@@ -240,7 +236,7 @@ export interface Executor<D extends object = Row> {
     options?: CallOptions,
   ): Promise<ResultSet<D>[]>;
   /**
-   * Runs all statements of a text and drops their rows. Each is a transaction of its own, unless the text has BEGIN.
+   * Runs all statements of an SQL script and discards their rows. Each commits by itself, unless the script has BEGIN.
    * @example await db.executeMultiple('create table a (x); create table b (y);');
    */
   executeMultiple(sql: string, options?: CallOptions): Promise<void>;
@@ -350,7 +346,7 @@ export interface DatabaseConnection<D extends object = Row> extends Transactiona
   close(): Promise<void>;
 }
 
-/** Options of a synchronous local read. */
+/** Options of a synchronous read from the replica in this process (`Database.local`). */
 export type LocalOptions = Pick<CallOptions, 'maxStaleness' | 'integers' | 'rows'>;
 
 /** How current the data of a replica is. */
@@ -373,8 +369,8 @@ export interface LocalState {
  */
 export interface LocalReader<D extends object = Row> {
   /**
-   * Returns the rows of one query. Throws QuorateError: TOO_STALE, DATABASE_NOT_FOUND (not here, or not yet),
-   * SQLITE_READONLY, STATEMENT_TOO_LONG, CLOSED, and SQLite's codes.
+   * Returns the rows of one query. Throws QuorateError: TOO_STALE, DATABASE_NOT_FOUND (this replica lacks the database,
+   * perhaps only for now), SQLITE_READONLY, STATEMENT_TOO_LONG, CLOSED, and SQLite's codes.
    * @example const items = db.local?.all<{ name: string }>('select name from item', [], { maxStaleness: { ms: 500 } });
    */
   all<R extends object = D>(statement: Statement): R[];
@@ -393,11 +389,11 @@ export interface LocalReader<D extends object = Row> {
   ): R | undefined;
   get<R extends object = D>(sql: string, args?: Args, options?: LocalOptions): R | undefined;
   /**
-   * Runs several queries on one version of the database. `run` must be synchronous, since the reader ends with it.
+   * Runs several queries on one version of the database. `run` must be synchronous: its reader closes when it returns.
    * @example const sums = db.local?.snapshot((r) => [r.get('select sum(x) from a'), r.get('select sum(x) from b')]);
    */
   snapshot<T>(run: (reader: LocalReader<D>) => T): T;
-  /** State of the newest applied version; inside a snapshot, of the snapshot's version. Throws DATABASE_NOT_FOUND. */
+  /** How current this replica's data is, or inside `snapshot()` the snapshot's data. Throws DATABASE_NOT_FOUND. */
   readonly state: LocalState;
 }
 
@@ -410,15 +406,15 @@ export interface BackupOptions extends Pick<CallOptions, 'signal' | 'readFrom'> 
    * everything committed before the call.
    */
   readonly consistency?: 'linearizable' | 'local' | undefined;
-  /** Called from time to time with the number of pages of 4096 bytes that are written. */
+  /** Called from time to time with the number of pages (4096 bytes each) copied so far, and the total number. */
   readonly progress?: ((donePages: number, totalPages: number) => void) | undefined;
 }
 
 /** Result of `Database.backup`. */
 export interface BackupResult {
-  /** The file contains everything committed up to this log index, and perhaps more. 0 from C nodes. */
+  /** The file has everything committed up to this log index, and perhaps more. 0 if the server is C dqlite. */
   readonly index: LogIndex;
-  /** Number of pages of 4096 bytes. */
+  /** Size of the backup in pages of 4096 bytes. */
   readonly pages: number;
 }
 
@@ -431,8 +427,8 @@ export interface LockOptions {
 }
 
 /**
- * A lock that this program holds. Writes through it are refused with LOCK_LOST once another holder may have the lock,
- * or once its function has returned. Writes on the database itself are not checked.
+ * A lock that this program holds. Writes through its methods fail with LOCK_LOST once another program may hold the
+ * lock, or once the function given to `Database.lock` has returned. Writes through the `Database` are not checked.
  */
 export interface Lock<D extends object = Row> {
   readonly name: string;
@@ -441,10 +437,10 @@ export interface Lock<D extends object = Row> {
    * it has seen.
    */
   readonly token: number;
-  /** Aborted when the lock may be lost, when the database is closed, or when the given signal is aborted. */
+  /** Aborted when the lock may be lost, when the database is closed, or when `LockOptions.signal` is aborted. */
   readonly signal: AbortSignal;
   /**
-   * A statement that fails unless the lock is held. Run it first in a transaction that a query builder begins.
+   * A statement that fails unless the lock is held. Run it first to guard a transaction begun outside this object.
    * @example await trx.execute(lock.fence);
    */
   readonly fence: { readonly sql: string; readonly args: readonly InValue[] };
@@ -464,15 +460,13 @@ export interface JobOptions extends Pick<CallOptions, 'signal'> {
    */
   readonly every: Every;
   /**
-   * Time of day for `every: '1d'`, such as '03:00'. If clocks are set forward past it, the job runs later by the same
-   * amount.
+   * Time of day for `every: '1d'`, such as '03:00'. If daylight saving time skips this time, the job runs later by the
+   * length of the skipped period.
    */
   readonly at?: string | undefined;
   /** Time zone of `at`, such as 'Europe/Vienna'. Default 'UTC'. */
   readonly timeZone?: string | undefined;
-  /**
-   * Called when `run` has failed. The job runs again at its next time, not before. Default: a warning of the process.
-   */
+  /** Called when the job's function fails. The job is not retried before its next time. Default: a process warning. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
@@ -480,7 +474,7 @@ export type Every = `${number}${'s' | 'm' | 'h' | 'd'}`;
 
 /** A scheduled job that this program has registered with `Database.once`. */
 export interface Job extends AsyncDisposable {
-  /** Stops taking part. Aborts the signal of a run that this program has started, and waits for its end. */
+  /** Stops running the job in this program. If a run is in progress here, aborts its signal and waits for its end. */
   close(): Promise<void>;
 }
 
@@ -488,7 +482,7 @@ export interface Job extends AsyncDisposable {
 export interface ChangesOptions extends Pick<CallOptions, 'signal'> {
   /** Reports only changes of these tables. Default: all tables. */
   readonly tables?: readonly string[] | undefined;
-  /** Starts after this log index: that of the last change you have processed, or of a result. Default: now. */
+  /** Reports changes after this log index, such as the `index` of a `Change` or of a `ResultSet`. Default: from now. */
   readonly after?: LogIndex | number | undefined;
 }
 
@@ -517,7 +511,7 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    * await connection.transaction(async (tx) => { await tx.execute('drop table parent'); });
    */
   connection(options?: ConnectionOptions): Promise<DatabaseConnection<D>>;
-  /** Reads the replica in this process. Undefined with `connect`, which has no replica. */
+  /** Synchronous reads from the replica in this process. Undefined for a client from `connect()`, which has none. */
   readonly local: LocalReader<D> | undefined;
   /**
    * Copies the database as it is at one moment into a new SQLite file, which appears when it is complete. Reads and
@@ -583,7 +577,7 @@ export interface Database<D extends object = Row> extends Transactional<D> {
 /** A database with any form of rows. */
 export type AnyDatabase = Database<PlainRow>;
 
-/** Calls of one user, whose reads see that user's writes and never go back in time. `token` fits into a cookie. */
+/** Runs SQL for one user, whose reads see their own writes and never go back in time. `token` resumes the session. */
 export interface Session<D extends object = Row> extends Transactional<D> {
   readonly token: string;
 }
@@ -593,7 +587,7 @@ export interface FollowerReport {
   readonly id: NodeId;
   /** The follower is known to have the log up to this index. */
   readonly match: LogIndex;
-  /** 'probe', 'pipeline' or 'snapshot'; 'silent' = the follower does not answer the leader. */
+  /** Raft replication mode: 'probe', 'pipeline' or 'snapshot', or 'silent' if the follower does not answer. */
   readonly state: string;
   /** Number of entries that the follower lacks. */
   readonly lag: number;
@@ -604,12 +598,12 @@ export interface NodeStatusReport {
   readonly id: NodeId;
   readonly address: string;
   readonly role: 'leader' | 'candidate' | 'follower';
-  /** Undefined if the node is not a member. */
+  /** The node's role in the cluster's configuration; undefined if the node is not a member. */
   readonly memberRole: Role | undefined;
   readonly term: Term;
   readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
   readonly members: readonly Member[];
-  /** Raft log indexes: the last entry, and the last one that is on disk, committed, and applied, in this order. */
+  /** Index of the last log entry. The next fields give the last entry that is on disk, committed, and applied. */
   readonly lastIndex: LogIndex;
   readonly stored: LogIndex;
   readonly commit: LogIndex;
@@ -618,10 +612,7 @@ export interface NodeStatusReport {
   readonly databases: readonly string[];
   /** True if the node may have lost data that it had acknowledged, so that it neither votes nor acknowledges. */
   readonly quarantined: boolean;
-  /**
-   * True if the node's disk is full, so that it stores no writes until there is space. Nodes of earlier releases do not
-   * report this.
-   */
+  /** True if the node's disk is full, so it stores no writes. Nodes of earlier releases do not report this. */
   readonly diskFull: boolean;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;
@@ -629,24 +620,22 @@ export interface NodeStatusReport {
   readonly logBytes: number;
   /** The followers of a leader; empty on other nodes. */
   readonly followers: readonly FollowerReport[];
-  /** Undefined if the node does not make backups. */
+  /** State of the scheduled backups; undefined if the node does not make any. */
   readonly backup?: BackupReport | undefined;
-  /** Readiness of the program that runs the node, if that program takes part in migrations. */
+  /** Whether the application that embeds the node can take over in a rolling upgrade. Set if it uses migrations. */
   readonly readiness?: Readiness | undefined;
   /** Long operations in progress. Nodes of earlier releases do not report them. */
   readonly work: readonly WorkProgress[];
-  /** The node's program and computer. Nodes of earlier releases do not report them. */
+  /** Version, memory, disk space and other facts about the node's process. Missing from nodes of earlier releases. */
   readonly profile?: ProfileReport | undefined;
 }
 
-/**
- * Message on the channel `quorate:statement` of `node:diagnostics_channel`, sent when a call that ran SQL has ended.
- */
+/** Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. */
 export interface StatementEvent {
   readonly database: string;
   /** For a batch, the texts of its statements one after another. */
   readonly sql: string;
-  /** In ms since 1970. */
+  /** Time at which the call began, in ms since 1970. */
   readonly startedAt: number;
   readonly durationMs: number;
   /** Number of returned rows. */
@@ -654,7 +643,7 @@ export interface StatementEvent {
   readonly rowsAffected: number;
   /** Error of the call; its `outcome` tells what happened to a write. */
   readonly error: QuorateError | undefined;
-  /** Parameters of each statement. This is a function, so that a log contains them only on request. */
+  /** Returns each statement's parameters. It is a function so that logging the event does not print their values. */
   parameters(): readonly (readonly Value[] | Readonly<Record<string, Value>>)[];
 }
 
@@ -663,32 +652,32 @@ export interface DatabaseDigest {
   /** Index of the last applied log entry. Replicas at the same index have equal digests. */
   readonly index: LogIndex;
   readonly pages: number;
-  /** SHA-256, hexadecimal. */
+  /** SHA-256 of the database's pages, in hexadecimal digits. */
   readonly sha256: string;
 }
 
 /** Reads and changes the cluster's membership, and queries the state of individual nodes. */
 export interface Cluster {
   readonly tokens: Tokens;
-  /** Returns the names of all databases, or those matching a pattern like `'customer-*'`. C nodes do not support it. */
+  /** Returns the names of all databases, or those matching a pattern like `'customer-*'`. Not supported by C dqlite. */
   databases(pattern?: string, options?: CallOptions): Promise<string[]>;
   /** Returns the leader, or undefined if there is none at the moment. */
   leader(options?: CallOptions): Promise<Member | undefined>;
   members(options?: CallOptions): Promise<Member[]>;
-  /** Adds a node as a spare. `assign` gives it another role. */
+  /** Adds a node to the cluster as a spare, which neither votes nor stores the log. `assign` changes its role. */
   add(id: NodeId, address: string, options?: CallOptions): Promise<void>;
   assign(id: NodeId, role: Role, options?: CallOptions): Promise<void>;
   remove(id: NodeId, options?: CallOptions): Promise<void>;
   /** Moves leadership to this voter. By default the leader chooses one. */
   transfer(to?: NodeId, options?: CallOptions): Promise<void>;
-  /** Returns failure domain and weight of the node with this id. */
+  /** Returns a node's failure domain and weight. Both guide the choice of voters, where lower weights come first. */
   describe(
     id: NodeId,
     options?: CallOptions,
   ): Promise<{ readonly failureDomain: number; readonly weight: number }>;
-  /** Returns the state of the node at this address. Not available from C nodes. */
+  /** Returns the state of the node at this address. Not supported by nodes that run C dqlite. */
   status(address: string, options?: CallOptions): Promise<NodeStatusReport>;
-  /** Returns the checksum of a database on the node at this address. Not available from C nodes. */
+  /** Returns the checksum of a database on the node at this address. Not supported by nodes that run C dqlite. */
   digest(address: string, database: string, options?: CallOptions): Promise<DatabaseDigest>;
 }
 

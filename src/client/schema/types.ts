@@ -2,18 +2,18 @@ import type { Readiness } from '../../common/base/public.ts';
 import type { SchemaEvent } from './events.ts';
 import type { Finding, NamespaceReport, NamespaceStatus, Wait } from './status-types.ts';
 
-/** The migrations of one namespace, made by `defineMigrations`. */
+/** One named list of migrations (a namespace), as returned by `defineMigrations`. */
 export interface DeclaredMigrations {
   readonly namespace: string;
 }
 
 /** Options for taking part in the migrations of a database (docs/migrations.md). */
 export interface SchemaOptions {
-  /** Migrations that the program's code knows. Several namespaces are independent of each other. */
+  /** The migrations that this program knows: one list, or several named lists (namespaces) that are independent. */
   readonly migrations: DeclaredMigrations | readonly DeclaredMigrations[];
   /**
-   * Who applies migrations. 'coordinate' (default): this program, as soon as they are allowed. 'wait': other programs.
-   * 'require': other programs, and `ready` fails unless everything is applied.
+   * Who applies migrations. 'coordinate' (default): this program, as soon as nothing blocks them. 'wait': other
+   * programs. 'require': other programs, and `Schema.ready` fails instead of waiting if a migration is not applied.
    */
   readonly mode?: 'coordinate' | 'wait' | 'require' | undefined;
   /** Name of the program's release, as it is shown in messages and reports. */
@@ -38,30 +38,30 @@ export interface SchemaHooks {
 
 export type SchemaHook = (context: { readonly signal: AbortSignal }) => Promise<void> | void;
 
-/** Decisions that the program makes automatically, instead of waiting for an operator. */
+/** Decisions about migrations that the program makes automatically, instead of waiting for an operator. */
 export interface SchemaPolicy {
   /**
-   * What to do when older code has blocked a migration for `waitMs`. 'alert' reports it (event `lagging`). 'exclude'
-   * also stops waiting for that code, which is locked out (fenced) when the migration is applied. 'fail-start' also
-   * makes `ready` fail with MIGRATION_BLOCKED if this program waits for that migration.
+   * What to do when a migration has waited `waitMs` for running programs with older code, which it would break. 'alert'
+   * emits the event `lagging`. 'exclude' alerts and stops waiting, so those programs are locked out once the migration
+   * is applied. 'fail-start' alerts and makes `ready` fail with MIGRATION_BLOCKED if this program needs the migration.
    */
   readonly lagging?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
     | undefined;
   /**
-   * Like `lagging`, but for older code on a node that has been unreachable for `waitMs`, at least 15 000 ms. A new
-   * leader restarts the count. A client that has been unreachable for a minute never blocks a migration.
+   * Like `lagging`, but for a migration that waits for a node that has been unreachable for `waitMs` (at least 15 000).
+   * That time restarts with each new leader. Clients, unlike nodes, stop blocking migrations after a minute of silence.
    */
   readonly absent?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
     | undefined;
-  /** Whether migrations that break older code wait for `finalize`. An operator's decision takes precedence. */
+  /** 'manual': migrations that break older code wait for `Schema.finalize()`. An operator's setting overrides this. */
   readonly finalize?: 'auto' | 'manual' | undefined;
-  /** What sessions may do if they do not declare which schema they know. An operator's decision takes precedence. */
+  /** Access for clients that do not say which migrations their code knows. An operator's setting overrides this. */
   readonly undeclaredSessions?: 'allow' | 'read-only' | 'refuse' | undefined;
 }
 
-/** Namespace and reason of a decision such as `hold`. The namespace is needed only if the program has several. */
+/** Options of `Schema.hold`, `exclude` and similar calls. `namespace` is needed only if the program has several. */
 export interface SchemaDecision {
   readonly namespace?: string | undefined;
   readonly reason?: string | undefined;
@@ -69,16 +69,16 @@ export interface SchemaDecision {
 
 /** Options of `Schema.up` and `Schema.wait`: the migration to reach, and a signal that aborts the wait. */
 export interface SchemaGoal {
-  /** Name of a migration. Default: all. */
+  /** Name of the last migration to apply or to wait for. Default: all migrations. */
   readonly to?: string | undefined;
-  /** Needed only if several namespaces have a migration of this name. */
+  /** Namespace of the migration named in `to`. Needed only if several namespaces have a migration of that name. */
   readonly namespace?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Events of a database handle that takes part in migrations. */
 export interface DatabaseEvents {
-  /** `gen` counts every change of the schema's state. */
+  /** The migration state of a namespace has changed. `gen` is a counter that grows with each such change. */
   schema: { readonly namespace: string; readonly gen: number; readonly version: number };
   /** A migration that breaks this program's code was applied. */
   fenced: { readonly reason: string };
@@ -119,9 +119,9 @@ export interface Schema extends AsyncDisposable {
   /** Returns this program's pending migrations. Throws QuorateError. */
   plan(): Promise<readonly SchemaPlan[]>;
   /**
-   * Applies migrations up to `to`, or all, and resolves when they are applied. In the mode 'wait', only this call makes
-   * the program apply migrations. Throws QuorateError: the error of a failed migration, MIGRATION_UNKNOWN, CLOSED, and
-   * the errors of `ready`.
+   * Applies migrations up to the one named in `to`, or all, and resolves when they are applied. This works even with
+   * the option `mode: 'wait'`, with which the program applies nothing by itself. Throws QuorateError: the error of a
+   * failed migration, MIGRATION_UNKNOWN, CLOSED, and the errors of `ready`.
    */
   up(options?: SchemaGoal): Promise<void>;
   /** Waits until any program has applied the migrations up to `to`, or all. Throws the errors of `up`. */
@@ -134,7 +134,7 @@ export interface Schema extends AsyncDisposable {
    */
   hold(decision?: SchemaDecision): Promise<void>;
   release(decision?: SchemaDecision): Promise<void>;
-  /** Excludes a participant, so that migrations no longer wait for it. Throws QuorateError PARTICIPANT_NOT_FOUND. */
+  /** Lets migrations proceed without waiting for this node or client. Throws QuorateError PARTICIPANT_NOT_FOUND. */
   exclude(participant: string, decision?: SchemaDecision): Promise<void>;
   include(participant: string, decision?: SchemaDecision): Promise<void>;
   /** Lets this migration, or all, break older code. This is needed with the policy `finalize: 'manual'`. */
@@ -148,6 +148,6 @@ export interface Schema extends AsyncDisposable {
   baseline(migration: string, decision?: SchemaDecision): Promise<void>;
   /** Returns metrics of the migrations in the text format of Prometheus. Throws QuorateError. */
   metrics(): Promise<string>;
-  /** Stops taking part, so that no other program waits for this one. */
+  /** Stops taking part in migrations, so that migrations of other programs no longer wait for this program. */
   close(): Promise<void>;
 }

@@ -23,16 +23,16 @@ import { prepared } from './prepared.ts';
 import { RowStream } from './row-stream.ts';
 import { announced, STATEMENTS } from './statement-channel.ts';
 
-/** Calls that database, session and transaction have in common. Each subclass decides where they run. */
+/** Methods that run SQL, shared by database, session and transaction. Each subclass decides where the SQL runs. */
 export abstract class ExecutorBase implements Executor {
-  /** Options of the database. */
+  /** Default options of the database handle, for calls that do not set their own. */
   abstract readonly defaults: CallOptions;
   abstract runOf(request: DatabaseRequest, options: CallOptions): Run;
   protected abstract perform(run: Run, call: Call): Promise<RunEnd>;
   abstract describe(sql: string, options: CallOptions): Promise<StatementInfo>;
-  /** Starts a call. The call ends when this executor is closed, if not earlier. */
+  /** Creates the `Call` (deadline and abort signal) of one operation. Closing this executor aborts the operation. */
   abstract begin(options: CallOptions, timeoutMs?: number): Call;
-  /** Releases a call that `begin` has started. */
+  /** Stops watching the deadline and abort signal of a `Call` from `begin`, once its operation is over. */
   abstract finish(call: Call): void;
   protected abstract keyed(
     key: string,
@@ -151,7 +151,7 @@ export abstract class ExecutorBase implements Executor {
     });
   }
 
-  /** Runs a request whose rows go to a separate handler. Returns the results of its statements. */
+  /** Runs a request whose rows go to its `rows` handler instead of being collected. Returns its statements' results. */
   async runRaw(
     request: DatabaseRequest,
     options: CallOptions = NO_OPTIONS,
@@ -160,7 +160,7 @@ export abstract class ExecutorBase implements Executor {
     return (await this.within(options, run)).results;
   }
 
-  /** Sends a request about the schema (room `migration-rules`, as JSON) and returns the answer, also JSON. */
+  /** Sends a request about schema migrations and returns the answer. Both are JSON, defined in `migration-rules`. */
   schemaRequest(json: string, options?: CallOptions): Promise<string> {
     return this.#ask('schema', json, { ...options, rows: 'indexed' });
   }

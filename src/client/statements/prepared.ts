@@ -9,9 +9,9 @@ interface Owner extends Executor {
 
 /**
  * Returns a prepared statement, which stores only its SQL. Servers cache the compiled form for each connection, so the
- * statement holds nothing open and survives a change of leader. Its methods return the owner's promises unwrapped,
- * because a transaction tracks whether the program awaits them. They do not use `this`, since programs pass them as
- * callbacks.
+ * statement holds nothing open and survives a change of leader. Its methods return the very promises of `owner` (the
+ * database or transaction), because a transaction tracks whether the program awaits them. The methods do not use
+ * `this`, since programs pass them as callbacks.
  */
 export function prepared<R extends object>(sql: string, owner: Owner): Prepared<R> {
   let info: StatementInfo | undefined;

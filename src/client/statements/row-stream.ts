@@ -6,7 +6,7 @@ import type { DatabaseRequest, RowsHandler, Run, StatementText } from '../links/
 import { rowFactory, rowsAs } from '../rows/results.ts';
 import type { CallOptions, RowForm } from '../types.ts';
 
-/** Time limit of a whole stream whose call has no `timeoutMs`, unless its database has a longer one. */
+/** Time limit of a whole `stream()` called without `timeoutMs`. If the database's `timeoutMs` is longer, it applies. */
 const STREAM_MS = 24 * 60 * 60 * 1000;
 /** Time that a reader waits for the next batch of rows if neither the call nor its database has `timeoutMs`. */
 const STREAM_NEXT_MS = 30_000;
@@ -18,7 +18,7 @@ interface Arrived {
   readonly taken: () => void;
 }
 
-/** Buffers the rows that have arrived for a reader. The server's Hello says how many batches it may send ahead. */
+/** Buffers received rows until they are read. The handshake limits how many unread batches the server may send. */
 export class Arrivals {
   readonly #batches: Arrived[] = [];
   #hasDelivered = false;
@@ -65,7 +65,7 @@ export class Arrivals {
     this.#wake();
   }
 
-  /** Drops all rows from now on, so that the statement can end. */
+  /** Discards buffered and future rows, so that the server does not wait for a reader and the statement can finish. */
   leave(): void {
     this.isLeft = true;
     for (const { taken } of this.#batches.splice(0)) taken();
@@ -73,7 +73,7 @@ export class Arrivals {
   }
 }
 
-/** Runs the statement of a stream. */
+/** The database, session or transaction that runs the statement whose rows are streamed. */
 interface Source {
   readonly defaults: CallOptions;
   begin(options: CallOptions, timeoutMs: number): Call;
@@ -171,7 +171,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     if (error !== undefined) throw error;
   }
 
-  /** Stops a reading statement at the server. A writing statement continues, and its rows are dropped. */
+  /** Called when the reader stops early. A query is cancelled at the server; a write runs on, with its rows dropped. */
   async return(): Promise<IteratorResult<R, undefined>> {
     const isRunning = !this.#arrivals.isOver;
     this.#arrivals.leave();

@@ -7,13 +7,13 @@ const STATEMENTS_MAX = 1_000;
 /** Maximum total length of the text and blob parameters in one request, in characters and bytes. */
 const LENGTH_MAX = 256 * 1024;
 const GROWTH = 8;
-/** If a request takes this much longer than the fastest one so far, the next request has a single statement. */
+/** A request that takes this much longer than the batch's fastest one is slow: the next holds only one statement. */
 const LONG_MS = 50;
 
 /**
- * Splits a batch within a transaction into requests. Each statement must get the same size and time limits as if it
- * were sent alone. So a request combines only statements that change rows, return none, and are known to be short
- * because their SQL has already run in this batch. The number of statements grows from request to request.
+ * Splits a batch within a transaction into requests, which grow in size. Combining statements must not make them exceed
+ * a request's size and time limits. So a request combines only statements that change rows, return no rows, and are
+ * expected to be fast because the same SQL has already run in this batch.
  */
 export class BatchParts {
   readonly #statements: readonly StatementText[];

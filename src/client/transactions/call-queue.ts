@@ -26,13 +26,13 @@ export class CallQueue {
   readonly #outer: CallQueue | undefined;
   readonly #running = new Set<Turn>();
   readonly #waiting: Turn[] = [];
-  /** Name of the call that ended the queue; later calls are refused. */
+  /** Name of the commit or savepoint release that closed the queue, so that later calls are refused; '' = open. */
   #closedBy = '';
   /** Name of the call that rolls back the work. Once set, the queue refuses waiting calls as well as later ones. */
   #abandonedBy = '';
   /** True once the queue's savepoint is released. Further calls from its function go to the surrounding queue. */
   #released = false;
-  /** Describes a call that the program failed to await before it ended the queue, for TX_UNFINISHED; '' = none. */
+  /** Why the pending commit must fail with TX_UNFINISHED: describes a call that was not awaited; '' = no reason. */
   #flaw = '';
   #settled: (() => void) | undefined;
 
@@ -83,8 +83,8 @@ export class CallQueue {
   }
 
   /**
-   * Runs a call now if possible, or else after those ahead of it. If `call` ends while it is queued, `work` never runs.
-   * Throws TX_CLOSED if the queue has ended.
+   * Runs `work` now if possible, or else after the calls queued before it. If `call` times out or is aborted while
+   * queued, `work` never runs. Throws TX_CLOSED if a commit or rollback has already begun.
    */
   async run<T>(name: () => string, alone: boolean, call: Call, work: () => Promise<T>): Promise<T> {
     this.check(name);
@@ -93,14 +93,14 @@ export class CallQueue {
       if (this.#waiting.length === 0 && this.#mayBegin(turn)) this.#running.add(turn);
       else {
         await this.#wait(turn, call);
-        // Dequeue the call only now that it runs again. Otherwise a new call could overtake it while it wakes up.
+        // Dequeue only here, after the `await`. If the call were dequeued earlier, a new one could overtake it.
         this.#waiting.shift();
         this.#running.add(turn);
         this.#wakeFirst();
       }
       return await work();
     } catch (error) {
-      // If a commit is already waiting for this call, the commit must fail too, unless the program aborted the call.
+      // This call failed, so a commit that is waiting for it must fail too, unless the program itself aborted the call.
       const isMissed = this.#closedBy !== '' && call.ended?.code !== 'ABORTED';
       if (isMissed) this.blame(`${name()} failed after it: ${String(error)}`);
       throw error;
@@ -110,8 +110,8 @@ export class CallQueue {
   }
 
   /**
-   * Throws TX_CLOSED if the queue has ended. A commit that is still waiting for earlier calls then fails too, because
-   * the program had not finished its work.
+   * Throws TX_CLOSED for a new call if a commit or rollback has begun. If that commit is still waiting for earlier
+   * calls, it is made to fail as well: the new call shows that the program had not finished its work.
    */
   check(name: () => string): void {
     this.checkKept(name);
@@ -150,7 +150,7 @@ export class CallQueue {
     this.#origin.checkKept(turn.name);
   }
 
-  /** Waits for `promise` until the call ends. A timeout's message names the earlier call that was in the way. */
+  /** Waits for `promise` until `call` times out or is aborted. A timeout's message names the call that blocked it. */
   async #within(call: Call, promise: Promise<void>): Promise<void> {
     const obstacle = (): string => {
       const [first] = this.#running;
@@ -180,7 +180,7 @@ export class CallQueue {
     this.#flaw = '';
   }
 
-  /** Marks the savepoint as successful, after `close`. Later calls from its function run in the outer queue. */
+  /** Marks this queue's savepoint as released. Later calls from the savepoint's function run in the outer queue. */
   release(): void {
     this.#released = true;
   }
@@ -198,15 +198,15 @@ export class CallQueue {
   }
 
   /**
-   * Waits for the calls that were still running at `close`, which the program has not awaited. Throws TX_UNFINISHED if
-   * one of them fails, or if the code that made it goes on to make another call.
+   * Before a commit or savepoint release, waits for the calls that are still running because the program did not await
+   * them. Throws TX_UNFINISHED if one of them fails, or if the code that made it goes on to make another call.
    */
   async settle(call: Call): Promise<void> {
     if (this.idle) return;
     const settled = withResolvers<void>();
     this.#settled = settled.resolve;
     await this.#within(call, settled.promise);
-    // Yield once, so that the async task of a call that was not awaited can resume and reveal further calls.
+    // Yield once, so that code that awaited those calls can resume. If it makes another call, the commit must fail.
     await call.sleep(0);
     if (this.#flaw === '') return;
     const text = `${this.#closedBy} came too early, for ${this.#flaw}; nothing of it is in effect: await every call`;

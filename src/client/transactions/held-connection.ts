@@ -41,7 +41,10 @@ export class HeldConnection implements Place {
   #begun = false;
   /** Number of calls that the server has not answered. */
   #running = 0;
-  /** The transactions and rollbacks that block other calls: a promise of each one's end, and a timeout message. */
+  /**
+   * Transactions and rollbacks in progress, which other calls must wait for. Each key is a promise of the end, and its
+   * value is the message for a call that times out while waiting.
+   */
   readonly #holders = new Map<Promise<void>, string>();
   #lost: QuorateError | undefined;
 
@@ -92,7 +95,7 @@ export class HeldConnection implements Place {
       const end = await this.#stream.run(run, call);
       // If the connection has closed meanwhile, the open transaction was rolled back, so the call must fail.
       if (end.inTransaction && this.closed) {
-        // A script may have committed a part of its changes.
+        // For a multi-statement script the outcome is unknown, since it may have committed some of its changes.
         throw run.kind === 'script' ? withOutcome(this.#gone(), 'unknown') : this.#gone();
       }
       this.#begun = end.inTransaction;
@@ -126,15 +129,15 @@ export class HeldConnection implements Place {
   }
 
   #undo(): void {
-    // If other calls are in flight, they would run inside the unwanted transaction. Closing makes them fail.
+    // Calls in flight would run inside the transaction that is to be undone, so close the connection to fail them.
     if (this.#running > 0) this.destroy();
     else this.#rollBack();
   }
 
   #isLoss({ code, retryable }: QuorateError, run: Run): boolean {
     if (code !== 'TX_ABORTED') return code === 'NOT_LEADER' || code === 'STREAM_NOT_FOUND';
-    // Outside a transaction, TX_ABORTED means that the connection is lost. Inside one, the connection counts as lost
-    // only when the program's COMMIT or ROLLBACK fails because the node is no longer the leader.
+    // TX_ABORTED outside a transaction means that the connection is lost. Inside a transaction it means that only if it
+    // is the answer to the program's COMMIT or ROLLBACK and is retryable, which shows that the node lost leadership.
     return !this.#begun || (retryable && transactionEnd(run) !== undefined);
   }
 
@@ -153,7 +156,7 @@ export class HeldConnection implements Place {
     };
   }
 
-  /** Opens the stream for a call of `transaction()`, which has exclusive use of this connection until it ends. */
+  /** Returns the request stream of a `transaction()` call, which has exclusive use of this connection until it ends. */
   openStream({ readOnly, idleMs }: StreamOptions): LinkStream {
     if (idleMs !== 0 && idleMs !== this.#idleMs) {
       throw invalidArgument('idleMs: pass it to db.connection(), for all of its transactions');

@@ -126,7 +126,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const { ending } = server;
     if (ending !== undefined) {
       if (this.#calls.isEnclosed) {
-        // A commit is waiting for the caller's savepoint, so awaiting the commit would deadlock. Make it fail instead.
+        // The pending commit waits for the caller's savepoint, so awaiting it would deadlock. Fail the commit.
         server.calls.blame('rollback() came after it');
         return;
       }
@@ -215,7 +215,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
           const { ended } = whole;
           const isOver = ended !== undefined && isInterruption(error);
           const reason = isOver ? withOutcome(ended, error.outcome, error.retryable) : error;
-          // If a combined request was cancelled, it is unknown which of its statements ran.
+          // If a request with several statements was cancelled, the error cannot say which of them failed.
           const within = error.statementIndex ?? (part.length === 1 ? 0 : undefined);
           throw within === undefined ? reason : atStatement(reason, first + within);
         }
@@ -258,7 +258,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
         await send(`rollback to ${savepoint}`);
         await send(`release ${savepoint}`);
       } catch {
-        // Without the rollback to the savepoint, the transaction's content is unknown, so abort the transaction.
+        // ROLLBACK TO or RELEASE has failed, so it is unknown which changes remain. Abort the whole transaction.
         server.terminate('aborted');
       }
     };

@@ -41,7 +41,7 @@ export class UntakenCalls {
     return this.#calls.size;
   }
 
-  /** Tracks a call of the transaction or savepoint `place`. Returns a copy of `result` that notices being awaited. */
+  /** Tracks a call made in the queue `place`. Returns a promise like `result` that records whether it is awaited. */
   note<T>(name: () => string, place: CallQueue, result: Promise<T>): Promise<T> {
     const call: UntakenCall = { name, place, failure: undefined };
     const taken = (): void => {
@@ -67,8 +67,8 @@ export class UntakenCalls {
    * calls in a savepoint that was rolled back, are exempt.
    */
   async check(end: string, call: Call): Promise<void> {
-    // Yield once, since a call that was made just now may still fail before it is sent. A timeout is ignored here
-    // because the commit itself reports it.
+    // Yield once, so that a call made just before the commit has time to fail if it cannot even be sent. If the
+    // commit's deadline passes during this pause, ignore that here: the commit reports its own timeout.
     await call.sleep(0).catch(() => undefined);
     for (const { name, place, failure } of this.#calls) {
       if (failure === undefined || place.undoneBy !== '') continue;

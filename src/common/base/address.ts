@@ -19,7 +19,7 @@ export function parseAddress(address: string): HostPort {
   return { host, port };
 }
 
-/** Compares addresses case-insensitively. Stored addresses keep their case, because C nodes compare bytes. */
+/** Compares addresses case-insensitively. Stored addresses keep their case, because C dqlite compares their bytes. */
 export function sameAddress(a: string, b: string): boolean {
   return a === b || a.toLowerCase() === b.toLowerCase();
 }

@@ -19,7 +19,7 @@ const GET = 0x20;
 const SET = 0x21;
 const CONSTANT = 0x41;
 
-/** Instructions whose bytes follow their operands. */
+/** Opcodes of the simple instructions, by name. The opcode is emitted after the code of the instruction's operands. */
 const INSTRUCTIONS: Readonly<Record<string, Code>> = {
   '+': [0x6a],
   '-': [0x6b],
@@ -46,14 +46,14 @@ const INSTRUCTIONS: Readonly<Record<string, Code>> = {
   store64: [0x37, 0, 0],
   /** `(copy to from length)`; the ranges may overlap. */
   copy: [0xfc, 0x0a, 0, 0],
-  /** `(select value otherwise condition)` computes both values, whatever the condition is. */
+  /** `(select a b condition)` gives `a` if the condition holds, else `b`. Both are always computed. */
   select: [0x1b],
   /** A recursive call of the function that is being assembled. */
   recurse: [0x10, 0],
   return: [0x0f],
 };
 
-/** Assignments and control flow. Each form decides where the code of its operands goes. */
+/** Code generators for assignments and control flow. Each one arranges the compiled code of its operands itself. */
 const FORMS: Readonly<Record<string, (...operands: Code[]) => Code>> = {
   set: ([, variable], value) => join(value, SET, variable),
   '+=': (variable, value) => FORMS.set(variable, join(variable, value, INSTRUCTIONS['+'])),
@@ -125,7 +125,7 @@ export interface WasmProgram {
   readonly run: (...parameters: number[]) => number;
 }
 
-/** Returns a factory of programs with `bytes` of memory. The function is compiled once, for the first program. */
+/** Returns a factory for instances of a WebAssembly function, each with `bytes` of memory. Compiles on first use. */
 export function wasmProgram(definition: WasmFunction): (bytes: number) => WasmProgram {
   let compiled: WebAssembly.Module | undefined;
   return (bytes) => {

@@ -5,7 +5,7 @@ export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
 
-/** A page read from the disk differs from what was written. The SQL thread then stops the node. */
+/** Thrown when a page read from the disk differs from what was written. The SQL thread then stops the node. */
 export class DamagedPage extends AssertionError {}
 
 /** Throws AssertionError unless `condition` holds. A message given as a function is built only on failure. */

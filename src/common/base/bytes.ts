@@ -1,6 +1,6 @@
 import { QuorateError } from './error.ts';
 
-/** Bytes from a peer, a client or a file that are not valid. */
+/** Thrown when bytes from a peer, a client or a file are malformed. */
 export class DecodeError extends QuorateError {
   constructor(message: string) {
     super('MALFORMED', message);
@@ -89,7 +89,7 @@ export class ByteReader {
     return this.bytes.subarray(at, at + count);
   }
 
-  /** Zero-terminated UTF-8, without padding. */
+  /** Reads a zero-terminated UTF-8 string that has no padding. */
   cstring(): string {
     const end = this.bytes.indexOf(0, this.offset);
     if (end < 0) throw new DecodeError(`the text at ${this.offset} has no terminator`);
@@ -98,7 +98,7 @@ export class ByteReader {
     return text;
   }
 
-  /** Zero-terminated UTF-8, padded to a multiple of 8 counted from the field's start (client-protocol.md §2). */
+  /** Reads a zero-terminated UTF-8 string whose length is padded to a multiple of 8 bytes (client-protocol.md §2). */
   text(): string {
     const start = this.offset;
     const text = this.cstring();
@@ -121,9 +121,9 @@ function putU32(bytes: Uint8Array, at: number, value: number): void {
 /** Up to this length, a loop writes ASCII text faster than TextEncoder does. */
 const SHORT_TEXT = 24;
 
-/** Size of the buffer that pooled writers share. It stays alive while the output of any of them is referenced. */
+/** Size of the buffer that `ByteWriter.pooled` writers share. It is not freed while any of their output is in use. */
 const POOL_BYTES = 8 * 1024;
-/** Bytes of the pool that each pooled writer gets. A writer that needs more moves to a buffer of its own. */
+/** Bytes that each `ByteWriter.pooled` writer gets of the shared buffer. If it needs more, it allocates its own. */
 const POOLED_BYTES = 512;
 
 const EMPTY = new Uint8Array(0);
@@ -134,7 +134,7 @@ let poolTaken = 0;
 /** Appends little-endian fields to a buffer that grows by doubling. */
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
-  /** Offset in the buffer at which this writer's bytes begin; above 0 only in the shared pool. */
+  /** Offset at which this writer's bytes begin in `#bytes`; above 0 only if other writers share that buffer. */
   #start = 0;
   #end = 0;
   #limit: number;
@@ -263,13 +263,13 @@ export class ByteWriter {
     return written + rest.length;
   }
 
-  /** Zero-terminated UTF-8 without padding. */
+  /** Writes a zero-terminated UTF-8 string without padding. */
   cstring(text: string): this {
     this.utf8(text);
     return this.u8(0);
   }
 
-  /** Zero-terminated UTF-8 padded to a multiple of 8 (client-protocol.md §2). */
+  /** Writes a zero-terminated UTF-8 string, padded to a multiple of 8 bytes (client-protocol.md §2). */
   text(text: string): this {
     const length = this.utf8(text);
     return this.zeros(pad8(length + 1) - length);
@@ -294,7 +294,7 @@ export class ByteWriter {
   }
 }
 
-/** Below this length, copying bytes again to send them to another thread is cheaper than using shared memory. */
+/** Below this length, letting `postMessage` copy bytes to another thread is cheaper than using shared memory. */
 const SHARED_BYTES = 64 * 1024;
 
 /**

@@ -5,11 +5,11 @@ export interface Timer {
   unref?(): void;
 }
 
-/** The source of time and timers for all code outside `platform`. */
+/** The source of time and timers. Only the folder `platform` uses the system's clock, so that time can be simulated. */
 export interface Clock {
   /** Monotonic milliseconds, with a fraction; the origin has no meaning. */
   now(): number;
-  /** Wall-clock milliseconds since 1970, only for what users see. */
+  /** Wall-clock time in ms since 1970, for timestamps that users see. Use `now` to measure durations. */
   wallMs(): number;
   /** Calls `run` once after at least `delayMs`, unless cancelled. A delay of 0 runs it after the current events. */
   after(delayMs: number, run: () => void): Timer;

@@ -1,7 +1,7 @@
 import { LIMITS } from './limits.ts';
 
 const NEW_NAME = /^[A-Za-z0-9_-][A-Za-z0-9._-]*$/;
-/** C dqlite treats X-wal and X-journal as files of the database X. */
+/** Names that are refused because C dqlite would take X-wal and X-journal for files of the database X. */
 const FILE_OF_ANOTHER = /.-(?:wal|journal)$/;
 
 /**

@@ -44,7 +44,7 @@ export class Deadlines {
     if (this.#slow) this.rest();
   }
 
-  /** From now on, cancels the timer whenever no deadline is pending, so that the process can exit. */
+  /** Switches to a mode in which the timer is cancelled whenever no deadline is pending, so the process can exit. */
   rest(): void {
     this.#slow = true;
     if (this.#limited.length > 0) return;

@@ -20,11 +20,11 @@ export interface FileInfo {
 
 /** How `Disk.open` treats the file. */
 export type OpenMode =
-  /** must exist; read only */
+  /** Opens an existing file for reading only. */
   | 'read'
-  /** must exist; read and write in place */
+  /** Opens an existing file for reading and writing, without truncating it. */
   | 'write'
-  /** must not exist; read and write */
+  /** Creates a file, which must not exist yet, for reading and writing. */
   | 'create';
 
 /** One open file. Operations on one file run in the order in which they were called. */

@@ -6,11 +6,11 @@ export interface QuorateErrorOptions {
   readonly outcome?: Outcome | undefined;
   /** Address of the leader, when known. */
   readonly leader?: string | undefined;
-  /** SQLite: name of the extended result code. */
+  /** For an error from SQLite: the name of its extended result code. */
   readonly extendedCode?: string | undefined;
-  /** SQLite: the extended result code as a number. */
+  /** For an error from SQLite: its extended result code as a number. */
   readonly rawCode?: number | undefined;
-  /** SQLite: byte offset of the error in the statement. */
+  /** For an error from SQLite: the byte offset of the error in the statement's text. */
   readonly offset?: number | undefined;
   /** Index of the failing statement in a batch or a multi-statement text. */
   readonly statementIndex?: number | undefined;

@@ -5,5 +5,5 @@ export interface Hash {
   digest(): Uint8Array;
 }
 
-/** Creates a `Hash`. Passed as a parameter, because pure modules may not import the fast hashes of `platform`. */
+/** Creates a `Hash`. Injected into platform-independent modules, which may not import the hashes in `platform`. */
 export type HashFactory = () => Hash;

@@ -6,10 +6,10 @@ const RECENT = 256;
  * reallocates its hash table every few dozen entries and keeps removed values alive through the old tables.
  */
 export class IdTable<T> {
-  /** Allocated on first use, because many tables are never used. */
+  /** The id in each slot of the ring buffer. Allocated on first use, because many tables are never used. */
   #numbers: number[] = [];
   #recent: (T | undefined)[] = [];
-  /** Entries that were pushed out of the ring by a later id. */
+  /** Entries whose slot in the ring buffer of recent entries was taken by a later id. */
   readonly #older = new Map<number, T>();
   /** Number of entries. Only this class changes it. */
   size = 0;

@@ -70,7 +70,7 @@ export function listOf<T>(shape: Shape<T>): Shape<readonly T[]> {
   };
 }
 
-/** An object that maps names to values of one shape. */
+/** Returns a validator for a JSON object with any keys, whose values must all pass the validator `shape`. */
 export function recordOf<T>(shape: Shape<T>): Shape<Readonly<Record<string, T>>> {
   return (value, name) => {
     const pairs = Object.entries(fieldsOf(value, name));
@@ -78,7 +78,7 @@ export function recordOf<T>(shape: Shape<T>): Shape<Readonly<Record<string, T>>>
   };
 }
 
-/** An object with the given fields. Unknown fields are dropped, because other versions may write more. */
+/** Returns a validator for an object with these fields. It drops unknown fields, which other versions may write. */
 export function objectOf<S extends Shapes>(shapes: S): Shape<ShapedObject<S>> {
   return (value, name) => {
     const fields = fieldsOf(value, name);
@@ -86,12 +86,12 @@ export function objectOf<S extends Shapes>(shapes: S): Shape<ShapedObject<S>> {
     const pairs = Object.entries(shapes).map(([key, shape]) => {
       return [key, shape(fields[key], `${prefix}${key}`)];
     });
-    // The cast is safe because each field has the type that its shape returns.
+    // The cast is safe because each field's value was returned by the validator for that field's type.
     return Object.fromEntries(pairs) as ShapedObject<S>;
   };
 }
 
-/** An object whose field `tag` decides the shapes of its other fields. */
+/** Returns a validator for a tagged union: the value of the field `tag` selects which other fields are required. */
 export function variantOf<T extends string, S extends Readonly<Record<string, Shapes>>>(
   tag: T,
   variants: S,
@@ -100,7 +100,7 @@ export function variantOf<T extends string, S extends Readonly<Record<string, Sh
   return (value, name) => {
     const word = oneOf(...words)(fieldsOf(value, name)[tag], tag);
     const found: object = { [tag]: word, ...objectOf(variants[word] ?? {})(value, name) };
-    // The cast is safe because the fields were checked against the variant of this tag.
+    // The cast is safe because the fields were validated for the member of the union that the tag selects.
     return found as Variant<T, S>;
   };
 }

@@ -1,7 +1,7 @@
 export interface ConnectionEvents {
-  /** Bytes have arrived. The receiver may use the buffer only during the call. */
+  /** Called when bytes have arrived. The buffer is valid only during the call. */
   data(bytes: Uint8Array): void;
-  /** Called when `bufferedBytes` falls back to 0. Omitted if the owner does not need this event. */
+  /** Called, if present, when the connection's send buffer has become empty (`bufferedBytes` is back at 0). */
   readonly drain?: (() => void) | undefined;
   /** Called exactly once, as the last event, when the connection ends. `reason` is missing after a clean end. */
   close(reason?: Error): void;
@@ -13,9 +13,9 @@ export interface Connection {
   readonly remoteAddress: string;
   /** Bytes that were written and not yet accepted by the operating system. */
   readonly bufferedBytes: number;
-  /** Unsent bytes. Unlike `bufferedBytes`, decreases during a large write. If missing, use `bufferedBytes`. */
+  /** Unsent bytes. Unlike `bufferedBytes`, which is the fallback, this also falls during a single large write. */
   readonly leftToSend?: number;
-  /** Sets the event handlers. Call it right after dial or accept, and again when the connection changes owner. */
+  /** Sets the event handlers. Call it right after dial or accept, and again to hand the connection to other code. */
   start(events: ConnectionEvents): void;
   /** Queues bytes, which must not change afterwards. Ignored once the connection has ended. */
   write(bytes: Uint8Array): void;

@@ -13,10 +13,7 @@ export function oneWord(...words: readonly string[]): OptionRule {
   return [form, (value) => words.some((word) => word === value)];
 }
 
-/**
- * Checks an option's type at run time, because JavaScript programs and settings files can pass any value. Throws
- * INVALID_ARGUMENT.
- */
+/** Throws INVALID_ARGUMENT unless an option's value is valid. JavaScript and settings files can pass any value. */
 export function checkOption(
   name: string,
   value: unknown,

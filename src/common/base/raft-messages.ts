@@ -11,7 +11,7 @@ export interface RequestVote {
   readonly preVote: boolean;
 }
 
-/** RequestVote result (§3.2). `preVote` is undefined in 16-byte messages of old senders. */
+/** RequestVote result (raft-rpc.md §3.2). `preVote` is undefined if the sender uses the older, 16-byte format. */
 export interface RequestVoteResult {
   readonly type: 'request-vote-result';
   readonly term: Term;
@@ -19,7 +19,10 @@ export interface RequestVoteResult {
   readonly preVote?: boolean | undefined;
 }
 
-/** AppendEntries (§3.3). In a heartbeat that confirms leadership, `previousIndex` is a nonce above 2^48 (M6). */
+/**
+ * AppendEntries (raft-rpc.md §3.3). In a heartbeat with which the leader confirms that it still leads, `previousIndex`
+ * is not a log index but a nonce above 2^48, which the follower echoes in its answer (M6).
+ */
 export interface AppendEntries {
   readonly type: 'append-entries';
   readonly term: Term;
@@ -33,7 +36,7 @@ export interface AppendEntries {
 export interface AppendEntriesResult {
   readonly type: 'append-entries-result';
   readonly term: Term;
-  /** 0 = success, otherwise the refused index. */
+  /** 0 if the follower accepted the AppendEntries message, otherwise the `previousIndex` of the refused message. */
   readonly rejected: LogIndex;
   readonly lastIndex: LogIndex;
 }

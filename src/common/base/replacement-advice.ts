@@ -1,6 +1,6 @@
 /**
- * Advice on how a member gets its data back from the cluster. The old directory may hold the only copy of some data, so
- * the advice is to keep the directory until the other members are known to have everything.
+ * Text for error messages that tells an operator how a member with unusable data gets a new copy from the cluster. It
+ * says to keep the member's old data directory until then, because that may hold the only copy of some data.
  */
 export const REPLACEMENT_ADVICE =
   'While the other members have a leader (quorate cluster list): stop this node, rename its data directory, and ' +
@@ -8,7 +8,7 @@ export const REPLACEMENT_ADVICE =
   'Delete the old directory only when that is done. ' +
   'While they have no leader, or if there are no others, keep it as it is: it may hold the only copy';
 
-/** `REPLACEMENT_ADVICE` plus the advice to run `quorate recover`. Used if only a part of the log is damaged. */
+/** Advice for a partly damaged log: rejoin the cluster, or else keep the intact part with `quorate recover`. */
 export const REST_ADVICE: string =
   `${REPLACEMENT_ADVICE}. If they never get one again, or this is a single node, ` +
   'continue with the remaining data: quorate recover DIRECTORY';

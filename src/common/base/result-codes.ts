@@ -33,7 +33,7 @@ const BASE = (
   'RANGE NOTADB NOTICE WARNING'
 ).split(' ');
 
-/** Names of the extended codes: position 1 of a list is (1 << 8) | base code. */
+/** Name suffixes of the extended codes of each base code. The nth word, from 1, has the code (n << 8) | base code. */
 const EXTENDED: Readonly<Record<string, string>> = {
   ERROR: 'MISSING_COLLSEQ RETRY SNAPSHOT RESERVESIZE KEY UNABLE',
   IOERR:
@@ -59,12 +59,12 @@ const DQLITE: ReadonlyMap<number, string> = new Map([
   [10506, 'SQLITE_IOERR_LEADERSHIP_LOST'],
 ]);
 
-/** Returns SQLITE_… for the base code in an extended code. */
+/** Returns the name of the base code within an extended code, such as SQLITE_IOERR for SQLITE_IOERR_READ. */
 export function baseName(code: number): string {
   return `SQLITE_${BASE[code & 255] ?? 'ERROR'}`;
 }
 
-/** Returns SQLITE_…_… for an extended code, or the base name if the code has no extended name. */
+/** Returns the name of an extended code, such as SQLITE_IOERR_READ, or the base code's name if it has none. */
 export function extendedName(code: number): string {
   const detail = EXTENDED[BASE[code & 255] ?? 'ERROR']?.split(' ')[(code >>> 8) - 1];
   return DQLITE.get(code) ?? (detail ? `${baseName(code)}_${detail}` : baseName(code));

@@ -1,20 +1,23 @@
-/** Maximum number of SQL texts that are remembered. */
+/** Maximum number of SQL texts that are remembered as slow. */
 const TEXTS = 256;
-/** How many times a statement takes the slow path before the fast path is tried again. */
+/** How many executions of a slow query go to another thread before it is tried on the calling thread again. */
 const RESTS = 64;
 
-/** Remembers statements for which a fast path did not work, so that their next executions skip that attempt. */
+/** Remembers queries that took too long on the calling thread, so that their next executions go to another thread. */
 export class SlowStatements {
-  /** By SQL text: how many more times the statement takes the slow path. */
+  /** For each slow SQL text: how many more executions are sent straight to another thread. */
   readonly #rests = new Map<string, number>();
 
-  /** Records that the fast path failed for this text. */
+  /** Records that the query with this SQL text took too long to run on the calling thread. */
   add(text: string): void {
     if (this.#rests.size >= TEXTS) this.#rests.clear();
     this.#rests.set(text, RESTS);
   }
 
-  /** Whether this text should take the slow path this time. */
+  /**
+   * Whether this query recently took too long on the calling thread, and so should run on another thread. After `RESTS`
+   * such answers it returns false, so that the query is tried on the calling thread again.
+   */
   skip(text: string): boolean {
     const left = this.#rests.get(text);
     if (left === undefined) return false;

@@ -1,12 +1,15 @@
 import { wasmProgram } from './assembler.ts';
 
-/** The stack probe takes 64 KB: 16 frames of 512 8-byte values. SQLite and a request need at most half of that. */
+/**
+ * `requireStack` checks for 64 KB of stack (16 frames of 512 8-byte values).
+ * SQLite and a request need at most half of that.
+ */
 const FRAME_VALUES = 512;
 const FRAMES = 16;
 
 /**
- * The stack probe: a function that recurses `frames` times. Its first branch never runs, and only makes each frame
- * large. A probe in JavaScript would have to write to its frames, which takes 60 times as long.
+ * A WebAssembly function that tests for free stack space by recursing `frames` times. Its first branch never runs, and
+ * only makes each frame large. JavaScript would have to write to its frames, which takes 60 times as long.
  */
 const newProgram = wasmProgram({
   parameters: ['frames'],

@@ -1,10 +1,10 @@
 import type { SharedFile } from './disk.ts';
 
-/** Pages of one database that are to be written to a page file. */
+/** Pages of one database that are to be written to the page file, in which a node stores all databases on disk. */
 export interface ChangedPages {
   readonly database: string;
   readonly pages: number;
-  /** True if no pages of this database are stored yet. Stored pages under its name belong to an earlier database. */
+  /** True for a new database. Any pages already stored under its name belong to an earlier database of that name. */
   readonly isNew: boolean;
   readonly numbers: readonly number[];
   /** The page images, concatenated in the order of `numbers`. */
@@ -28,7 +28,7 @@ export interface PlacedDatabase {
   readonly checksums: Uint32Array<ArrayBuffer>;
 }
 
-/** Files of the data directory that belong to the page file: the pages, and the checkpoint that describes them. */
+/** Names of two files in the data directory: one stores the pages of all databases, and the other describes it. */
 export const PAGES_NAME = 'quorate-pages';
 export const CHECKPOINT_NAME = 'quorate-checkpoint';
 

@@ -42,11 +42,11 @@ export interface BackupReport {
   readonly last: string;
   /** Why this node could not make a backup, and what to do; '' = nothing is wrong. */
   readonly problem: string;
-  /** Latest time a restore can reach, in ms since 1970. Set if this node saves the log with the newest backup. */
+  /** Latest time that a restore can reach, in ms since 1970. Set if this node archives the log beside the backup. */
   readonly loggedTo?: number | undefined;
 }
 
-/** Log entries: a command for the state machine, an empty barrier, a complete new configuration. */
+/** Kinds of log entries: a command for the state machine, a no-op (barrier), or a complete new list of members. */
 export type EntryType = 'command' | 'barrier' | 'configuration';
 
 /** One entry of the replicated log. `data.length` is a multiple of 8. The bytes are never changed. */

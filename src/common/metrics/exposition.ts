@@ -7,7 +7,7 @@ export interface Sample {
   readonly value: number | LatencyHistogram;
 }
 
-/** Samples of one name. Counters end in `_total`; units are seconds and bytes. */
+/** All samples of one Prometheus metric. Names of counters end in `_total`, and units are seconds and bytes. */
 export interface MetricFamily {
   readonly name: string;
   readonly type: 'gauge' | 'counter' | 'histogram';

@@ -3,7 +3,7 @@ import type { LatencyHistogram, NodeMeasurements } from './public.ts';
 
 /** Number of databases that get their own time series. The largest databases are chosen. */
 export const DATABASES_SHOWN = 100;
-/** Error codes that have alerts. They start at 0, because Prometheus sees no increase in a series that starts at 1. */
+/** Error codes used in alerts. Their counters are exported from 0, or Prometheus would miss the first increase. */
 const ALERTED = {
   DISK_FULL: 0,
   OUTCOME_UNKNOWN: 0,

@@ -4,7 +4,7 @@ import type { WorkProgress } from './public.ts';
 import { RequestRecorder } from './request-recorder.ts';
 import { WorkTracker } from './work-tracker.ts';
 
-/** Counts what the consensus thread of a node does. Its memory is bounded, and it has no timer. */
+/** Collects the metrics of the thread that runs Raft. It uses bounded memory and no timer. */
 export class NodeRecorder {
   readonly requests: RequestRecorder;
   readonly logWrites = new Latency();

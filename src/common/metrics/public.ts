@@ -18,23 +18,23 @@ export interface NodeMeasurements {
   readonly raft?: RaftMeasurements | undefined;
   /** Measurements of the replicated log on the disk; missing while the node starts. */
   readonly log?: LogMeasurements | undefined;
-  /** As in `NodeStatus`; missing if the node makes no scheduled backups. */
+  /** State of the scheduled backups; missing if the node makes none. */
   readonly backup?: BackupReport | undefined;
   readonly requests: RequestMeasurements;
   /** Delays of timers on the consensus thread: how long the thread was busy or had no processor. */
   readonly timerDelay: LatencyHistogram;
   readonly memory: MemoryMeasurements;
-  /** Sorted by name. */
+  /** Measurements of each database, sorted by name. */
   readonly databases: readonly DatabaseMeasurements[];
   /** The statements that took most time in total, in descending order. */
   readonly slowStatements: readonly SlowStatement[];
-  /** The last records of the node's log, oldest first. */
+  /** The latest messages that the node has logged, oldest first. */
   readonly events: readonly LogRecord[];
-  /** Number of records in the node's log, by level. */
+  /** Number of messages that the node has logged, by level. */
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
 }
 
-/** What a node reports to the other members about its program and its computer. */
+/** Facts that a node reports to the other members about its process, such as version, memory and disk space. */
 export interface NodeProfile {
   readonly version: string;
   readonly startedAt: number;
@@ -66,7 +66,7 @@ export interface WorkProgress {
   readonly task: string;
   readonly unit: 'bytes' | 'entries';
   readonly done: number;
-  /** 0 = unknown. */
+  /** Total amount of work, counted in `unit`; 0 = unknown. */
   readonly total: number;
   readonly startedAt: number;
   /** Estimated time left; missing if unknown. */
@@ -76,7 +76,7 @@ export interface WorkProgress {
 export interface RaftMeasurements {
   readonly id: string;
   readonly role: 'leader' | 'candidate' | 'follower';
-  /** Missing if the node is not a member. */
+  /** The node's role in the cluster's configuration; missing if the node is not a member. */
   readonly memberRole?: Role | undefined;
   readonly term: number;
   readonly leader?: { readonly id: string; readonly address: string } | undefined;
@@ -87,7 +87,10 @@ export interface RaftMeasurements {
   readonly commit: number;
   readonly applied: number;
   readonly snapshotIndex: number;
-  /** Log index of the last checkpoint, from which a restart replays the log; 0 = a restart loads the snapshot. */
+  /**
+   * Log index up to which the database pages are saved on disk. A restart replays the log from there, or loads the Raft
+   * snapshot if this is 0.
+   */
   readonly checkpointIndex: number;
   /** Number of times that this node became leader. */
   readonly elections: number;
@@ -100,7 +103,7 @@ export interface MemberMeasurements {
   readonly role: Role;
   /** Number of log entries that the member lacks. Only the leader knows this for other members. */
   readonly lag?: number | undefined;
-  /** As in `NodeStatus.followers`: 'silent' = the leader gets no answers from the member. */
+  /** Raft replication mode: 'probe', 'pipeline' or 'snapshot', or 'silent' if the member does not answer the leader. */
   readonly replication?: string | undefined;
 }
 
@@ -144,7 +147,7 @@ export interface LatencyHistogram {
 export interface MemoryMeasurements {
   /** Memory of the whole process. */
   readonly residentBytes: number;
-  /** JavaScript memory of the thread that started the node. */
+  /** Size of the JavaScript heap of the application's thread, which started the node. */
   readonly heapBytes: number;
   /** Bytes allocated for database pages; `pageBytesFree` is the unused part. */
   readonly pageBytes: number;

@@ -1,7 +1,7 @@
 import type { LogRecord } from '../base/index.ts';
 
 const EVENTS = 200;
-/** Most characters of a message, or of a field. */
+/** Maximum number of characters that are kept of a log message, or of one of its fields. */
 const TEXT_LENGTH = 500;
 
 /** The most recent log records. A record that repeats the previous record replaces it. */

@@ -2,7 +2,7 @@ import type { Clock } from '../base/index.ts';
 import { Latency } from './latency.ts';
 import type { RequestMeasurements, SlowStatement } from './public.ts';
 
-/** Most error codes counted separately. There are few codes; this bounds memory if a bug creates many. */
+/** Maximum number of error codes with their own counter. This bounds memory if a bug creates many codes. */
 const CODES = 100;
 /** Statements that take this long are remembered, in ms. */
 export const SLOW_MS = 100;

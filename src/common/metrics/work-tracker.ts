@@ -20,10 +20,10 @@ export class WorkTracker {
   readonly #running = new Set<Running>();
   #saidAt = 0;
   #toldAt = 0;
-  /** Whether the last call of `#tell` listed any running task. */
+  /** Whether the last progress report to the listener had any running task, so that a task's end must be reported. */
   #hasTold = false;
 
-  /** `tell` is called with all running tasks at most once a second, and again when a task ends after such a call. */
+  /** `tell` gets the list of running tasks at most once a second, and at once when a task ends after such a report. */
   constructor(clock: Clock, log: Logger, tell: (work: readonly WorkProgress[]) => void) {
     this.#clock = clock;
     this.#log = log;

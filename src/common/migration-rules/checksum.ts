@@ -4,14 +4,12 @@ import { digestOf } from './manifest.ts';
 export interface BackfillText {
   readonly table: string;
   readonly key: string;
-  /** SQL statement that the backfill runs for each range of keys. */
+  /** SQL statement that the backfill (a data migration in batches) runs for each range of keys. */
   readonly step: string;
   readonly verify?: string | undefined;
 }
 
-/**
- * Returns the checksum of an SQL migration: 64 hexadecimal digits. Line ends do not count, since checkouts change them.
- */
+/** Returns an SQL migration's checksum, 64 hexadecimal digits. CRLF counts as LF, since Git may convert line ends. */
 export function sqlChecksum(sql: string): string {
   return digestOf(sql.replaceAll('\r\n', '\n'));
 }
@@ -26,7 +24,7 @@ export function bareSqlChecksum(sql: string): string {
   return digestOf(bareText(sql));
 }
 
-/** Does for a backfill what `bareSqlChecksum` does for SQL. */
+/** Like `backfillChecksum`, but ignores comments and white space in the backfill's SQL. */
 export function bareBackfillChecksum({ table, key, step, verify = '' }: BackfillText): string {
   return digestOf(JSON.stringify([table, key, bareText(step), bareText(verify)]));
 }
@@ -34,7 +32,7 @@ export function bareBackfillChecksum({ table, key, step, verify = '' }: Backfill
 /** Trailing white space that editors commonly add to or remove from a file. */
 const ENDS = ['', '\n', '\n\n', '\n\n\n', ' ', '  ', ' \n', '  \n', '\n ', '\n  ', '\n    '];
 
-/** Whether `fits` accepts the text with some other trailing white space. */
+/** Whether `fits` accepts the text once its trailing white space is replaced by one of the common endings in `ENDS`. */
 export function fitsWithOtherEnd(text: string, fits: (text: string) => boolean): boolean {
   const trimmed = text.trimEnd();
   return ENDS.some((end) => fits(trimmed + end));

@@ -6,9 +6,9 @@ import type { Situation, Trial } from './situation.ts';
 import { blockers, failedTrial, type Presence, type Wait, waitsOf, waitText } from './waits.ts';
 
 /**
- * Decides whether this instance of the application may replace older instances. Returns 'waiting' only if those
- * instances are all that delays the next migration, and all pending migrations passed a trial on a copy of the data. In
- * every other case in which this instance cannot serve, the older instances must keep running.
+ * Decides whether this instance of the application may replace older instances in a rolling upgrade. 'serving': the
+ * schema is new enough. 'waiting': only the older instances block the next migration, and the pending migrations passed
+ * a trial on a copy of the data. 'not-ready', in all other cases: the older instances must keep running.
  */
 export function schemaReadiness(
   program: Program,
@@ -44,8 +44,8 @@ export function keptByOlderCode(
 }
 
 /**
- * Returns the reasons why the next migration waits. `older` has those that end when the older instances of the
- * application stop, including C nodes. `others` has the rest.
+ * Returns the reasons why the next migration waits, in two lists. `older` has the reasons that disappear when the
+ * application's older instances stop, which includes members that run C dqlite. `others` has the rest.
  */
 function nextWaits(program: Program, situation: Situation, presence: Presence) {
   const next = nextInLine(program, situation.state);

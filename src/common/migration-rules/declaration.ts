@@ -1,18 +1,18 @@
 import { digestOf } from './manifest.ts';
 
 /**
- * Tells the database which migrations a session's code knows: one manifest digest for each namespace. Requests carry
- * only `id`, the first 32 hexadecimal digits of a SHA-256. The database stores the digests at registration.
+ * Tells the database which migrations a session's code knows, as a hash of its list of migrations for each namespace.
+ * The database stores these when the program registers. Requests carry only `id`, their SHA-256 cut to 32 hex digits.
  */
 export interface Declaration {
   readonly id: string;
-  /** Namespace → digest of the manifest. */
+  /** For each namespace, the SHA-256 of the program's list of migrations (its manifest). */
   readonly manifests: Readonly<Record<string, string>>;
 }
 
 const DECLARATION_DIGITS = 32;
 
-/** Declaration of a session that declares nothing. */
+/** Declaration id of a session that does not say which migrations its code knows. */
 export const UNDECLARED = '';
 
 export function declarationOf(manifests: Readonly<Record<string, string>>): Declaration {
@@ -21,12 +21,12 @@ export function declarationOf(manifests: Readonly<Record<string, string>>): Decl
 }
 
 /**
- * Declaration that admin tools send, because they work with any schema. It is never registered. Every policy lets such
- * a session read, so operators can inspect a database that refuses all other sessions.
+ * Declaration id that admin tools send instead of naming the migrations they know, since they work with any schema. It
+ * needs no registration. Such a session may always read, so operators can inspect a database that refuses all others.
  */
 export const OPERATOR = declarationOf({}).id;
 
-/** Whether a declaration names no migrations: it is empty, or that of an admin tool. */
+/** Whether a session's declaration id names no migrations, because the session sent none or is an admin tool. */
 export function saysNothing(declaration: string): boolean {
   return declaration === UNDECLARED || declaration === OPERATOR;
 }

@@ -8,16 +8,16 @@ export interface DryRunReport {
   readonly version: number;
   /** All pending migrations, in the order in which they were tried. */
   readonly migrations: readonly MigrationDryRun[];
-  /** Differences in the result if all contract migrations that may be delayed run last; undefined if none may be. */
+  /** How the result differs if the `contract` (clean-up) migrations run last; undefined if none can be postponed. */
   readonly late: readonly string[] | undefined;
-  /** Throughput, in bytes per ms, that the estimated delays assume. */
+  /** Replication speed, in bytes per ms, that is assumed to estimate how long a migration blocks writers. */
   readonly bytesPerMs: number;
 }
 
 export interface MigrationDryRun {
   readonly name: string;
   readonly kind: string;
-  /** 'skipped': the migration is code, or an earlier one did not finish. */
+  /** 'skipped' means that the migration is a function rather than SQL, or that an earlier one did not finish. */
   readonly outcome: 'applied' | 'failed' | 'skipped';
   /** Why the migration failed or was skipped; '' otherwise. */
   readonly code: string;
@@ -25,14 +25,14 @@ export interface MigrationDryRun {
   /** Duration of the migration on the node that did the dry run. */
   readonly ms: number;
   readonly statements: number;
-  /** Number of pages that the migration changes, counted as in the migration history. */
+  /** Number of pages that the migration changes, as the table of applied migrations would record it. */
   readonly pages: number;
   /** Number of pages in all log entries of the migration, and the size of these pages in bytes. */
   readonly entryPages: number;
   readonly entryBytes: number;
-  /** How long writers will wait; for a backfill: for its longest batch. */
+  /** Estimated time for which the migration blocks other writers. For a backfill, the time of its longest batch. */
   readonly stallMs: number;
-  /** How long writers may wait. */
+  /** Longest time for which the migration is allowed to block other writers. */
   readonly stallLimitMs: number;
   /** Tables whose number of rows changed; null = the table does not exist. */
   readonly rows: readonly RowChange[];

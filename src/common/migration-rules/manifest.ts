@@ -2,12 +2,11 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { hexadecimal, QuorateError, utf8 } from '../base/index.ts';
 
 /**
- * What a migration means for code that does not know it (docs/migrations-reference.md):
- *
- * - `expand`: such code keeps working;
- * - `data`: a backfill in batches, which such code does not notice;
- * - `contract`: removes what only older code needs, and may come later than its place in the list (field `after`);
- * - `breaking`: none of these, so such code must be gone first.
+ * How a migration affects running older code, which does not know the migration (docs/migrations-reference.md):
+ * - `expand`: older code keeps working;
+ * - `data`: a backfill in batches, which older code does not notice;
+ * - `contract`: removes what only older code needs, and may be applied later than its place in the list (see `after`);
+ * - `breaking`: any other change, so older code must have stopped first.
  */
 export type MigrationKind = 'expand' | 'data' | 'contract' | 'breaking';
 
@@ -18,11 +17,11 @@ export interface ManifestEntry {
   /** Unique name within the namespace. */
   readonly name: string;
   readonly kind: MigrationKind;
-  /** 64 hexadecimal digits. */
+  /** Checksum of the migration's content, as 64 hexadecimal digits. */
   readonly checksum: string;
-  /** Only for `contract`: migrations that must be applied before it. Default: all earlier ones in the list. */
+  /** Migrations that must be applied before this one; by default all earlier ones. Only for the kind `contract`. */
   readonly after?: readonly string[] | undefined;
-  /** Only for `contract` and `breaking`: tasks outside of the database that must be done before it. */
+  /** Tasks outside the database that must be done before this migration. Only for kinds `contract` and `breaking`. */
   readonly tasks?: readonly TaskName[] | undefined;
 }
 
@@ -44,9 +43,9 @@ export const WHOLE_CLUSTER = '*';
 export interface Manifest {
   readonly namespace: string;
   readonly entries: readonly ManifestEntry[];
-  /** Summary of the oldest migrations, if they were squashed and removed from `entries`. */
+  /** Summary of the oldest migrations, if the developer has merged (squashed) them and removed them from `entries`. */
   readonly base?: Base | undefined;
-  /** Oldest migration that must be applied before the program can serve. Default: all except contracts. */
+  /** The program can serve once this migration is applied. Default: it needs all but clean-up (`contract`) ones. */
   readonly servesFrom?: string | undefined;
 }
 
@@ -54,7 +53,7 @@ export interface Manifest {
 export interface Base {
   readonly version: number;
   readonly chain: string;
-  /** The squashed contracts, with their checksums. All of them must be applied before the program starts. */
+  /** Checksums by name of the squashed `contract` migrations. All must be applied before the program starts. */
   readonly contracts?: Readonly<Record<string, string>> | undefined;
   /** Last release that contains all squashed migrations. An older database must first be upgraded with it. */
   readonly release?: string | undefined;
@@ -79,35 +78,32 @@ export function chainOf(before: string, entry: Pick<ManifestEntry, 'name' | 'che
   return digestOf(`${before}\n${entry.name}\n${entry.checksum}`);
 }
 
-/**
- * Whether a migration has an ordinal. Contracts have none, since they may be applied later than their place in the
- * list.
- */
+/** Whether a migration gets a version number (ordinal). `contract` migrations get none: they may run out of order. */
 export function inLine(entry: ManifestEntry): boolean {
   return entry.kind !== 'contract';
 }
 
-/** A manifest with the values derived from it: digest, ordinals, hash chain and range of schema versions. */
+/** A program's list of migrations (manifest) with derived values: its hash, version numbers and hash chain. */
 export class Program {
   readonly manifest: Manifest;
-  /** SHA-256 of the canonical text, which identifies the manifest. */
+  /** SHA-256 of the manifest's normalised JSON (`canonicalText`), which identifies the manifest. */
   readonly digest: string;
-  /** The numbered migrations (all except contracts). The first one has the ordinal `base + 1`. */
+  /** The migrations that get a version number (all but the kind `contract`). The first has the number `base + 1`. */
   readonly line: readonly ManifestEntry[];
   readonly base: number;
   readonly max: number;
-  /** Migration that turns an empty database into version `base`. */
+  /** Migration that replaces the squashed oldest ones: it brings an empty database straight to version `base`. */
   readonly snapshot: ManifestEntry | undefined;
-  /** Lowest version with which the program can serve. */
+  /** Lowest schema version of the database with which the program can serve. */
   readonly min: number;
   readonly #byName = new Map<string, ManifestEntry>();
   readonly #ordinals = new Map<string, number>();
-  /** For each contract: the ordinal of the last numbered migration before it. */
+  /** For each clean-up (`contract`) migration: the schema version reached by the migrations listed before it. */
   readonly #before = new Map<string, number>();
-  /** `#chains[i]` is the chain at ordinal `base + i`. */
+  /** `#chains[i]` is the chained hash of all migrations up to schema version `base + i`. */
   readonly #chains: string[];
 
-  /** Throws QuorateError BAD_MIGRATIONS for an impossible manifest. */
+  /** Throws QuorateError BAD_MIGRATIONS if the list of migrations is invalid, for example if a name occurs twice. */
   constructor(manifest: Manifest) {
     this.manifest = manifest;
     this.base = manifest.base?.version ?? 0;
@@ -144,7 +140,7 @@ export class Program {
     this.digest = digestOf(canonicalText(manifest));
   }
 
-  /** Returns why a migration cannot wait for the migrations or tasks that it names. */
+  /** Returns why a migration's prerequisites (`after` and `tasks`) are invalid; undefined if they are valid. */
   #badWait({ name, kind, after, tasks = [] }: ManifestEntry): string | undefined {
     if (after !== undefined && kind !== 'contract') return 'has "after", but is no contract';
     for (const other of after ?? []) {
@@ -161,38 +157,38 @@ export class Program {
     return this.#byName.get(name);
   }
 
-  /** Returns the checksum of a contract that the program has or had; undefined if it never knew it. */
+  /** Returns the checksum of a `contract` migration, even a squashed one; undefined if the program does not know it. */
   contract(name: string): string | undefined {
     const { contracts = {} } = this.manifest.base ?? {};
     const squashed = Object.hasOwn(contracts, name) ? contracts[name] : undefined;
     return this.#byName.get(name)?.checksum ?? squashed;
   }
 
-  /** Returns the ordinal of a migration or of the snapshot; undefined for contracts and unknown names. */
+  /** Returns the schema version that a migration leads to; undefined for `contract` migrations and unknown names. */
   ordinal(name: string): number | undefined {
     return this.#ordinals.get(name);
   }
 
-  /** Returns the migration with this ordinal; undefined before the base and after the end. */
+  /** Returns the migration that leads to this schema version; undefined if it was squashed or is not in the list. */
   at(ordinal: number): ManifestEntry | undefined {
     return this.line[ordinal - this.base - 1];
   }
 
-  /** Returns the hash chain up to this ordinal; undefined unless the ordinal is between `base` and `max`. */
+  /** Returns the chained hash of all migrations up to this schema version; undefined outside `base` to `max`. */
   chain(ordinal: number): string | undefined {
     return this.#chains[ordinal - this.base];
   }
 
   /**
-   * Returns the migrations that must be applied before this contract. The time is linear in the size of the manifest,
-   * so use `lineBefore` for many contracts.
+   * Returns the migrations that must be applied before this migration of the kind `contract`. Takes time linear in the
+   * length of the list, so use `lineBefore` when checking many such migrations.
    */
   needed(contract: ManifestEntry): readonly string[] {
     if (contract.after !== undefined) return contract.after;
     return this.line.slice(0, this.lineBefore(contract) - this.base).map(({ name }) => name);
   }
 
-  /** Returns the ordinal of the last numbered migration before a contract in the list. */
+  /** Returns the schema version that is reached by the migrations listed before this clean-up (`contract`) one. */
   lineBefore({ name }: ManifestEntry): number {
     return this.#before.get(name) ?? this.base;
   }

@@ -1,4 +1,4 @@
-// The part of this room that belongs to the package's public API.
+// The part of this folder that belongs to the package's public API.
 
 export type { DryRunReport } from './dry-run-report.ts';
 export {

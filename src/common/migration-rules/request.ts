@@ -36,12 +36,9 @@ export type ParticipantClaim = Shaped<typeof PARTICIPANT>;
 const CLAIM = {
   namespace: WORD,
   name: WORD,
-  /** Digest of the manifest that the caller has registered. */
+  /** Hash of the list of migrations (manifest) that the caller has registered with the database. */
   manifest: WORD,
-  /**
-   * Identifies this attempt. If the response is lost, the id shows whether this attempt or another program applied the
-   * migration.
-   */
+  /** Id of this attempt. If the response is lost, it shows whether this attempt or another applied the migration. */
   run: ID,
   by: WORD,
   release: REMARK,
@@ -49,7 +46,7 @@ const CLAIM = {
 
 export type MigrationClaim = ShapedObject<typeof CLAIM>;
 
-/** A query that must return no row, or only 0. A returned row is quoted in the message. */
+/** A check before or after a migration: a query that must return no row, or only 0. The error quotes any other row. */
 const CHECK = objectOf({ sql: SQL, message: REMARK });
 
 export type Check = Shaped<typeof CHECK>;
@@ -69,7 +66,7 @@ const OPTIONS = {
   stallMs: optional(count, 0),
 };
 
-/** Checks that a migration must pass, and limits on the rows it may lose and the time it may take. */
+/** Checks that a migration must pass, the tables from which it may delete rows, and how long it may block writers. */
 export type MigrationOptions = ShapedObject<typeof OPTIONS>;
 
 /** Returns how long writers may wait for a migration, in ms. */
@@ -83,8 +80,8 @@ export function stallText(name: string, limitMs: number): string {
 }
 
 /**
- * A backfill. `step` is run for one range of keys after another, with :after and :upto. The query `verify` must return
- * 0 at the end.
+ * A backfill, which migrates a table's data in batches. The SQL in `step` runs for one range of keys after another,
+ * with the bounds in the parameters :after and :upto. The query `verify` must return 0 at the end.
  */
 const BATCH = objectOf({ table: WORD, key: WORD, rows: count, step: SQL, verify: optional(SQL) });
 
@@ -114,7 +111,7 @@ const MANIFEST = objectOf({
 });
 
 const PROGRAM: Shape<Program> = (value, name) => new Program(MANIFEST(value, name));
-/** The migrations of one participant: at least one namespace, each once. */
+/** Validates the lists of migrations that a program sends: at least one list, and at most one per namespace. */
 const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
   const programs = listOf(PROGRAM)(value, name);
   const namespaces = new Set(programs.map(({ manifest }) => manifest.namespace));
@@ -162,8 +159,8 @@ const REQUESTS = {
     statements: optional(STATEMENTS),
   },
   /**
-   * Like `register`, for a client without a list of migrations, which names only the newest one that it needs. The
-   * migrations before that one are taken from the lists of the other participants.
+   * Registers a client that has no list of migrations and names only the newest migration that it needs. The migrations
+   * before that one are taken from the lists that other programs have registered.
    */
   knows: { id: ID, release: REMARK, name: WORD },
   leave: { id: WORD, boot: WORD },
@@ -174,17 +171,17 @@ const REQUESTS = {
   migrate: { ...CLAIM, ...OPTIONS, sql: SQL },
   batch: { ...CLAIM, ...OPTIONS, batch: BATCH },
   /**
-   * Begins this session's write transaction for a migration in code, whose statements follow. `checksum` is '' if the
-   * program sends none.
+   * Begins the write transaction of a migration that is a function rather than SQL. The program then sends the
+   * function's statements in this session. `checksum` is '' if the program sends none.
    */
   begin: { ...CLAIM, ...OPTIONS, checksum: REMARK },
   end: { run: WORD },
   /**
-   * Reports why a migration in code failed. The code runs in the program, so only the program knows the reason.
-   * `isLate`: the migration exceeded its time limit.
+   * Reports why a migration that is a function failed. The function runs in the program, so only the program knows the
+   * reason. `isLate` means that the migration exceeded its time limit.
    */
   failed: { ...CLAIM, reason: WORD, isLate: FLAG },
-  /** Reports the result of trying a migration on a copy of the data. Sent while older code delays the migration. */
+  /** Reports the result of trying a migration on a copy of the data while it waits for older programs to stop. */
   tried: {
     ...CLAIM,
     outcome: oneOf('passed', 'failed', 'unknown'),
@@ -193,8 +190,8 @@ const REQUESTS = {
     outageMs: optional(count),
   },
   /**
-   * Runs SQL that must be rerun whenever its text or the schema changes. `again` means that the caller has run this SQL
-   * before. Nothing is then run if another release has run a different text in the meantime.
+   * Runs a repeatable script, which must run again whenever its SQL or the schema changes. `again` means that the
+   * caller has run this SQL before. In that case it is skipped if another release has run different SQL since.
    */
   repeat: { namespace: WORD, sql: SQL, by: WORD, again: FLAG },
   /**
@@ -222,12 +219,12 @@ export function parseSchemaRequest(json: string): SchemaRequest {
 const DRY_RUN_STEP = objectOf({
   name: WORD,
   ...OPTIONS,
-  /** A step has either `sql` or, for a backfill, `batch`. */
+  /** The migration to try is either this SQL script or, for a backfill, described by `batch`. */
   sql: optional(SQL, ''),
   batch: optional(BATCH),
 });
 
-/** The SQL or backfill of one migration in a dry run. Migrations without a step are skipped. */
+/** The SQL or backfill of one migration in a dry run. The dry run skips migrations for which none is sent. */
 export type DryRunStep = Shaped<typeof DRY_RUN_STEP>;
 
 /** `statements` is SQL that running releases send. The dry run checks whether the migrations break it. */
@@ -250,7 +247,7 @@ export function parseManifest(json: string): Program {
   return readJson(json, PROGRAM, badRequest);
 }
 
-/** Reads a stored declaration: digests by namespace. */
+/** Parses the stored record of which migrations a program knows: for each namespace, a hash of its list. */
 export function parseDeclaration(json: string): Readonly<Record<string, string>> {
   return readJson(json, recordOf(WORD), badRequest);
 }

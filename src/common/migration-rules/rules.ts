@@ -14,25 +14,25 @@ export interface Unfit {
 
 /** The lookups in the history of applied migrations that these rules need. */
 export interface History {
-  /** Returns the applied migration with this ordinal, unless it was undone. */
+  /** Returns the applied migration that led to this schema version, unless it was undone. */
   at(version: number): AppliedMigration | undefined;
-  /** Returns the applied contract migration with this name, unless it was undone. */
+  /** Returns the applied clean-up migration (kind `contract`) that has this name, unless it was undone. */
   contract(name: string): AppliedMigration | undefined;
   named(name: string): AppliedMigration | undefined;
 }
 
 /**
  * Returns why a program may not use the database; undefined = it may (docs/migrations-reference.md). Three conditions
- * must hold: the two histories agree, the program knows every applied migration that breaks older code, and all
- * migrations that the program needs are applied (MI1).
+ * must hold: the program's list of migrations matches the applied ones, the program knows every applied migration that
+ * breaks older code, and all migrations that the program needs are applied (MI1).
  */
 export function unfit(program: Program, state: SchemaState, history: History): Unfit | undefined {
   return mayNotRegister(program, state, history) ?? tooOld(program, state);
 }
 
 /**
- * Like `unfit`, but accepts a database that lacks migrations which the program needs. Used at registration, after which
- * the program applies those migrations or waits for them.
+ * Returns why a program may not register with the database; undefined = it may. Unlike `unfit`, this accepts a database
+ * that lacks migrations which the program needs, because the program will then apply them or wait for them.
  */
 export function mayNotRegister(
   program: Program,
@@ -76,8 +76,8 @@ function diverged(program: Program, state: SchemaState, history: History): Unfit
   const common = Math.min(state.version, program.max);
   if (common < program.base) return undefined;
   const chain = common === state.version ? state.chain : history.at(common)?.chain;
-  // `chain` is undefined if the database began with a snapshot that replaced this migration. `tooNew` refuses the
-  // program then, because a snapshot counts as a breaking migration.
+  // The hash `chain` is undefined if the database skipped this version by starting from a snapshot (squashed
+  // migrations). A snapshot counts as a breaking migration, so `tooNew` refuses the program in that case.
   if (common > 0 && chain !== undefined && program.chain(common) !== chain)
     return firstDifference(program, common, history);
   for (const [name, checksum] of Object.entries(state.contracts)) {
@@ -134,8 +134,8 @@ function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
 }
 
 /**
- * Returns an error if the program's next migration was applied as a contract but now has another kind. Such a program
- * must not rerun or wait for it. Quorate's own client avoids this error with `Migrations.asRecorded`.
+ * Returns an error if the program's next migration was already applied with the kind `contract`, but has another kind
+ * in this program, which must not rerun or wait for it. Quorate's client avoids this with `Migrations.asRecorded`.
  */
 function relabelled(program: Program, state: SchemaState, history: History): Unfit | undefined {
   const next = nextInLine(program, state);
@@ -181,8 +181,8 @@ function origin({ by, release, finishedMs }: AppliedMigration): string {
 }
 
 /**
- * Returns the migrations that are due next, in order, including delayed ones. The list may contain a contract that was
- * already applied under another kind; callers detect that with `History.named`.
+ * Returns the migrations that are due next, in order, even if something blocks them. The list may contain a migration
+ * of the kind `contract` that was already applied under another kind. Callers detect that with `History.named`.
  */
 export function pending(program: Program, state: SchemaState): readonly ManifestEntry[] {
   const next = nextInLine(program, state);
@@ -193,24 +193,24 @@ export function pending(program: Program, state: SchemaState): readonly Manifest
   return next === undefined ? floating : [...floating, next];
 }
 
-/** Whether everything that must come before a contract is applied. */
+/** Whether all prerequisites of a `contract` migration (one that removes what only older code needs) are applied. */
 export function isDue(program: Program, state: SchemaState, contract: ManifestEntry): boolean {
   const { after } = contract;
-  // No contract is due until the snapshot of the squashed migrations is applied.
+  // If the oldest migrations were squashed into one, no `contract` migration is due until that one is applied.
   if (state.version < program.base) return false;
   if (after === undefined) return program.lineBefore(contract) <= state.version;
   return after.every((name) => isApplied(program, state, name));
 }
 
 /**
- * Returns the numbered migration that could come next. In an empty database that may be the snapshot, which replaces
- * the squashed migrations.
+ * Returns the migration that leads to the next schema version. In an empty database that may be the snapshot, a single
+ * migration that replaces the oldest, squashed ones.
  */
 export function nextInLine(program: Program, state: SchemaState): ManifestEntry | undefined {
   return state.version === 0 && program.base > 0 ? program.snapshot : program.at(state.version + 1);
 }
 
-/** Whether a migration of the program is applied, provided that the histories agree. */
+/** Whether a migration of the program is applied. Assumes that the program's list matches the applied migrations. */
 export function isApplied(program: Program, state: SchemaState, name: string): boolean {
   const ordinal = program.ordinal(name);
   return ordinal === undefined ? Object.hasOwn(state.contracts, name) : ordinal <= state.version;

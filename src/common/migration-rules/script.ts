@@ -25,8 +25,8 @@ export interface SchemaScript {
   readonly remade: ReadonlySet<string>;
   readonly definesSchema: boolean;
   /**
-   * Maps the index of a DROP TABLE statement to its table, if the table's indexes and triggers must be created again at
-   * the end (`-- quorate: recreate = TABLE`).
+   * Tables marked with `-- quorate: recreate = TABLE`, by the position of the statement that drops them. Their indexes
+   * and triggers are created again at the end of the migration.
    */
   readonly recreates: ReadonlyMap<number, string>;
 }
@@ -41,9 +41,9 @@ const OF_SQLITE = /^\s*create\s+table\s+["'`[]?sqlite_(?:sequence|stat[134])\b/i
 const LIFTED_PRAGMAS = new Set(['foreign_keys', 'legacy_alter_table', 'defer_foreign_keys']);
 
 /**
- * Analyses a migration. BEGIN, COMMIT and pragmas without effect inside a transaction are removed: the engine begins
- * the transaction, and switches foreign keys off before it if a table is rebuilt, since dropping the table would
- * otherwise delete the rows that refer to it. Throws MIGRATION_INVALID.
+ * Analyses a migration's SQL, and removes BEGIN, COMMIT and pragmas that have no effect inside a transaction. Quorate
+ * begins the transaction itself. If the script rebuilds a table, Quorate first switches foreign keys off, since
+ * dropping the table would otherwise delete the rows that refer to it. Throws MIGRATION_INVALID.
  */
 export function schemaScript(sql: string): SchemaScript {
   const statements: string[] = [];
@@ -62,7 +62,7 @@ export function schemaScript(sql: string): SchemaScript {
     const words = withoutSchema(namesOf(statement));
     for (const word of words) names.add(word);
     if (WRITING.has(keyword)) for (const word of words) writes.add(word);
-    // Skip transaction control, and CREATE TABLE for SQLite's own tables, which dumps such as structure.sql contain.
+    // Skip BEGIN, COMMIT and END, and CREATE TABLE for SQLite's own tables, which schema dumps may contain.
     if (TRANSACTION.has(keyword) || OF_SQLITE.test(statement)) continue;
     // Parameters are refused, because SQLite would silently bind NULL to them.
     const placeholder = firstPlaceholder(statement);

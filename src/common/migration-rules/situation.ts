@@ -8,9 +8,9 @@ import { isInternalName } from './tables.ts';
 
 type Row = readonly (Value | undefined)[];
 
-/** Columns that `stateOf` reads. */
+/** Columns of the table `__quorate_schema_state`, in the order in which `stateOf` expects them. */
 export const STATE = 'ns, version, floor, chain, fingerprint, gen, phase, x';
-/** Columns that `participantOf` reads. */
+/** Columns of the table `__quorate_schema_member`, in the order in which `participantOf` expects them. */
 export const PARTICIPANT = 'ns, id, kind, boot, state, release, manifest, seen_ms';
 
 /**
@@ -32,7 +32,7 @@ export const TABLE_QUERIES = {
 
 export type TableRows = Readonly<Record<keyof typeof TABLE_QUERIES, readonly Row[]>>;
 
-/** Key of the whole schema's fingerprint in the control table. Its row has the namespace ''. */
+/** Key under which `__quorate_schema_control` stores a hash of the whole schema, in a row with the namespace ''. */
 export const FINGERPRINT = 'fingerprint';
 
 /** Failed attempts to apply a migration. Counted per checksum, so an edited migration starts again at 0. */
@@ -41,14 +41,14 @@ export interface Attempts {
   readonly error: string;
   /** Whether an edited version of the migration has replaced this version, which is then not tried again. */
   readonly replaced: boolean;
-  /** The migration took too long `times` times in a row, and is tried again at `again`, in ms since 1970. */
+  /** Set if the migration timed out: how many `times` in a row, and when it is tried `again`, in ms since 1970. */
   readonly late?: { readonly times: number; readonly again: number } | undefined;
   /** Set if the migration would break statements that older releases still send. */
   readonly breaks?: BrokenCode | undefined;
 }
 
 export interface BrokenCode {
-  /** Digests of the older code's manifests. */
+  /** The older programs whose statements would break, each identified by the hash of its list of migrations. */
   readonly manifests: readonly string[];
   /** Message that lists the broken statements and the reason for each. */
   readonly why: string;
@@ -56,7 +56,7 @@ export interface BrokenCode {
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };
 
-/** Result of a trial: running all pending migrations on a private copy of the data while older code delays them. */
+/** Result of trying all pending migrations on a private copy of the data while they wait for older programs to stop. */
 export interface Trial {
   /** 'unknown': the trial could not be run. */
   readonly outcome: 'passed' | 'failed' | 'unknown';
@@ -65,7 +65,7 @@ export interface Trial {
   /** End of the trial, in ms since 1970, and its duration. */
   readonly at: number;
   readonly ms: number;
-  /** Expected downtime after the older instances stop, in ms; missing if the trial failed or an old node ran it. */
+  /** Expected downtime after the older instances stop, in ms. Missing if the trial failed or older Quorate ran it. */
   readonly outageMs?: number | undefined;
 }
 
@@ -76,25 +76,25 @@ export interface Job {
   readonly error: string;
   /** For a backfill: number of rows processed in the current pass over the table. */
   readonly done: number;
-  /** Attempts by checksum; undefined if only older releases have tried the migration. */
+  /** Failed attempts by the migration's checksum; undefined if only older versions of Quorate have tried it. */
   readonly texts: Readonly<Record<string, Attempts>> | undefined;
-  /** Results of trial runs on a copy of the data, by the digest of the manifest that was tried. */
+  /** Results of trial runs on a copy of the data, by the hash of the list of migrations that was tried. */
   readonly trials: Readonly<Record<string, Trial>>;
-  /** Whether all programs have the same text for the migration with this name. */
+  /** Whether all registered programs that have a migration of this name agree on its checksum. */
   readonly isOnlyText: boolean;
 }
 
-/** State of the migrations in one namespace, and its participants. */
+/** State of the migrations in one namespace, and the nodes and clients that have registered for them (participants). */
 export interface Situation {
   readonly state: SchemaState;
   readonly participants: readonly Participant[];
-  /** The migration lists of the participants, by manifest digest. */
+  /** The lists of migrations that the registered programs know, by the hash of each list. */
   readonly programs: ReadonlyMap<string, Program>;
   readonly jobs: ReadonlyMap<string, Job>;
-  /** By task: the nodes on which it is done. */
+  /** For each task that a migration requires outside the database: the ids of the nodes that have done it. */
   readonly tasks: ReadonlyMap<string, ReadonlySet<string>>;
   readonly controls: ReadonlyMap<string, string>;
-  /** State of all namespaces. */
+  /** Tells whether the schema was changed outside of migrations, which concerns all namespaces. */
   readonly tables: Pick<SchemaTables, 'isDrifted'>;
 }
 
@@ -151,10 +151,7 @@ export class SchemaTables {
   }
 }
 
-/**
- * Returns the SHA-256 of a schema's canonical form (`canonicalSchema`), without the internal objects of the engine and
- * of SQLite.
- */
+/** Returns the SHA-256 of a normalised schema (`canonicalSchema`), without Quorate's and SQLite's internal objects. */
 export function fingerprintOf(rows: readonly Row[]): string {
   const own = rows
     .map((row) => [text(row[0]), text(row[1]), text(row[2]), text(row[3])] as const)
@@ -162,7 +159,7 @@ export function fingerprintOf(rows: readonly Row[]): string {
   return digestOf(canonicalSchema(own));
 }
 
-/** Cache of programs by digest. Entries never go stale, because the digest determines the manifest. */
+/** Cache of parsed lists of migrations, by the hash of their content. Entries therefore never go stale. */
 const programs = new Map<string, Program>();
 const PROGRAMS_MAX = 64;
 

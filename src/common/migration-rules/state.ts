@@ -3,12 +3,9 @@ import { EMPTY_CHAIN, type MigrationKind } from './manifest.ts';
 /** The migration state that a database stores for one namespace. */
 export interface SchemaState {
   readonly namespace: string;
-  /** Number of applied migrations, without contracts. */
+  /** Schema version: the number of applied migrations, not counting clean-up migrations (the kind `contract`). */
   readonly version: number;
-  /**
-   * Ordinal of the newest applied `breaking` migration; 0 = none. Code that does not know it must not touch the
-   * database.
-   */
+  /** Schema version of the newest applied `breaking` migration; 0 = none. Code that predates it is locked out. */
   readonly floor: number;
   readonly chain: string;
   /** SHA-256 of the schema after the last migration; '' = not recorded. */
@@ -16,7 +13,7 @@ export interface SchemaState {
   /** Counter that increases with every change of the namespace's state. */
   readonly generation: number;
   readonly phase: Phase;
-  /** Applied contracts, with their checksums. */
+  /** Checksums by name of the applied `contract` migrations, which remove what only older code needed. */
   readonly contracts: Readonly<Record<string, string>>;
 }
 
@@ -31,7 +28,7 @@ export function emptyState(namespace: string): SchemaState {
 
 export interface AppliedMigration {
   readonly sequence: number;
-  /** Ordinal of the migration; 0 for a contract migration, which has none. */
+  /** Schema version that the migration led to; 0 for a clean-up migration (kind `contract`), which has no version. */
   readonly version: number;
   readonly name: string;
   readonly kind: MigrationKind;
@@ -57,7 +54,7 @@ export const MIGRATION_FAILURES: ReadonlySet<string> = new Set([
   'BACKFILL_INCOMPLETE',
 ]);
 
-/** Whether migrations wait for a participant. */
+/** State of a registered node or client. Migrations wait for its upgrade only while it is 'active'. */
 export type MemberState = 'active' | 'draining' | 'excluded';
 
 /** A node or client that uses the database and has registered the migrations that its code knows. */
@@ -68,7 +65,7 @@ export interface Participant {
   readonly boot: string;
   readonly state: MemberState;
   readonly release: string;
-  /** Digest of the participant's manifest for this namespace. */
+  /** Hash of the list of migrations (manifest) that this node or client knows for this namespace. */
   readonly manifest: string;
   readonly seenMs: number;
 }
@@ -76,9 +73,9 @@ export interface Participant {
 /** The state of one namespace, as the database reports it to a program. */
 export interface NamespaceReport {
   readonly namespace: string;
-  /** Number of applied migrations, without contracts. */
+  /** Schema version: the number of applied migrations, not counting clean-up migrations (the kind `contract`). */
   readonly version: number;
-  /** Number of the newest applied `breaking` migration. */
+  /** Schema version of the newest applied migration of the kind `breaking`, which locks out older code. */
   readonly floor: number;
   /** Grows with every change of the namespace's state. */
   readonly generation: number;

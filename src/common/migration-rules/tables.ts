@@ -1,7 +1,7 @@
-/** Prefix of the names that belong to the engine. */
+/** Prefix of the names of Quorate's own tables and indexes within a user's database. */
 export const RESERVED_PREFIX = '__quorate_';
 
-/** Whether a name belongs to the engine or to SQLite itself, and so not to the schema of migrations. */
+/** Whether a table or other object belongs to Quorate or SQLite, and so is not part of the application's schema. */
 export function isInternalName(name: string): boolean {
   const lowered = name.toLowerCase();
   return lowered.startsWith('sqlite_') || lowered.startsWith(RESERVED_PREFIX);
@@ -11,8 +11,8 @@ export function isInternalName(name: string): boolean {
 export const TABLES_FORMAT = 1;
 
 /**
- * The tables of schema migrations, created by the first registration. Their columns never change
- * (docs/migrations-reference.md). The `fence` table has one row, whose token changes whenever any of the tables does.
+ * The tables that track migrations, created when the first program registers. Their columns never change
+ * (docs/migrations-reference.md). The `fence` table holds one random token, which changes whenever any of them does.
  */
 export const CREATE_TABLES: readonly string[] = [
   `create table __quorate_schema_fence (id integer primary key check (id = 1), token blob not null)`,
@@ -37,7 +37,7 @@ export const CREATE_TABLES: readonly string[] = [
   `create table __quorate_schema_declaration (
     id text primary key not null, body text not null
   ) without rowid`,
-  // `after_key` is a `blob` so that keys are stored unchanged. Other types would turn a text of digits into a number.
+  // `after_key`, the key that a backfill has reached, is a `blob` so that SQLite does not turn '007' into a number.
   `create table __quorate_schema_job (
     ns text not null, name text not null, attempts integer not null, after_key blob, done integer not null, total integer not null,
     error text not null, x text not null default '{}', primary key (ns, name)
@@ -57,8 +57,8 @@ export const CREATE_TABLES: readonly string[] = [
 
 export const TABLES_EXIST = `select 1 from sqlite_schema where name = '__quorate_schema_fence'`;
 
-/** First bytes of the token in the fence table. They identify the database page that holds the token. */
+/** First bytes of the change token in `__quorate_schema_fence`, by which the page that holds it is recognised. */
 export const TOKEN_MAGIC = 'QUORATE FENCE 1\0';
 
-/** Number of random bytes in the fence table's token. */
+/** Number of random bytes in the token of `__quorate_schema_fence`, which marks each change of migration state. */
 export const TOKEN_RANDOM_BYTES = 16;

@@ -6,7 +6,7 @@ import type { Participant } from './state.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
-/** Participants contact the leader every few seconds. One that is silent for this long may be gone for good. */
+/** Programs that use migrations contact the leader every few seconds. One that is silent this long may be gone. */
 export const SILENT_MS = 15_000;
 /** Longest pause before a migration that took too long is tried again. */
 export const LATE_PAUSE_MS = 600_000;
@@ -15,7 +15,7 @@ export const LATE_PAUSE_MS = 600_000;
 export interface Presence {
   /** Addresses of the cluster's members by id; undefined = unknown, so every node is taken to be a member. */
   readonly members: ReadonlyMap<string, string> | undefined;
-  /** Members that are or may be C nodes, by id. A C node keeps serving older code after a breaking migration. */
+  /** Members that run or may run C dqlite, by id. C dqlite does not lock out older code after a breaking migration. */
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
   /** Time of the leader's clock, in ms since 1970; undefined = unknown. */
   readonly nowMs: number | undefined;
@@ -27,7 +27,7 @@ export interface Presence {
 export interface KnownMember {
   readonly id: string;
   readonly address: string;
-  /** 'silent': accepts connections but does not identify itself, like old C nodes. 'unknown': was never reached. */
+  /** What the member runs. 'silent': reachable but does not say, like old C dqlite. 'unknown': was never reached. */
   readonly make: 'quorate' | 'c' | 'silent' | 'unknown';
 }
 
@@ -53,17 +53,17 @@ export type Obstacle =
   | 'hold'
   /** An operator must confirm that the migration may break older code. */
   | 'finalize'
-  /** The migration keeps failing or was replaced, and an operator must repair it. */
+  /** The migration keeps failing, or a newer build has an edited version of it. An operator must run `repair`. */
   | 'repair'
   /** The migration took too long, and is tried again later. */
   | 'pause'
-  /** The leader does not know whether a member is a C node, which would not lock out older code. */
+  /** A member may be running C dqlite, which would not lock out the older code that the migration breaks. */
   | 'member'
-  /** A member is a C node, which does not lock out older code. */
+  /** A member runs C dqlite, which cannot lock out the older code that the migration breaks. */
   | 'fence'
   /** Some participants run code that would not work after the migration. */
   | 'older-code'
-  /** A task is not done everywhere. */
+  /** A task that the application must do outside the database before the migration is not yet done on all nodes. */
   | 'task'
   /** The schema was changed outside of migrations, and somebody must look at that. */
   | 'drift';
@@ -86,7 +86,7 @@ export interface ParticipantStatus {
   readonly waitsFor?: string | undefined;
 }
 
-/** A task that is not done everywhere. */
+/** An unfinished task that the application must do outside the database before a migration can run. */
 export interface OpenTask {
   readonly name: string;
   /** Nodes that must still do the task; empty if it runs once for the whole cluster. */
@@ -119,7 +119,7 @@ export function counts(
   return (presence.silentMs(id) ?? 0) <= LIMITS.schemaLeaseMs;
 }
 
-/** Whether a participant is silent, so that it may be gone. False if that is unknown. */
+/** Whether a node or client has not contacted the leader for `SILENT_MS`, and may be gone. False if that is unknown. */
 export function isSilent({ silentMs = 0 }: Pick<ParticipantStatus, 'silentMs'>): boolean {
   return silentMs >= SILENT_MS;
 }
@@ -165,10 +165,13 @@ export function olderParticipants(
   });
 }
 
-/** An operator's permission for one migration: to break older code, or to run although members may be C nodes. */
+/** An operator's permission for one migration: to break older code, or to run although members may run C dqlite. */
 export type Permission = 'finalized' | 'override-fence';
 
-/** Returns the key of a permission for one migration. Older Quorate keeps only the newest, keyed `permission`. */
+/**
+ * Returns the key under which a permission for one migration is stored. Older versions of Quorate use `permission`
+ * alone as the key, and so keep only the newest one.
+ */
 export function permissionKey(permission: Permission, migration: string): string {
   return `${permission} ${migration}`;
 }
@@ -189,7 +192,7 @@ export function mayBreakOlderCode(
   return isPermitted(situation, 'finalized', entry);
 }
 
-/** Returns the tasks that come before a migration and are not done everywhere, with the active nodes that lack them. */
+/** Returns the application's unfinished tasks that a migration waits for, each with the nodes that must still do it. */
 export function openTasks(
   { participants, tasks }: Situation,
   entry: ManifestEntry,
@@ -204,7 +207,7 @@ export function openTasks(
   });
 }
 
-/** Returns the attempts at exactly this text of a migration. */
+/** Returns the failed attempts to apply a migration with this checksum, ignoring those of edited versions. */
 function attemptsAt(job: Job | undefined, { checksum }: ManifestEntry): Attempts {
   if (job === undefined) return NO_ATTEMPTS;
   if (job.texts !== undefined) return job.texts[checksum] ?? NO_ATTEMPTS;
@@ -227,7 +230,7 @@ export function failedTrial({ text }: Trial): string {
   return `it would fail: leave older copies running, and correct the data or the migration. The error on a copy of the data: ${text}`;
 }
 
-/** Describes the expected outage. The time is rounded coarsely, because it varies from trial to trial. */
+/** Describes the downtime expected while a migration runs. Rounded coarsely, since the estimate varies each time. */
 function outageText({ outageMs }: Partial<Trial> = {}): string {
   if (outageMs === undefined) return '';
   const seconds = Math.ceil(outageMs / 1000);
@@ -236,9 +239,8 @@ function outageText({ outageMs }: Partial<Trial> = {}): string {
 }
 
 /**
- * Returns everything that delays a migration which could come next; empty = nothing. The leader refuses the migration
- * for the first reason, and all displays use the same list. `attemptsMax`: number of failed attempts that are allowed
- * (MI4).
+ * Returns all reasons why a due migration must wait; empty = it may run. The leader refuses it with the first reason,
+ * and status reports show the same list. `attemptsMax` is the number of failed attempts that are allowed (MI4).
  */
 export function waitsOf(
   situation: Situation,
@@ -257,7 +259,7 @@ export function waitsOf(
     mayGo = true,
   ): void => {
     const late = who.map((each) => participantStatus(situation, each, presence));
-    // Suggest `exclude` only for nodes that have stopped responding. Running participants must be upgraded.
+    // Suggest the command `exclude` only for nodes that no longer respond. Running programs must be upgraded.
     const gone = late.filter((each) => mayGo && each.kind === 'node' && isSilent(each));
     waits.push({
       namespace: state.namespace,
@@ -291,7 +293,8 @@ export function waitsOf(
   }
   if (hasBarrier(entry) && !isPermitted(situation, 'override-fence', entry)) {
     for (const [id, make] of presence.unfenced) {
-      // An excluded member is ignored only if it was never reached. One that accepts connections is still running.
+      // Ignore a member that an operator has excluded from migrations only if the leader never reached it. A member
+      // that accepts connections is still running.
       const isExcluded = participants.some((each) => each.id === id && each.state === 'excluded');
       if (make === 'unknown' && isExcluded) continue;
       const address = presence.members?.get(id) ?? id;
@@ -332,12 +335,12 @@ const MAY_BE_C = {
     'was never reached by the leader, and may be a C node, which would let older code continue: start it, or remove it from the cluster if it is gone for good',
 };
 
-/** Whether a time is in the future. A time too far ahead comes from a wrong clock. */
+/** Whether a retry time is in the future. A time beyond the longest pause comes from a wrong clock, and is ignored. */
 function isAhead(time: number, nowMs: number | undefined): boolean {
   return nowMs === undefined || (time > nowMs && time <= nowMs + LATE_PAUSE_MS);
 }
 
-/** Returns a wait as one sentence, with the commands that would end it. */
+/** Returns one sentence that says why a migration waits, with the commands that would let it proceed. */
 export function waitText({ migration, participants, why, commands }: Wait): string {
   const who = participants.map(({ id, address = id, release, knows }) => {
     return `${address} (${release === '' ? `knows up to ${knows}` : `release ${release}`})`;
@@ -347,7 +350,7 @@ export function waitText({ migration, participants, why, commands }: Wait): stri
   return `${migration} waits${names}: ${why}${lines.length === 0 ? '' : `: ${lines.join(', ')}`}`;
 }
 
-/** Returns the unresponsive nodes that delay migrations. Clients are left out, because their leases expire. */
+/** Returns the unresponsive nodes that delay migrations. Silent clients are left out: they stop counting by timeout. */
 export function silentNodes(
   participants: readonly Participant[],
   presence: Presence,

@@ -1,9 +1,9 @@
 import { QuorateError } from '../base/index.ts';
 import { tlsReason } from './credentials.ts';
 
-/** A connection that stays open this long was not closed over the certificate, which servers check at once. */
+/** Servers check our certificate at once, so a connection that lasted longer than this closed for another reason. */
 const LOOK_MS = 5_000;
-/** This many closed connections in a row count as a refusal. One alone may mean that the server is stopping. */
+/** A server that closes this many connections in a row has refused our certificate. One may just mean a shutdown. */
 const ENDS = 3;
 /** Matches the error codes of TLS alerts with which a server rejects our certificate. */
 const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
@@ -16,7 +16,7 @@ const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
 export class CertificateRefusals {
   /** By server: number of consecutive connections that it ended without sending anything. */
   readonly #counts = new Map<string, number>();
-  /** Servers that accepted our certificate before. If they close a connection without an alert, a proxy may be why. */
+  /** Servers that accepted our certificate before. If one closes without a TLS alert, a proxy may be the cause. */
   readonly #heard = new Set<string>();
 
   /** Records that the server has sent data, and so has accepted the certificate. */

@@ -12,7 +12,7 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 const CERTIFICATE_BEGIN = /-----BEGIN CERTIFICATE-----/;
 const PRIVATE_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----/;
 const ENCRYPTED = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
-/** A PEM text that has lost its line breaks. */
+/** Matches a PEM text that has lost its line breaks, as happens in environment variables. */
 const ONE_LINE = /-----BEGIN [A-Z ]+-----[ \t]*[^\s]/;
 const DNS_NAME = /(?:^|, )DNS:([^,"]+)/;
 
@@ -28,7 +28,7 @@ export class Credentials {
   /** First DNS name of this side's certificate. */
   readonly #name: string | undefined;
 
-  /** Throws QuorateError BAD_CERTIFICATE. */
+  /** Parses and checks the certificate, key and authorities. Throws QuorateError BAD_CERTIFICATE. */
   constructor(options: TlsOptions) {
     const cert = pem(options.cert, 'cert');
     const [own] = certificates(cert, 'cert');
@@ -68,8 +68,8 @@ export class Credentials {
   }
 
   /**
-   * Returns why the server at `host` may not use this certificate from a trusted authority; undefined = accepted. The
-   * certificate must name the host or, like go-dqlite's shared ones, the first DNS name of this side's certificate.
+   * Checks the name in a server's certificate, and returns the error; undefined = accepted. The certificate must name
+   * `host`, or else the first DNS name of our own certificate, since go-dqlite clusters share one name among all nodes.
    */
   refuse(host: string, certificate: PeerCertificate): Error | undefined {
     if (this.#trusted.has(certificate.fingerprint256)) return undefined;
@@ -84,7 +84,7 @@ export class Credentials {
 export function tlsReason(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if ('reason' in error && typeof error.reason === 'string') return error.reason;
-  // Newer versions of Node add advice about the authorities of the system, which are not used here.
+  // Strip the advice that newer versions of Node add about the system's root certificates, which are not used here.
   return error.message.replace(/; if the root CA.*/, '');
 }
 

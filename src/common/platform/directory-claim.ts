@@ -8,11 +8,11 @@ import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
 
 /**
- * Name of a claim file: the computer's boot id, whether the owner also holds the flock, and a random number. All data
- * is in the name, so a claim is never half written, even on a full disk. The file's content is only for humans.
+ * Name of a claim file, which marks the directory as in use: the computer's boot id, whether the owner holds the flock,
+ * and a random number. With all data in the name, a claim is never half written. The content is only for humans.
  */
 const CLAIM = /^quorate-lock-([0-9a-f]{8})-(flock|alone)-[0-9a-f]{12}$/;
-/** Suffix of a socket beside a claim, which accepts connections as long as the claim's process is alive. */
+/** Suffix of a Unix socket beside a claim (lock) file. It accepts connections as long as the file's owner is alive. */
 const SOCKET_SUFFIX = '.live';
 /** Identifies a boot of a computer, and is the same in all its containers. */
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
@@ -20,14 +20,14 @@ const UNKNOWN_BOOT = '00000000';
 
 const FIRST_BYTE = 'p';
 
-/** Interval at which the owner renews its claim file. */
+/** Interval at which the process that uses a directory touches its claim (lock) file, to show that it is alive. */
 const BEAT_MS = 1_000;
-/** For this long after renewing its claim, the owner may write without checking that the claim still exists. */
+/** For this long after touching its claim (lock) file, a process may write without checking that it still exists. */
 const TRUST_MS = 2_000;
-/** A claim that was not renewed for this long may be removed. Longer than `TRUST_MS`. */
+/** Another process may remove a claim (lock) file that was not touched for this long. Longer than `TRUST_MS`. */
 const SILENCE_MS = 5_000;
 const LOOK_MS = 100;
-/** If two processes claim at the same moment, one of them backs off. The other waits this long for it to do so. */
+/** If two processes claim the directory at once, one of them backs off. The other waits this long for it to do so. */
 const GIVE_WAY_MS = 1_000;
 
 export interface ClaimOptions {
@@ -84,12 +84,12 @@ export class DirectoryClaim {
     return claim;
   }
 
-  /** Call before each write, and await the result, if any. Rejects with DiskError ELOCKED if the claim is lost (S9). */
+  /** Call and await this before each write. Rejects with DiskError ELOCKED if the directory was taken over (S9). */
   check(): Promise<void> | undefined {
     if (this.#loss !== undefined) return Promise.reject(this.#loss);
     const { running, wall } = this.#renewedAt;
-    // Use the clock that has moved more: the monotonic clock may stop while the computer sleeps, and the wall clock may
-    // have been adjusted.
+    // Measure the time since the last renewal on both clocks, and take the larger: the monotonic clock may stop while
+    // the computer sleeps, and the wall clock may have been adjusted.
     const ageMs = Math.max(performance.now() - running, Math.abs(Date.now() - wall));
     return ageMs < TRUST_MS ? undefined : this.#renew();
   }
@@ -125,7 +125,7 @@ export class DirectoryClaim {
     return this.#loss;
   }
 
-  /** Resolves when the owner of another claim is certainly gone, and removes that claim. */
+  /** Removes another process's claim (lock) file once that process is certainly gone. Throws ELOCKED if it lives. */
   async #outlive(rival: string): Promise<void> {
     const owner = await ownerName(this.#directory, rival);
     const deadline = performance.now() + GIVE_WAY_MS;
@@ -142,7 +142,7 @@ export class DirectoryClaim {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
     const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
     if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
-      // Both processes run on this computer and use flock. This one holds the lock now, so the other has ended.
+      // The claim's owner held the flock on this same computer. This process holds it now, so the owner has exited.
       if (lock === 'flock' && this.#options.isLocked) return false;
       const answer = await withSocket(this.#directory, rival, isHeld);
       if (answer !== undefined) return answer;
@@ -162,13 +162,13 @@ export class DirectoryClaim {
       if (renewal !== before) return renewal !== undefined;
     }
     await removeClaim(this.#directory, rival);
-    // The owner may have renewed its claim just before the removal, and may then keep writing for `TRUST_MS`.
+    // The other process may have renewed its claim just before we removed it, and can then write for `TRUST_MS` more.
     await sleep(TRUST_MS);
     return false;
   }
 }
 
-/** Describes the process that uses a directory, if a live process on this computer has a claim there. */
+/** Returns the name of the live process on this computer that uses a data directory; undefined if there is none. */
 export async function ownerOf(directory: string): Promise<string | undefined> {
   const boot = await bootId();
   for (const name of await listClaims(directory)) {
@@ -195,8 +195,8 @@ async function ownerName(directory: string, name: string): Promise<string> {
 }
 
 /**
- * Returns when a claim was renewed, by its owner's clock; undefined if the claim is gone. Opens the file each time,
- * because that makes network file systems ask their server instead of their cache.
+ * Returns when a claim (lock) file was last touched, by its owner's clock; undefined if the file is gone. Opens the
+ * file each time, because that makes network file systems ask their server instead of their cache.
  */
 async function renewalOf(directory: string, name: string): Promise<bigint | undefined> {
   try {
@@ -242,7 +242,7 @@ async function bootId(): Promise<string> {
   return /^[0-9a-f]{8}/.exec(id)?.[0] ?? UNKNOWN_BOOT;
 }
 
-/** Calls `use` with a short path, through /proc, to a claim's socket. Socket paths are limited to 107 bytes. */
+/** Calls `use` with a short /proc path to the Unix socket beside a claim file. Socket paths have at most 107 bytes. */
 async function withSocket<T>(
   directory: string,
   claim: string,
