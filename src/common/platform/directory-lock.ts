@@ -8,7 +8,7 @@ import { DirectoryClaim, lockedError, ownerOf } from './directory-claim.ts';
 import { closeFile, diskError, openFile } from './file-call.ts';
 import { holdSocket } from './live-socket.ts';
 
-/** Name of the lock file that C nodes since 1.16.5 lock too (disk-format.md §10). */
+/** Name of the data directory's lock file. C dqlite locks the same file since 1.16.5 (disk-format.md §10). */
 export const LOCK_NAME = 'dqlite-lock';
 const OPEN_OR_CREATE = constants.O_RDWR | constants.O_CREAT;
 /** open(2) flag of macOS and the BSDs: take a flock while opening. */
@@ -19,15 +19,15 @@ const UV_O_EXLOCK_WINDOWS = 0x10000000;
 const FLOCK_CONFLICT = 1;
 
 export interface DirectoryLock extends DiskLock {
-  /** The claim file, which must be checked before each write; undefined if the system's lock is enough. */
+  /** The file that names this process as the directory's owner, checked before each write; undefined = not needed. */
   readonly claim: DirectoryClaim | undefined;
 }
 
 /**
- * Locks a directory for this process (disk-format.md §10). Takes the same BSD lock as C nodes, so that only one node of
- * either kind runs on a directory. Node has no flock call, so the program `flock` locks a descriptor that it inherits,
- * and the lock stays with this process's open file when the program ends. A claim file in the directory keeps out
- * processes that do not see this lock.
+ * Locks a directory for this process (disk-format.md §10) with the same BSD lock as C dqlite, so that only one node of
+ * either kind runs on it. Node.js has no flock call, so the program `flock` locks an inherited descriptor, and the lock
+ * stays with this process when that program ends. A claim file, which names the directory's owner, keeps out processes
+ * that do not see the lock.
  *
  * `lost` is called once if another process takes over the directory anyway. Throws DiskError ELOCKED if another process
  * (or this one) holds the lock.
@@ -60,7 +60,7 @@ export async function lockDirectory(
   }
 }
 
-/** Returns the exit code of `flock`; null if the program is missing or was killed. */
+/** Locks an open file with the program `flock`. Returns its exit code; null if it is missing or was killed. */
 function runFlock(descriptor: number): Promise<number | null> {
   return new Promise((resolve) => {
     const child = spawn('flock', ['-n', '-x', '3'], {
@@ -70,7 +70,7 @@ function runFlock(descriptor: number): Promise<number | null> {
   });
 }
 
-/** macOS, BSD and Windows can lock a file while opening it. There are no C nodes on these systems. */
+/** Takes the lock while opening the file, as macOS, BSD and Windows allow. C dqlite does not run on these systems. */
 async function lockByOpening(path: string, log: Logger): Promise<DirectoryLock> {
   const file = join(path, LOCK_NAME);
   const flags =
@@ -82,7 +82,7 @@ async function lockByOpening(path: string, log: Logger): Promise<DirectoryLock> 
   return { claim: undefined, release: () => closeFile(file, descriptor) };
 }
 
-/** Lock for Linux without `flock`: an abstract socket named after the directory. Release 0.1 uses the same socket. */
+/** Fallback lock for Linux without `flock`: an abstract socket named after the directory, as in Quorate 0.1. */
 async function lockBySocket(path: string, log: Logger): Promise<() => Promise<void>> {
   const warning = 'the program "flock" cannot be used: a dqlite C node could open this directory';
   log('warn', warning, { path });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ownerOf } from './directory-claim.ts';
 import { LOCK_NAME } from './directory-lock.ts';
 
-/** Locks of all processes that this one can see: kind, mode, access, process, device and inode. */
+/** Linux's list of file locks. Each line has a lock's kind, mode, access, process, device and inode. */
 const LOCKS = '/proc/locks';
 const LOCK_LINE = /^\d+: FLOCK +\S+ +WRITE +(\d+) +[0-9a-f]+:[0-9a-f]+:(\d+) /gm;
 
@@ -18,7 +18,7 @@ export async function directoryUser(path: string): Promise<string | undefined> {
       if (BigInt(inode) === ino) return `process ${process}`;
     }
   } catch {
-    // No node has ever locked the directory, or the system does not list its locks.
+    // No owner is found: the lock file does not exist yet, or the system has no /proc/locks.
   }
   return undefined;
 }

@@ -24,11 +24,11 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
 
 export interface DiskOptions {
-  /** Receives warnings about weaker guarantees of this platform, such as a lock that C nodes do not see. */
+  /** Receives warnings about weaker guarantees of this platform, such as a lock that C dqlite does not see. */
   readonly log?: Logger;
   /**
-   * Set by tools that open a node's existing directory. A missing directory is not created, and the directory keeps its
-   * encryption key. Default false.
+   * Set by tools that open a node's existing directory. A missing directory is then not created, and the files are not
+   * switched to a newer encryption key. Default false.
    */
   readonly existing?: boolean;
   /** Text of a key file; undefined = the directory is not encrypted. */
@@ -71,7 +71,7 @@ function lookAt(path: string): Promise<fs.Stats> {
 class RealDisk implements Disk {
   readonly path: string;
   readonly #log: Logger;
-  /** The claim file of this process, set while the directory is locked. Checked before each change. */
+  /** The file that names this process as the directory's owner while it holds the lock. Checked before each write. */
   claim: DirectoryClaim | undefined;
 
   constructor(path: string, log: Logger) {
@@ -136,7 +136,7 @@ async function syncDirectoryAt(path: string): Promise<void> {
   try {
     await urgentCall(`sync the directory ${path}`, ['syncDirectory', path]);
   } catch (error) {
-    // Some network file systems refuse to sync directories; they have no cache of names to sync.
+    // Ignore EINVAL: some network file systems refuse to sync a directory, because they do not cache its entries.
     if (!(error instanceof DiskError && error.code === 'EINVAL')) throw error;
   }
 }

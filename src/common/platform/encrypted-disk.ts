@@ -59,15 +59,15 @@ export class EncryptedDisk extends DiskLayer {
     }
   }
 
-  /** Takes the lock, and wraps the keys of all files with the first key of the key file. */
+  /** Locks the directory, and rotates keys: each file's own key is encrypted with the first key of the key file. */
   override async lock(lost?: (error: DiskError) => void): Promise<DiskLock> {
     const lock = await this.disk.lock(lost);
     try {
       const names = (await this.disk.list()).map(({ name }) => name);
       const files = names.filter((name) => name !== ENCRYPTION_NAME && !LOCKS.test(name));
       for (const name of files) await this.#rotate(name);
-      // Rotate the marker file's key last, so that the marker needs the older key as long as any other file does. A new
-      // marker must be durable before any other file exists.
+      // The marker file, which shows that the directory is encrypted, gets the new key last, so that it needs the old
+      // key as long as any other file does. In a new directory it must be durable before any other file exists.
       const mode = names.includes(ENCRYPTION_NAME) ? 'write' : 'create';
       const marker = await this.open(ENCRYPTION_NAME, mode);
       await marker.sync().finally(() => marker.close());
@@ -82,8 +82,8 @@ export class EncryptedDisk extends DiskLayer {
 
   async #rotate(name: string): Promise<void> {
     const cipher = this.#cipherOf(name, await readHeader(this.disk, name));
-    // If the key file has older keys, rewrite even a header that already shows the new key: after a failed write, the
-    // system may show a header that never reached the disk.
+    // During a key rotation (the key file has several keys), rewrite even a header that already has the new key: after
+    // a failed write, the system's cache may return a header that never reached the disk.
     if (cipher === undefined || this.#keys.length === 1) return;
     const file = await this.disk.open(name, 'write');
     // The new header fits into one sector, so a crash leaves the old or the new one.
@@ -104,8 +104,8 @@ export class EncryptedDisk extends DiskLayer {
 }
 
 /**
- * Wraps the disk in an EncryptedDisk if `text`, a key file's content, is given. `keepsKey` prevents rotation to the
- * file's first key. Throws DiskError ENOKEY if the directory needs another key, or has unencrypted data.
+ * Wraps the disk in an EncryptedDisk if `text`, a key file's content, is given. With `keepsKey`, files are not switched
+ * to the first key in `text`. Throws DiskError ENOKEY if the directory needs another key, or has unencrypted data.
  */
 export async function withKeys(
   disk: Disk,
@@ -115,7 +115,7 @@ export async function withKeys(
   const keys = text === undefined ? [] : parseFileKeys(text);
   const isGiven = keys.length > 0;
   const marker = await readHeader(disk, ENCRYPTION_NAME).catch(ignoreMissing);
-  // A copied directory may lack the marker file.
+  // A copied directory may lack the file that marks it as encrypted, so fall back to the header of info.yaml.
   const header = marker ?? (await readHeader(disk, 'info.yaml').catch(ignoreMissing));
   const needed = header && keyIdIn(header);
   if (header === undefined || (marker === undefined && needed === undefined)) {
@@ -125,7 +125,7 @@ export async function withKeys(
     const cure = 'omit the key, or give this node a new directory to encrypt its data';
     throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${cure}`);
   }
-  // If the marker is damaged, the other files show whether the key is right.
+  // If the directory's encryption marker file is damaged, accept the key: opening the other files will check it.
   const fits = needed === undefined || FileCipher.open(header, keys) !== undefined;
   if (!isGiven || !fits) throw missingKey(disk.path, needed, keys);
   const isOwn = ({ id }: FileKey): boolean => keepsKey && id === needed;

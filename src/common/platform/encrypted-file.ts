@@ -20,12 +20,12 @@ function ceil(offset: number): number {
   return floor(offset + BLOCK_BYTES - 1);
 }
 
-/** Cached end of a file that this object created. Lets the log append without first reading the last block. */
+/** The cached end of a newly created file, so that an append need not read the last cipher block from disk first. */
 interface Known {
   sizeBytes: number;
   /** Offset after the last byte that was written. */
   readonly end: number;
-  /** Content of the block that contains `end`. */
+  /** Plaintext of the last cipher block that was written (the one that contains the offset `end`). */
   readonly tail: Uint8Array;
 }
 
@@ -94,7 +94,7 @@ export class EncryptedFile implements DiskFile {
   async #read(offset: number, target: Uint8Array): Promise<number> {
     const first = floor(offset);
     const end = ceil(offset + target.length);
-    // Read one extra block to find out whether the content ends here.
+    // Read one more cipher block than requested: a short read then shows that the file's content ends in this range.
     const bytes = new Uint8Array(end + BLOCK_BYTES - first);
     const count = await this.#file.read(HEADER_BYTES + first, bytes);
     const contentEnd =
@@ -119,7 +119,7 @@ export class EncryptedFile implements DiskFile {
     const first = floor(offset);
     const last = floor(end);
     const bytes = new Uint8Array(ceil(end) - first);
-    // The first and the last block may also contain other bytes, which are encrypted with the new ones.
+    // A write may cover only part of its first and last cipher block, so read the rest of those to encrypt them whole.
     const before = offset === first ? undefined : await this.#block(first, known);
     const after = await this.#block(last, known);
     if (end !== last) bytes.set(after, last - first);

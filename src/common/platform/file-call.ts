@@ -18,10 +18,10 @@ function syncDirectory(path: string, done: Done<void>): void {
 const SLOW_MS = 20;
 /** An idle I/O thread answers a trivial call within this time. */
 const IDLE_MS = 5;
-/** Interval for re-checking a busy I/O thread pool. Once idle, it is used again, as it is cheaper than our thread. */
+/** How often a busy I/O thread pool is checked. Once idle, the pool is preferred to the costlier `FileThread`. */
 const LOOK_AGAIN_MS = 1_000;
 
-/** Dedicated file thread, started only once the runtime's I/O threads were busy. It costs memory and time per call. */
+/** Thread for file calls while Node's I/O pool is busy. Started on demand, as it costs memory and time per call. */
 let thread: FileThread | undefined;
 let isLooking = false;
 let isPoolBusy = false;
@@ -62,7 +62,7 @@ export function closeFile(path: string, descriptor: number): Promise<void> {
   return call(`close ${path}`, (done) => fs.close(descriptor, done));
 }
 
-/** Like `call`, for latency-critical calls. Uses the dedicated file thread while Node's I/O thread pool is busy. */
+/** Runs a latency-critical file system call, on a dedicated thread if Node's I/O thread pool is busy. */
 export async function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
   const begun = performance.now();
   if (isPoolBusy && begun - lookedAt > LOOK_AGAIN_MS) lookAtPool();

@@ -11,13 +11,13 @@ import type { FileKey } from './file-keys.ts';
 /** The header takes a whole page, so that the content keeps its alignment to the disk's sectors and pages. */
 export const HEADER_BYTES = 4096;
 /**
- * The header begins with seven letters and the format version. The id of the wrapping key and the wrapped key of the
- * file follow; the rest is zero.
+ * An encrypted file's header starts with this magic string, whose last character is the format version. Next come the
+ * id of a key from the key file, and the file's own key encrypted with that key. The rest is zero.
  */
 const MAGIC = utf8('QUORENC1');
 const ID_END = MAGIC.length + 16;
 export const SEALED_BYTES = ID_END + 72;
-/** RFC 3394. Unwrapping with a wrong key fails. */
+/** AES key wrap (RFC 3394), which encrypts each file's own key. Decrypting with a wrong key fails. */
 const WRAP = 'id-aes256-wrap';
 const WRAP_IV = Buffer.alloc(8, 0xa6);
 const CIPHER = 'aes-256-xts';
@@ -59,7 +59,7 @@ export class FileCipher {
     return undefined;
   }
 
-  /** Returns the non-zero start of the header, with this file's key wrapped by the given key. */
+  /** Returns the file header without its zero padding. It contains the file's own key, encrypted with the given key. */
   sealedWith({ id, secret }: FileKey): Uint8Array {
     const wrapped = createCipheriv(WRAP, secret, WRAP_IV).update(this.secret);
     return Buffer.concat([MAGIC, utf8(id), wrapped]);
@@ -85,8 +85,8 @@ export class FileCipher {
   }
 
   /**
-   * OpenSSL always starts at the first block of an XTS unit. So the input is padded with zeroes in place of the blocks
-   * before `bytes`, which does not change the result.
+   * Runs the cipher on `bytes`. OpenSSL can only start at the beginning of an XTS data unit (16 KiB), so bytes from the
+   * middle of a unit are prefixed with zeroes, whose output is dropped.
    */
   #run(
     make: typeof createCipheriv | typeof createDecipheriv,

@@ -1,7 +1,7 @@
 import type * as FileSystem from 'node:fs';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 
-/** Most bytes in one write. Large enough for a log entry of 512 pages. */
+/** Maximum number of bytes that the file thread writes in one call. Enough for a log entry of 512 pages. */
 const COPY_BYTES = 2.25 * 1024 * 1024;
 
 type Name = 'writev' | 'fdatasync' | 'ftruncate' | 'rename' | 'unlink' | 'utimes';
@@ -9,13 +9,13 @@ type Name = 'writev' | 'fdatasync' | 'ftruncate' | 'rename' | 'unlink' | 'utimes
 /** A call of `node:fs`: its name and arguments. A write may write less than it was given. */
 export type FileTask =
   | { [N in Name]: readonly [name: N, ...args: Parameters<(typeof FileSystem)[`${N}Sync`]>] }[Name]
-  /** Opens, syncs and closes a directory, since the descriptor belongs to the thread that opens it. */
+  /** Opens, syncs and closes a directory in one task, because a descriptor belongs to the thread that opened it. */
   | readonly ['syncDirectory', path: string];
 
 type Done = (error: NodeJS.ErrnoException | null, value?: unknown) => void;
 type Answer = readonly [error: { code?: string; message: string } | null, value?: unknown];
 
-/** Runs in the worker thread, which receives only this function's source text. So it must use nothing outside. */
+/** Main function of the worker thread. It is sent as source text, so it must not refer to anything outside itself. */
 function serve(port: MessagePort, fs: typeof FileSystem): void {
   const syncDirectorySync = (path: string): void => {
     const descriptor = fs.openSync(path, 'r');
@@ -57,7 +57,7 @@ export class FileThread {
     this.#port = port1;
     const worker = new Worker(SOURCE, {
       eval: true,
-      // If the process was started with `--input-type=module`, the source would be a module, without `require`.
+      // Do not inherit Node's flags: with `--input-type=module`, the worker's code would have no `require`.
       execArgv: [],
       workerData: port2,
       transferList: [port2],

@@ -2,10 +2,10 @@ import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** A thread counts as idle if it was busy for less than a tenth of three seconds. */
+/** A thread counts as idle if it was busy for less than 10 % of the last three seconds. */
 const REST_MS = 3_000;
 const RESTING_PART = 0.1;
-/** Most garbage that an idle thread keeps. Less is not worth a collection, which takes tens of milliseconds. */
+/** An idle thread collects garbage above this size. Less is not worth the tens of milliseconds that it takes. */
 const RESTING_BYTES = 24 * 1024 * 1024;
 /** Shortest interval between two memory checks of a busy thread. */
 const LOOK_MS = 4;
@@ -34,8 +34,8 @@ const THIS_THREAD = {
 };
 
 /**
- * Limits the garbage of a thread. V8 alone frees buffers only after 64 MiB more are allocated, and never while the
- * thread is idle. Call the returned function for each message.
+ * Forces garbage collections, because V8 frees buffers only after another 64 MiB are allocated, and never while the
+ * thread is idle. Call the returned function, which checks the memory, for each message that the thread handles.
  */
 export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => void {
   const whileWorking = collector(workingBytes, thread);
@@ -55,8 +55,8 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
 }
 
 /**
- * Returns a function that collects garbage if heap and buffers have grown by `limitBytes` since the last collection. A
- * large heap takes long to collect, so it raises the limit.
+ * Returns a function that collects garbage if heap and buffers have grown by `limitBytes` since the last collection, or
+ * by a quarter of the heap if that is more, because a large heap takes long to collect.
  */
 function collector(limitBytes: number, { collect, memory }: typeof THIS_THREAD): () => void {
   /** Heap and buffer memory after the last collection, or the lowest value seen since. */

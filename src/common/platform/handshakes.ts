@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { addressOf } from './tcp-connection.ts';
 
-/** Number of aborted handshakes in a row that is reported. Fewer may just be members probing the port. */
+/** A host is reported after aborting this many TLS handshakes in a row. Fewer may be a member probing the port. */
 const HANG_UPS = 10;
 
 /** Connections that have not shown a certificate yet. Anybody can open these, so their number is bounded. */
@@ -10,14 +10,14 @@ export class Handshakes {
   /** Raw sockets by remote address, oldest first. Needed because a TLS socket does not expose its raw socket. */
   readonly #sockets = new Map<string, Socket>();
 
-  /** By host: number of hang-ups since one of its connections was accepted. */
+  /** For each remote host, the number of TLS handshakes that it has aborted since its last successful one. */
   readonly #hangUps = new Map<string, number>();
 
   constructor(most: number) {
     this.#most = most;
   }
 
-  /** Adds a connection. If there are too many, the oldest one is ended, since members finish within milliseconds. */
+  /** Tracks a new handshake. At the limit, drops the oldest, since a genuine peer finishes within milliseconds. */
   begin(socket: Socket): void {
     const address = addressOf(socket);
     if (this.#sockets.size >= this.#most) {
@@ -37,7 +37,7 @@ export class Handshakes {
     this.#hangUps.delete(socket.remoteAddress ?? '');
   }
 
-  /** Records a hang-up. Returns whether all recent connections from this host hung up without being accepted. */
+  /** Records that a client aborted its TLS handshake. Returns true if its host has done so too often in a row. */
   hungUp(socket: Socket): boolean {
     const host = socket.remoteAddress ?? '';
     if (this.#hangUps.size >= this.#most) this.#hangUps.clear();

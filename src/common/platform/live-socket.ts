@@ -8,12 +8,12 @@ import { connect, createServer } from 'node:net';
 export async function holdSocket(path: string): Promise<() => Promise<void>> {
   const server = createServer((socket) => socket.destroy());
   await once(server.listen(path), 'listening');
-  // A failed accept does not end the listener.
+  // Ignore errors from accepting a connection: the server keeps listening after them.
   server.on('error', () => undefined).unref();
   return () => new Promise((resolve) => server.close(() => resolve()));
 }
 
-/** Whether a process accepts connections at the socket; undefined if that is unknown, for example without a socket. */
+/** Whether a process listens on the local socket at `path`; undefined = unknown, as when the path does not exist. */
 export async function isHeld(path: string): Promise<boolean | undefined> {
   const socket = connect(path);
   try {

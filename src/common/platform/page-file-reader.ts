@@ -14,11 +14,11 @@ import { type DirectoryOptions, StoredFile } from './stored-file.ts';
 import { readShared } from './temporary-file.ts';
 
 /**
- * Synchronously reads single pages from a data directory's page file, or from a temporary file. A damaged page stops
- * the node and removes the checkpoint, so that the next start rebuilds all pages from snapshot and log.
+ * Synchronously reads database pages from the node's page file or a temporary file. A damaged page stops the node and
+ * deletes the checkpoint that describes the page file, so the next start rebuilds all pages from snapshot and log.
  *
- * The file stays open, so that reads work even when connections have taken all descriptors, and closes with the node's
- * thread. Reading pages on the consensus thread with `fs.read` reaches only 0.4 to 0.75 times the throughput.
+ * The file stays open until the node's thread ends, so that reads work even when connections have used up all file
+ * descriptors. Asynchronous reads (`fs.read`) on the Raft thread reach only 0.4 to 0.75 times the throughput.
  */
 export class PageFileReader {
   readonly #directory: DirectoryOptions;
@@ -45,7 +45,7 @@ export class PageFileReader {
     let reason = 'it has a wrong checksum';
     try {
       if (this.#holds(place, checksum, image)) return;
-      // Reopen and retry: if another node has used the directory since, the file has been replaced.
+      // Wrong checksum: reopen and retry, because another node may have replaced the file since it was opened.
       this.close();
       if (this.#holds(place, checksum, image)) return;
     } catch (error) {

@@ -28,7 +28,7 @@ export class StoredFile {
     this.sizeBytes = this.isEncrypted ? sizeOfContent(size) : size;
     const keys = encryptionKey === undefined ? [] : parseFileKeys(encryptionKey);
     if (this.isEncrypted) this.#cipher = FileCipher.open(header, keys);
-    // If the right key was given but there is no cipher, the header is damaged and no key is missing.
+    // If the key that the header names was given but fails to decrypt it, the header is damaged: no key is missing.
     const isThere = this.#cipher !== undefined || keys.some(({ id }) => id === needed);
     this.missingKey = isThere ? undefined : needed;
   }

@@ -6,7 +6,7 @@ import { isNode } from './runtime.ts';
 const KEEP_ALIVE_MS = 3_000;
 /** Time that a connection gets after `end` to send its queued data and to see the other side close. */
 const LINGER_MS = 5_000;
-/** Chunks of up to this total length are joined, which costs less than passing several chunks to a stream. */
+/** Queued chunks up to this total size are copied into one buffer, which is cheaper than writing them one by one. */
 const COPY_BYTES = 16 * 1024;
 
 /** Examines a connection's first bytes. Returns a reason to close it and an optional reply; undefined = continue. */
@@ -14,12 +14,12 @@ export type FirstLook = (
   first: Uint8Array,
 ) => { readonly reason: Error; readonly answer?: Uint8Array } | undefined;
 
-/** Returns why the other side closed a connection without ever sending data. `reason` is the system's error. */
+/** Explains why the peer closed a connection without sending any data. `reason` is the socket's error, if any. */
 export type ExplainSilentEnd = (reason: Error | undefined) => Error | undefined;
 
 const NOTHING = new Uint8Array(0);
 
-/** Most bytes read by one system call. */
+/** Maximum number of bytes that one system call reads from a socket. */
 const READ_BYTES = 64 * 1024;
 
 /**
@@ -28,14 +28,14 @@ const READ_BYTES = 64 * 1024;
  */
 const memory = new Uint8Array(READ_BYTES);
 
-/** Socket options that Node's types lack. `handle` is the connection that another socket has accepted. */
+/** Socket options missing from Node's typings. `handle` makes a new socket take over an accepted connection. */
 interface SocketOptions extends SocketConstructorOpts {
   readonly onread: OnReadOpts;
   readonly handle?: object;
   readonly pauseOnCreate?: boolean;
 }
 
-/** Passes what a socket reads directly to its receiver. */
+/** Reads from a socket and passes the bytes straight to a callback, bypassing Node's stream where possible. */
 export class SocketReading {
   /** The socket. Callers may write to it and close it, but must not read from it. */
   readonly socket: Socket;
@@ -45,9 +45,9 @@ export class SocketReading {
   readonly #kept: Uint8Array[] = [];
 
   /**
-   * Creates a socket for dialling, or replaces an accepted socket that has not read yet. Node uses our buffer only for
-   * sockets that we create, so an accepted connection's handle is moved to a new socket. That is undocumented, so other
-   * runtimes keep the accepted socket and read it as a stream. TLS sockets are always read as streams.
+   * Creates an outgoing socket, or replaces an accepted one that has not read yet. Node reads into our shared buffer
+   * only for sockets that we create, so the accepted socket's handle is moved to a new one. That is undocumented, so
+   * Bun and Deno keep the accepted socket and read it as a stream. TLS sockets are always read as streams.
    */
   constructor(accepted?: Socket) {
     const onread: OnReadOpts = {
@@ -63,7 +63,7 @@ export class SocketReading {
       const options: SocketOptions = { onread, handle, pauseOnCreate: true };
       this.socket = new Socket(options);
       Reflect.set(accepted, '_handle', null);
-      // The old socket has no handle now, so destroying it only removes it from the server's list of connections.
+      // The accepted socket has given its handle to the new one, so destroying it leaves the connection open.
       accepted.destroy();
     } else {
       this.socket = accepted;
@@ -74,8 +74,8 @@ export class SocketReading {
   /** Starts reading. The socket reads nothing before this call. */
   start(receive: (bytes: Uint8Array) => void): void {
     this.#receive = receive;
-    // This event fires only for sockets without our buffer. The receiver gets a plain Uint8Array, because a Buffer's
-    // `slice` shares memory instead of copying.
+    // 'data' fires only for sockets that do not use the shared read buffer. The bytes are passed on as a plain
+    // Uint8Array, because a Buffer's `slice` shares memory instead of copying.
     this.socket.on('data', (bytes) => {
       this.#take(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
     });
@@ -90,7 +90,7 @@ export class SocketReading {
   resume(): void {
     this.#paused = false;
     if (this.#receive === undefined) return;
-    // The receiver may call `pause` while the kept data is delivered.
+    // Deliver the data that arrived during the pause. The callback may pause again, so check before each chunk.
     while (!this.#paused) {
       const bytes = this.#kept.shift();
       if (bytes === undefined) break;
@@ -232,7 +232,7 @@ export class TcpConnection implements Connection {
     const chunks = joins ? [Buffer.concat(this.#chunks, bytes)] : this.#chunks;
     this.#chunks = [];
     this.#queuedBytes = 0;
-    // The other side has ended the connection, so nobody would read this.
+    // Drop the queued data if the peer has ended the connection, because nobody would read it.
     if (this.#closed || !this.#socket.writable) return;
     const last = chunks.length - 1;
     // Cork the socket, so that it collects all chunks for one system call.
@@ -270,8 +270,8 @@ export class TcpConnection implements Connection {
     this.flush();
     this.#ended = true;
     this.#socket.end();
-    // Without the linger timer, the connection would stay open if the other side neither reads nor closes. Unread input
-    // must be consumed, or the other side's close is never seen.
+    // Discard further input, or the peer's close would never be seen. The timer destroys the socket if the peer neither
+    // reads nor closes.
     this.#reading.discard();
     this.#linger = setTimeout(() => this.#socket.destroy(), LINGER_MS);
     this.#linger.unref();

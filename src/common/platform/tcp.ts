@@ -16,7 +16,7 @@ import { isTlsHandshake, isWrongProtocolAlert, WRONG_PROTOCOL_ALERT } from './tl
 export async function listenOn(server: Server, address: string): Promise<Listener> {
   const { host, port } = parseAddress(address);
   await once(server.listen({ host, port, exclusive: true }), 'listening');
-  // Later errors are failed accepts, for example without free descriptors. The connection is lost, but not the listener.
+  // Once listening, an error means that one accept failed (no free descriptor, say). The server keeps listening.
   server.on('error', () => undefined);
   const bound = server.address();
   return {
@@ -59,7 +59,7 @@ export function dialled(
   });
 }
 
-/** Adds a message to the AggregateError that Node gives for a host with several addresses, whose own is empty. */
+/** If all addresses of a host fail, Node throws an AggregateError with an empty message. This fills the message in. */
 function withText(error: Error): Error {
   if (!(error instanceof AggregateError) || error.message !== '') return error;
   const text = error.errors.map((each: unknown) => (each instanceof Error ? each.message : each));

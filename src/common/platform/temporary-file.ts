@@ -53,7 +53,7 @@ export function readShared(
 function encrypted(file: TemporaryFile): TemporaryFile {
   const cipher = new FileCipher();
   let sizeBytes = 0;
-  /** Returns the decrypted blocks that contain a part of the content, and the offset of the first one. */
+  /** Reads and decrypts the cipher blocks that cover a byte range. Returns them with the offset of the first one. */
   const around = (offset: number, length: number): [at: number, blocks: Uint8Array] => {
     const at = offset - (offset % BLOCK_BYTES);
     const blocks = new Uint8Array(Math.ceil((offset + length - at) / BLOCK_BYTES) * BLOCK_BYTES);

@@ -13,7 +13,7 @@ const LOWEST = 19;
 export function lowerThreadPriority(): void {
   if (process.platform !== 'linux') return;
   try {
-    // The link is PID/task/THREAD. If /proc is another container's, these ids would name other processes here.
+    // /proc/thread-self links to PID/task/THREAD. Skip if the PID is not ours, as with another container's /proc.
     const [pid, , thread] = readlinkSync('/proc/thread-self').split('/').map(Number);
     if (pid !== process.pid || thread === undefined || thread === pid) return;
     setPriority(thread, Math.min(LOWEST, getPriority(thread) + LOWER));

@@ -12,7 +12,7 @@ export interface Packing<Out, In> {
   unpack?(row: readonly unknown[]): In;
   /** Returns the message's buffers to transfer instead of copy. Copying long buffers would block both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
-  /** Activity hook: called when messages are sent or received, and on each `drain`. */
+  /** Called whenever the port sends, receives or is polled (`drain`), to signal that the thread is active. */
   readonly used?: () => void;
 }
 
@@ -54,7 +54,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   }
 
   drain(): void {
-    // A thread inside a long call does not return to its event loop, so send its queued messages now.
+    // Send queued messages now: the caller may be in a long synchronous call, during which no microtask runs.
     this.#flush();
     for (;;) {
       const received: { message: readonly In[] } | undefined = receiveMessageOnPort(this.#port);
@@ -81,7 +81,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     if (transfer.length === 0) this.#port.postMessage(batch);
     else {
       this.#transfer = [];
-      // Several messages may share a buffer, which can be moved only once.
+      // Remove duplicates: several messages may share a buffer, but the transfer list may name it only once.
       this.#port.postMessage(batch, [...new Set(transfer)]);
     }
   };
@@ -94,7 +94,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     }
   }
 
-  /** Delivers from the inbox, so that a `drain` inside a handler continues with the rest of the batch in order. */
+  /** Passes received messages to the handler. They are queued so that order is kept if the handler calls `drain`. */
   #deliver(): void {
     while (this.#handler !== undefined && !this.#closed) {
       const message = this.#inbox.shift();
@@ -104,7 +104,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   }
 }
 
-/** Messages that a local port delivers before it lets the event loop handle sockets and timers. */
+/** Number of messages that a same-thread port delivers in a row before the event loop gets to sockets and timers. */
 const DELIVERIES_PER_TURN = 64;
 
 class LocalPort<Out, In> implements Port<Out, In> {
@@ -144,7 +144,7 @@ class LocalPort<Out, In> implements Port<Out, In> {
     this.#inbox.length = 0;
   }
 
-  /** Delivers in a microtask for low latency. After many messages, yields to the event loop so I/O does not starve. */
+  /** Schedules delivery of queued messages: in a microtask, or after many messages in a later event loop turn. */
   #schedule(): void {
     if (this.#scheduled || this.#inbox.length === 0 || this.#handler === undefined) return;
     this.#scheduled = true;

@@ -104,7 +104,7 @@ class TlsNetwork implements Network {
 
   #dialled(socket: TLSSocket, address: string): Connection {
     const heard = (): undefined => this.#refusals.heard(address);
-    // A server sends a TLS session ticket only after it has accepted the client's certificate.
+    // A TLS session ticket proves that the server has accepted our certificate, since it sends none before that.
     socket.once('session', heard);
     const sinceMs = performance.now();
     return new TcpConnection(new SocketReading(socket), heard, (reason) =>
@@ -117,7 +117,7 @@ class TlsNetwork implements Network {
     const code: unknown = socket.authorizationError;
     const below = socketBelow(socket);
     const hasHungUp = !code && codeOf(error) === 'ECONNRESET';
-    // The other side only checked whether the port is open.
+    // Do not report a client that hung up without sending anything, or only a few times: it was just probing the port.
     if (hasHungUp && (below.bytesRead === 0 || !handshakes.hungUp(below))) return;
     const reason = speaksNoTls(error) ? 'it does not speak TLS' : tlsReason(error);
     const certificate = code ? `its certificate: ${String(code)}` : reason;
@@ -149,7 +149,7 @@ function speaksNoTls(error: Error): boolean {
   return codeOf(error) === 'ERR_SSL_WRONG_VERSION_NUMBER';
 }
 
-/** Returns the TCP socket under a TLS socket, by an undocumented field. It knows its address even when closed. */
+/** Returns the TCP socket under a TLS socket (an undocumented field), which knows the peer's address after closing. */
 function socketBelow(socket: TLSSocket): Socket {
   const below: unknown = Reflect.get(socket, '_parent');
   return below instanceof Socket ? below : socket;
@@ -168,10 +168,10 @@ const WRONG_PROTOCOL: ReadonlySet<string> = new Set([
 function explained(cause: unknown, address: string, own: string | undefined): unknown {
   if (!(cause instanceof Error) || !('code' in cause)) return cause;
   const code = String(cause.code);
-  // Errors of the system are the same as without TLS.
+  // Errors of system calls, such as a refused connection, have nothing to do with TLS and are returned unchanged.
   if ('syscall' in cause) return cause;
   if (code === 'ECONNRESET') {
-    // Older nodes without certificates reset the connection, and so do nodes that are about to stop.
+    // A reset during the handshake has two causes: an older node that runs without TLS, or a node that is stopping.
     const text =
       `${address} closed the connection during the TLS handshake: it runs without certificates, or ` +
       'is stopping';

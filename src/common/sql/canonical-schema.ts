@@ -1,7 +1,7 @@
 import { type Piece, piecesOf } from './tokenizer.ts';
 
 const PLAIN = /^[a-z_\u0080-\uffff][a-z0-9_$\u0080-\uffff]*$/;
-/** Keywords that need quotes as names. Adding `except` and `intersect` would change stored schema fingerprints. */
+/** Keywords that must be quoted as names. Omits EXCEPT and INTERSECT: adding them would alter stored schema hashes. */
 export const RESERVED_WORDS: ReadonlySet<string> = new Set(
   (
     'add all alter and as autoincrement between case check collate commit constraint create default deferrable ' +
@@ -15,8 +15,8 @@ export const RESERVED_WORDS: ReadonlySet<string> = new Set(
 export type SchemaRow = readonly [type: string, name: string, table: string, sql: string];
 
 /**
- * Returns a schema as normalized text that ignores blanks, comments, letter case and the kind of quotes, which ALTER
- * TABLE changes. Equal schemas have equal texts, whatever the order of the rows.
+ * Returns a schema as normalized text, so that equal schemas compare equal. Ignores the order of the rows, white space,
+ * comments, letter case and the style of quotes (ALTER TABLE may change how names are quoted).
  */
 export function canonicalSchema(rows: readonly SchemaRow[]): string {
   const lines = rows.map(([type, name, table, sql]) => {

@@ -8,7 +8,7 @@ export const CLOSING: ReadonlyMap<string, string> = new Map([
   ['/*', '*/'],
 ]);
 
-/** Returns the index after the next `closing`, or −1. A doubled quote does not close. */
+/** Returns the index after the next delimiter `closing`, or −1. A doubled quote is an escape and is skipped. */
 export function closingEnd(text: string, from: number, closing: string): number {
   const isQuote = CLOSING.get(closing) === closing;
   let end = text.indexOf(closing, from);

@@ -10,7 +10,7 @@ export const REFERRING_TABLES = `SELECT s.name, f.[from] AS "column"
 /** Query for the tables whose rows SQLite deletes or changes if table ?1 is dropped while foreign keys are on. */
 export const CHANGED_TABLES = `${REFERRING_TABLES} AND f.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')`;
 
-/** Returns a query that has a row if any row of the table has a value in this foreign key column. */
+/** Builds a query that returns a row if the foreign key column `column` is not NULL in some row of `table`. */
 export function anyReference(table: string, column: string): string {
   return `SELECT 1 FROM ${quoteIdentifier(table)} WHERE ${quoteIdentifier(column)} IS NOT NULL LIMIT 1`;
 }

@@ -2,10 +2,10 @@ import { printable, type Value } from '../base/index.ts';
 import { formatBlob, plainIdentifier, realText, sqlValue } from './quote.ts';
 import type { Table } from './table-options.ts';
 
-/** Spreadsheets read texts that begin like this as numbers or formulas, and a formula can send data elsewhere. */
+/** Matches text that a spreadsheet would read as a number or formula. A formula could leak data (CSV injection). */
 const FORMULA = /^[=+\-@\t\r]/;
 
-/** Formats a value without escaping or rounding. Integers are bigint, so a number is a float. */
+/** Formats a value without escaping or rounding. SQL integers arrive as bigint, so a `number` prints as a float. */
 function exactText(value: Value, nullText: string): string {
   if (value === null) return nullText;
   if (value instanceof Uint8Array) return formatBlob(value);
@@ -43,7 +43,7 @@ export function formatSeparated(table: Table): string {
     .join(rowSeparator);
 }
 
-/** Prints INSERT statements that store the rows again. */
+/** Formats each row of a result as an INSERT statement. */
 export function formatInserts({
   columns,
   rows,

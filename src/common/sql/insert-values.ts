@@ -22,8 +22,8 @@ const PLAIN_CALL = /(?:^|[^\w$])(?:replace|char|unistr|cast)\s*$/i;
 const CALL_LENGTH = 16;
 
 /**
- * Splits an INSERT of constant rows, so that it can be merged with other INSERTs that have the same `head`. Returns
- * undefined for any other statement, such as one with a subquery, `random()`, ON CONFLICT or RETURNING.
+ * Splits an INSERT of constant rows into its `INSERT INTO … VALUES` prefix and its rows, so that INSERTs with the same
+ * prefix can be merged. Returns undefined for others, as with a subquery, `random()`, ON CONFLICT or RETURNING.
  */
 export function insertValues(sql: string): InsertValues | undefined {
   const found = HEAD.exec(sql);

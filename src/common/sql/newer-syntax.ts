@@ -3,7 +3,7 @@ import { piecesOf } from './tokenizer.ts';
 /** Syntax that older releases of SQLite cannot read. */
 export interface NewerSyntax {
   readonly name: string;
-  /** First release of SQLite that can read it. */
+  /** First release of SQLite that understands this syntax. */
   readonly since: string;
 }
 
@@ -14,20 +14,20 @@ const ORDERED_AGGREGATE: NewerSyntax = { name: 'ORDER BY in an aggregate', since
 const DIGIT_GROUPS: NewerSyntax = { name: 'a number with _ between its digits', since: '3.46' };
 const RAISED_EXPRESSION: NewerSyntax = { name: 'an expression in RAISE()', since: '3.47' };
 
-/** Words that may precede a parenthesis without being a function. */
+/** Keywords that can precede an opening parenthesis without making it a function call. */
 const NOT_A_CALL = new Set(['over', 'as', 'in', 'filter', 'exists', 'materialized', 'on']);
 const OUTER = new Set(['right', 'full']);
 const QUERY = new Set(['select', 'with', 'values']);
 
 interface Parenthesis {
-  /** Name of the function whose arguments are in this parenthesis, in lower case; undefined = something else. */
+  /** Lower-case name of the function whose arguments the parentheses enclose; undefined = not a function call. */
   call: string | undefined;
   commas: number;
   /** Number of tokens since the last comma. */
   length: number;
 }
 
-/** Finds syntax in a definition that SQLite 3.37 cannot read. That release would report the database as malformed. */
+/** Finds syntax in a CREATE statement that SQLite 3.37 lacks, and would make it report the database as malformed. */
 export function newerSyntax(definition: string): NewerSyntax | undefined {
   const open: Parenthesis[] = [];
   let last = '';
@@ -35,7 +35,7 @@ export function newerSyntax(definition: string): NewerSyntax | undefined {
   const isTable = /^\s*create\s+table\b/i.test(definition);
   for (const token of piecesOf(definition)) {
     const text = token.kind === 'text' || token.kind === 'quoted' ? "'" : token.text.toLowerCase();
-    // CREATE TABLE … AS SELECT stores only the columns.
+    // The query of CREATE TABLE … AS SELECT is not stored in the schema, so it may use any syntax.
     if (isTable && open.length === 0 && last === 'as' && text === 'select') return undefined;
     if (token.kind === 'number' && text.includes('_')) return DIGIT_GROUPS;
     if (token.kind === 'operator' && text.startsWith('->')) return JSON_OPERATOR;
@@ -45,7 +45,7 @@ export function newerSyntax(definition: string): NewerSyntax | undefined {
     if (text === 'by' && last === 'order' && inside?.call !== undefined) return ORDERED_AGGREGATE;
     if (text === ')') open.pop();
     else if (inside !== undefined) {
-      // A query in parentheses may have its own ORDER BY.
+      // Parentheses that start with a query are a subquery, not function arguments, so ORDER BY is allowed in them.
       if (inside.commas === 0 && inside.length === 0 && QUERY.has(text)) inside.call = undefined;
       if (text === ',') {
         inside.commas++;

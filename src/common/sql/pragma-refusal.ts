@@ -3,7 +3,7 @@ const OFF = /^(?!on$|yes$|true$|0*[1-9])/i;
 const MEMORY = 'it would bind other clients too';
 const FILES = 'SQL does not reach the file system';
 
-/** Pragmas that cannot be changed: a pattern for the fixed value, and why no other is allowed (fsm.md §7.1, M17). */
+/** Pragmas with a fixed value: a pattern of the accepted values, and the reason to refuse others (fsm.md §7.1, M17). */
 const FIXED: ReadonlyMap<string, readonly [holds: RegExp, reason: string]> = new Map([
   ['journal_mode', [/^wal$/i, 'fixed to "wal"']],
   ['page_size', [/^4096$/, 'fixed to 4096']],

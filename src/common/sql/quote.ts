@@ -26,7 +26,7 @@ export function formatBlob(bytes: Uint8Array): string {
   return `x'${hexadecimal(bytes)}'`;
 }
 
-/** Returns an SQL expression with this value. Safe integers are integers, NaN is NULL, and infinities overflow. */
+/** Returns a value as an SQL expression. Safe integers become SQL integers, NaN becomes NULL, and infinity 9e999. */
 export function formatLiteral(value: Value): string {
   if (value === null) return 'NULL';
   if (typeof value === 'string') return quoteText(value);
@@ -51,7 +51,7 @@ export function realText(value: number): string {
   return String(value).replace(/^(-?\d+)(?=e|$)/, '$1.0');
 }
 
-/** Returns a value as SQL on one line. Integers are bigint, so a number is a float and stays one. */
+/** Returns a value as SQL on one line. SQL integers arrive as bigint, so a `number` is written as a float (`3.0`). */
 export function sqlValue(value: Value): string {
   if (typeof value === 'number' && Number.isFinite(value)) return realText(value);
   const text = formatLiteral(value);

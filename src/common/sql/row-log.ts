@@ -4,17 +4,17 @@
  */
 
 export const ROW_LOG = '__quorate_row';
-/** An empty view named with this prefix and a table's name marks that table's rows as logged. */
+/** Changes to a table are recorded in the row log if an empty view named this prefix + the table's name exists. */
 export const LOGGED = `${ROW_LOG}_of_`;
 
 /**
- * `number`: the last number plus 1, but at least the microseconds since 1970, so that no number is reused after a
- * restore. `offset`: approximate bytes of all earlier entries. `columns` and the rows, `old` and `new`, are JSON.
+ * Creates the log of changed rows. `number` grows, and is at least the microseconds since 1970, so that a restore never
+ * causes reuse. `offset` is the approximate size of all earlier entries. `columns`, `old` and `new` are JSON.
  */
 export const ROW_LOG_TABLES = [
   `create table if not exists ${ROW_LOG} (
     number integer primary key, offset integer not null, name text not null, columns text not null, old text, new text
   )`,
-  // Rows that the current statement replaces (INSERT OR REPLACE), since no delete trigger fires for them.
+  // Holds the rows that INSERT OR REPLACE is about to remove, so they are logged although no delete trigger fires.
   `create table if not exists ${ROW_LOG}_replaced (old text not null)`,
 ];

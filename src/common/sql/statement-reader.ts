@@ -7,17 +7,17 @@ export interface FoundStatement {
   readonly line: number;
 }
 
-/** Beginnings of quotes and comments, which can hide a semicolon, and the semicolon itself. */
+/** Matches a semicolon, or the start of a quote or comment, inside which a semicolon does not end the statement. */
 const MARK = /['"`[;]|--|\/\*/g;
 
 /**
- * Finds the statements of a text that arrives in lines, or as a whole. Each line is read once. A statement ends where
- * sqlite3_complete says so: a trigger contains semicolons and ends with `; END ;`.
+ * Splits SQL that arrives line by line, or all at once, into statements without rescanning earlier lines. As with
+ * sqlite3_complete, a semicolon ends a statement, except for CREATE TRIGGER, which ends with `; END ;`.
  */
 export class StatementReader {
   /** Text of the current statement so far, split at line breaks and semicolons. */
   #pieces: string[] = [];
-  /** The pieces of the current statement that came after its last semicolon. */
+  /** Text of the current statement since its last semicolon, used to detect the END of a CREATE TRIGGER. */
   #sinceSemicolon: string[] = [];
   #isTrigger = false;
   /** Whether the current statement has only blanks and comments so far. */
@@ -26,7 +26,7 @@ export class StatementReader {
   /** Closing delimiter of the quoted text or comment that the last line left open. */
   #closing: string | undefined;
 
-  /** Whether the last line ended between two statements, so that the next one can be a command of the shell. */
+  /** Whether no statement is unfinished, so that the next line may be a shell command instead of SQL. */
   get isBetween(): boolean {
     return this.#pieces.length === 0;
   }
@@ -80,7 +80,7 @@ export class StatementReader {
     this.#sinceSemicolon.push(piece);
   }
 
-  /** Returns the statement if the last semicolon ends it. A trigger ends only after END, as with sqlite3_complete. */
+  /** Called at a semicolon. Returns the finished statement, or undefined inside a CREATE TRIGGER before its END. */
   #ended(): FoundStatement | undefined {
     const part = this.#sinceSemicolon.join('');
     const isFirst = this.#sinceSemicolon.length === this.#pieces.length;

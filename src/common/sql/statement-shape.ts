@@ -4,7 +4,7 @@ import { wordsOf } from './words.ts';
 
 /** First words of statements that read or write rows. */
 const ABOUT_ROWS = new Set(['SELECT', 'VALUES', 'WITH', 'INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
-/** Consecutive rows of VALUES that are equal. */
+/** Matches a run of identical rows in a VALUES list, once their literals have been replaced with dummy values. */
 const SAME_ROWS = /(\((?:\?|1|''|null|, ?)+\))(?:, ?\1)+/gi;
 const SAME_ELEMENTS = /\b(in ?\()(\?|1|'')(?:, ?\2)+\)/gi;
 
@@ -19,8 +19,8 @@ const WITHOUT_DATA: Partial<Record<TokenKind, string>> = {
 const BEFORE_NAMES = new Set('into update from join as .'.split(' '));
 
 /**
- * Returns a query or data change with its values blanked: numbers become 1, strings become empty, and equal rows of
- * VALUES are merged. The result compiles wherever the original does. Returns undefined for all other statements.
+ * Replaces the literals of a query or DML statement with dummies (1 for numbers, '' for strings), and merges equal rows
+ * of VALUES. The result compiles wherever the original does. Returns undefined for all other statements.
  */
 export function statementShape(sql: string): string | undefined {
   if (!ABOUT_ROWS.has(firstKeyword(sql))) return undefined;
@@ -33,7 +33,7 @@ export function statementShape(sql: string): string | undefined {
     endBefore = end;
     const isName = kind === 'text' && BEFORE_NAMES.has(before);
     shape += isName ? text : (WITHOUT_DATA[kind] ?? text);
-    // `is distinct from` is followed by a value.
+    // The FROM of `IS DISTINCT FROM` is followed by a value, not a table name, so it must not count as a FROM clause.
     before = kind === 'text' || before === 'distinct' ? '' : text.toLowerCase();
   }
   return shape.replace(SAME_ROWS, '$1').replace(SAME_ELEMENTS, '$1$2)');

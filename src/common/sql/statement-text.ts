@@ -3,22 +3,22 @@ import { statementStart } from './tokenizer.ts';
 
 /* Facts that a client needs about a statement's text before sending it. */
 
-/** Beginnings of placeholders, and of quotes and comments, which can hide them. */
+/** Matches the start of a placeholder, or of a quote or comment, whose content must be skipped. */
 const MARK = /['"`[?$@:#]|--|\/\*/g;
 const NUMBER = /\?[0-9]*/y;
-/** Names may have `::` inside and, as in Tcl, a suffix in parentheses. */
+/** Matches a named placeholder. SQLite allows `::` inside the name and, as in Tcl, a suffix in parentheses. */
 const NAME = /[$@:#](?:[A-Za-z0-9_$\u0080-\uffff]|::)+(?:\([^)\s]*\))?/y;
 const IN_WORD = /[A-Za-z0-9_$\u0080-\uffff]/;
 
 export interface Placeholders {
   /** Number of values that SQLite needs, which is the greatest number of a placeholder. */
   readonly count: number;
-  /** Numbers of placeholders, from 1, with their names; `?` for one without a name. Unused numbers are missing. */
+  /** Name of each placeholder by its number (from 1); `?` if unnamed. Numbers that the SQL skips have no entry. */
   readonly names: ReadonlyMap<number, string>;
 }
 
 const NONE: Placeholders = { count: 0, names: new Map() };
-/** Bounds of the cache: number of texts, and length of each. Programs use few texts and repeat them often. */
+/** Limits of the cache of placeholders by SQL text: entries, and length of a text. Programs repeat few texts often. */
 const TEXTS_MAX = 512;
 const TEXT_LENGTH_MAX = 8192;
 const known = new Map<string, Placeholders>();
@@ -58,7 +58,7 @@ export function firstPlaceholder(sql: string): string | undefined {
   return placeholdersIn(sql).next().value;
 }
 
-/** Yields the placeholders in order. Scans only for the characters in MARK, since a tokenizer is 20 times slower. */
+/** Yields the placeholders in order. Uses a regular expression search, since the tokenizer is 20 times slower. */
 function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
   for (let at = 0; ; ) {
     MARK.lastIndex = at;
@@ -129,7 +129,7 @@ const NOTHING = /^[\s;]*$/;
 
 /** Whether a statement is certainly read-only, so that it may run on any node and be retried. False if unsure. */
 export function surelyReadOnly(sql: string): boolean {
-  // Most texts begin with a word.
+  // Most SQL starts directly with a keyword, so skip leading white space and comments only if it does not.
   const text = WORD.test(sql) ? sql : sql.slice(statementStart(sql));
   if (READING.test(text)) return true;
   if (COMMON_TABLE.test(text)) return !WRITING.test(text);

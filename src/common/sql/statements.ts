@@ -1,7 +1,7 @@
 import { StatementReader } from './statement-reader.ts';
 import { isBlank, statementStart, tokens, wordEnd } from './tokenizer.ts';
 
-/** Whether the text ends at the end of a statement, or has none. Then a shell need not wait for more lines. */
+/** Whether the text has no unfinished statement, so that a shell need not wait for more lines. */
 export function isComplete(text: string): boolean {
   const reader = new StatementReader();
   reader.add(text, 1);
@@ -14,13 +14,13 @@ export function splitStatements(text: string): string[] {
   const statements = reader.add(text, 1).map(({ sql }) => sql);
   const last = reader.end()?.sql;
   if (last === undefined) return statements;
-  // Comments may follow a statement without a semicolon.
+  // The last statement has no semicolon, so cut off any comments that follow its last token.
   let end = 0;
   for (const token of tokens(last)) if (!isBlank(token)) end = token.end;
   return [...statements, last.slice(0, end)];
 }
 
-/** First words of statements that only begin, divide or end a transaction. */
+/** First keywords of the statements that control transactions and savepoints. */
 export const TRANSACTION_CONTROL: ReadonlySet<string> = new Set([
   'BEGIN',
   'COMMIT',

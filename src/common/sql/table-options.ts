@@ -22,7 +22,7 @@ export interface TableOptions {
   readonly width?: number | undefined;
   /** Whether to print the column names. Default: true, except in 'list', 'insert', 'quote' and 'tabs'. */
   readonly headers?: boolean | undefined;
-  /** Text for NULL, where the mode has none. Default: `NULL` in 'table', else empty. */
+  /** Text printed for NULL, except in 'json', 'insert' and 'quote'. Default: `NULL` in 'table', else empty. */
   readonly nullText?: string | undefined;
   /** Separator of values in 'csv' and 'list'. Default: a comma, and `|`. */
   readonly separator?: string | undefined;

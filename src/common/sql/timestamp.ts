@@ -1,6 +1,6 @@
 import { QuorateError } from '../base/index.ts';
 
-/** Characters of `2026-12-20T09:00:00`. */
+/** Length of an ISO timestamp up to the seconds, such as `2026-12-20T09:00:00`. */
 const SECONDS_LENGTH = 19;
 
 /** SQL for the current time in ms since 1970, by the clock of the node that runs the statement. */

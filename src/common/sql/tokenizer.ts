@@ -1,6 +1,6 @@
 import { CLOSING, closingEnd } from './closing.ts';
 
-/** Kinds of SQL tokens. Keywords are words, since a word is a keyword only in some places. */
+/** Kinds of SQL tokens. Keywords and bare names are both 'word', because only the context tells them apart. */
 export type TokenKind =
   | 'space'
   | 'comment'
@@ -33,7 +33,7 @@ const PLAIN: readonly (readonly [TokenKind, string])[] = [
   ['word', `(?![xX]')[A-Za-z_\\u0080-\\uffff]${IN_WORD}*`],
   ['operator', '(?!--|/\\*)(?:->>|->|==|<=|<>|<<|>=|>>|!=|\\|\\||[-+*/%=<>|,&~()]|\\.(?![0-9]))'],
   ['semicolon', ';'],
-  // Names may have `::` inside and, as in Tcl, a suffix in parentheses.
+  // SQLite allows `::` inside the name of a parameter and, as in Tcl, a suffix in parentheses.
   ['parameter', `\\?[0-9]*|[$@#:](?:${IN_WORD}|::)+(?:\\([^)\\s]*\\))?`],
   ['number', `(?:${HEX_NUMBER}|${NUMBER})(${IN_WORD}+)?`],
 ];
@@ -60,7 +60,7 @@ function enclosed(text: string, start: number): Token {
   const from = start + opening.length;
   if (/^x/i.test(opening)) {
     const end = text.indexOf("'", from) + 1 || text.length;
-    // Each byte has two digits.
+    // A blob literal is valid only with an even number of hexadecimal digits.
     const isBlob = (end - from) % 2 === 1 && BLOB.test(text.slice(start, end));
     return { kind: isBlob ? 'blob' : 'illegal', start, end };
   }
@@ -79,12 +79,12 @@ export function* tokens(text: string): Generator<Token, void, undefined> {
   }
 }
 
-/** Whether a token only separates others. */
+/** Whether a token is white space or a comment. */
 export function isBlank({ kind }: Token): boolean {
   return kind === 'space' || kind === 'comment';
 }
 
-/** A token other than a blank, with its text as it was written. */
+/** A token that is neither white space nor a comment, with its text as it was written. */
 export interface Piece extends Token {
   readonly text: string;
 }
@@ -113,7 +113,7 @@ export function skipBlank(text: string, from: number): number {
   return at;
 }
 
-/** Returns where the first statement begins, after blanks and empty statements; the length of the text if none does. */
+/** Returns the offset of the first statement, skipping white space, comments and `;`. Without one: `text.length`. */
 export function statementStart(text: string): number {
   let at = skipBlank(text, 0);
   while (text[at] === ';') at = skipBlank(text, at + 1);

@@ -5,7 +5,7 @@ const VECTOR_FUNCTION =
 /** After one of these words, `vector` before a parenthesis is the name of a table, not a function call. */
 const NAMES_TABLE = /^(?:table|exists|into|on|references|\.)$/;
 
-/** Returns the first vector function that a definition calls. SQLite itself has none. */
+/** Returns the first vector search function that a CREATE statement calls. Plain SQLite lacks these functions. */
 export function vectorFunction(definition: string): string | undefined {
   const words = wordsOf(definition);
   const call = words.find(({ kind, text }, i) => {

@@ -1,7 +1,7 @@
 import { unquoted } from './canonical-schema.ts';
 import { piecesOf, type Token } from './tokenizer.ts';
 
-/** A token other than a blank, in the normalized forms that checks of SQL text compare. */
+/** An SQL token other than white space or a comment, with normalized spellings that make it easy to compare. */
 export interface Word extends Token {
   /** The token in its original case. Quoted names and string literals have their quotes removed. */
   readonly written: string;
@@ -22,7 +22,7 @@ export function wordsOf(statement: string): readonly Word[] {
   return words;
 }
 
-/** Whether these keywords follow each other from position `at`. Quoted names never match. */
+/** Whether the tokens from position `at` are the keywords in `texts`, in order. Quoted names never match. */
 export function isAt(words: readonly Word[], at: number, ...texts: string[]): boolean {
   return texts.every((text, i) => {
     const word = words[at + i];
@@ -30,13 +30,13 @@ export function isAt(words: readonly Word[], at: number, ...texts: string[]): bo
   });
 }
 
-/** Returns the first position of these keywords from `from`, or -1. */
+/** Returns the first position at or after `from` where the keywords in `texts` appear in sequence, or -1. */
 export function find(words: readonly Word[], texts: readonly string[], from = 0): number {
   for (let at = from; at < words.length; at++) if (isAt(words, at, ...texts)) return at;
   return -1;
 }
 
-/** Returns the first position of one of these keywords outside parentheses, or -1. */
+/** Returns the first position outside parentheses of any of the keywords in `texts`, or -1. */
 export function findOutside(words: readonly Word[], texts: readonly string[], from = 0): number {
   let depth = 0;
   for (let at = from; at < words.length; at++) {
@@ -64,7 +64,7 @@ export function sameName(a: string, b: string): boolean {
   return a.toLowerCase() === b.toLowerCase();
 }
 
-/** Returns the parts between the commas outside of parentheses. */
+/** Splits a list of tokens at the commas that are not inside parentheses. */
 export function partsOf(words: readonly Word[]): (readonly Word[])[] {
   const parts: (readonly Word[])[] = [];
   for (let start = 0; words.length > 0 && start <= words.length; ) {
@@ -76,7 +76,7 @@ export function partsOf(words: readonly Word[]): (readonly Word[])[] {
   return parts;
 }
 
-/** Splits the parenthesized list that begins at `at` like `partsOf`; empty if there is no such list. */
+/** Returns the comma-separated items in the parentheses that open at position `at`; empty if none opens there. */
 export function partsIn(words: readonly Word[], at: number): (readonly Word[])[] {
   if (!isAt(words, at, '(')) return [];
   const end = findOutside(words, [')'], at + 1);

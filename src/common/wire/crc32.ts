@@ -1,11 +1,11 @@
 const POLYNOMIAL = 0x04c11db7;
 const SLICES = 16;
-/** For shorter data, creating a view of words costs more than it saves. */
+/** Minimum length for reading the data in 32-bit words. Below it, creating the DataView costs more than it saves. */
 const WORDS_BYTES_MIN = 64;
 
 /**
- * TABLES[k * 256 + i] = remainder of byte i followed by k zero bytes, with its bytes reversed, so that data can be read
- * as little-endian words. One flat array saves a bounds check.
+ * Lookup tables for slicing-by-16: TABLES[k * 256 + i] is the CRC of byte i followed by k zero bytes. Entries are
+ * byte-swapped, so that data can be read as little-endian words. One flat array saves a bounds check.
  */
 const TABLES = makeTables();
 

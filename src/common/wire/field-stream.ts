@@ -1,15 +1,15 @@
 import { DecodeError } from '../base/index.ts';
 
 const MEMORY_BYTES_MIN = 64;
-/** Largest buffer that a stream keeps from one field to the next. */
+/** A field that spans chunks is assembled in a buffer. The stream keeps that buffer for reuse up to this size. */
 const MEMORY_BYTES_KEPT = 64 * 1024;
 /** Growth factor of the buffer. It is large because each growth copies the data so far and blocks the thread. */
 const GROWTH = 8;
-/** Largest buffer that is kept in `spare` for the next long field of any stream. */
+/** Largest buffer that is saved for reuse by the next stream that has to assemble a long field. */
 const SPARE_BYTES_MAX = 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** Buffer of the last long field, kept for reuse. Allocating such buffers often makes V8 collect garbage more often. */
+/** One large buffer that all streams reuse, since allocating one per long field causes more garbage collections. */
 let spare = NO_BYTES;
 
 /**
@@ -30,9 +30,9 @@ export class FieldStream {
   }
 
   /**
-   * Calls `take` with each complete field. `take` returns the length of the next field, or 0 to stop here and expect a
-   * first field again. A field is valid only until the next call, because it is a view of the chunk or of a reused
-   * buffer. Returns how many bytes of the chunk were consumed.
+   * Calls `take` with each complete field. `take` returns the length of the next field, or 0 to stop, in which case the
+   * next write starts over with the length given to the constructor. A field is a view of the chunk or of a reused
+   * buffer, and valid only until the next call. Returns how many bytes of the chunk were consumed.
    */
   write(chunk: Uint8Array, take: (field: Uint8Array) => number): number {
     if (this.partialBytes === 0 && this.#memory.length > MEMORY_BYTES_KEPT) {
@@ -59,7 +59,7 @@ export class FieldStream {
     return at;
   }
 
-  /** Returns the field that was just passed to `take` in a buffer of its own, so that the caller may keep it. */
+  /** Turns a field just read, which is only a temporary view, into a buffer that the caller may keep. */
   own(field: Uint8Array): Uint8Array {
     const isAlone = field.buffer === this.#memory.buffer && field.length === this.#memory.length;
     if (!isAlone) return new Uint8Array(field);

@@ -20,19 +20,19 @@ type Optional<F extends Fields> = {
   [K in keyof F]: undefined extends ValueOf<F[K]> ? K : never;
 }[keyof F];
 
-/** The object type that holds the values of these fields. Fields that can be undefined are optional. */
+/** Derives the type of a decoded object from its field definitions `F`. Fields that can be undefined are optional. */
 export type Values<F extends Fields> = {
   readonly [K in Exclude<keyof F, Optional<F>>]: ValueOf<F[K]>;
 } & { readonly [K in Optional<F>]?: ValueOf<F[K]> };
 
 type Messages = Readonly<Record<string, readonly [code: number, fields: Fields]>>;
 
-/** One of the messages of a table. Its `type` is the name in the table. */
+/** The union of all decoded messages that the definitions `M` describe. `type` is the message's name. */
 export type MessageIn<M extends Messages> = {
   [K in keyof M]: { readonly type: K } & Values<M[K][1]>;
 }[keyof M];
 
-/** A field and its name. Not a pair from `Object.entries`, because objects are faster to destructure. */
+/** A field definition and its name. An object, because it is faster to destructure than a [name, field] array. */
 interface NamedField {
   readonly name: string;
   readonly field: Field<unknown>;
@@ -59,7 +59,7 @@ function readFields(
   return values;
 }
 
-/** Several fields one after another. */
+/** Combines named fields into one field that encodes an object by writing them in order. */
 export function struct<F extends Fields>(fields: F): Field<Values<F>> {
   const all = named(fields);
   return {
@@ -89,7 +89,7 @@ export class MessageTable<const M extends Messages> {
       this.#names[code] = name;
       this.#fields[code] = named(fields);
     }
-    // The cast is safe because the loop above gave each name its code.
+    // The cast is safe because `codes` now maps every message name to its type number.
     this.codes = codes as this['codes'];
   }
 
@@ -102,7 +102,7 @@ export class MessageTable<const M extends Messages> {
   read(code: number, reader: ByteReader): MessageIn<M> | undefined {
     const fields = this.#fields[code];
     if (fields === undefined) return undefined;
-    // The cast is safe because these are the fields of the message with this name.
+    // The cast is safe because the name and the fields were looked up by the same type number.
     return readFields(reader, fields, { type: this.#names[code] }) as MessageIn<M>;
   }
 }
@@ -150,7 +150,7 @@ export const REST: Field<Uint8Array> = {
   write: (writer, bytes) => writer.raw(bytes),
   read: (reader) => reader.take(reader.remaining),
 };
-/** A length and that many bytes, which must be whole words. What is read shares memory with the message. */
+/** A length followed by that many bytes (a multiple of 8). Reading returns a view of the message, not a copy. */
 export const SIZED_BYTES: Field<Uint8Array> = {
   write: (writer, bytes) => writer.safe(bytes.length).raw(bytes),
   read: (reader) => reader.take(reader.safe()),
@@ -180,7 +180,7 @@ export function format(name: string, version: number): Field<undefined> {
   };
 }
 
-/** A boolean in the first bit of `bytes` bytes. The other bits are reserved. */
+/** Returns a boolean field that is `bytes` bytes wide. Only its first bit is used, and the others are reserved. */
 export function flag(bytes: number): Field<boolean> {
   return {
     write: (writer, value) => writer.u8(value ? 1 : 0).zeros(bytes - 1),

@@ -1,11 +1,11 @@
 import { assert, ByteReader, ByteWriter, DecodeError, LIMITS } from '../base/index.ts';
 import { FieldStream } from './field-stream.ts';
 
-/** The header holds the body's length in words, the type, the schema and reserved bytes (client-protocol.md §3). */
+/** Size of a message header: body length in 8-byte words, type, format version and padding (client-protocol.md §3). */
 export const MESSAGE_HEADER_BYTES = 8;
 /** Type of the response that carries rows. */
 export const ROWS_MESSAGE = 7;
-/** First word of a connection. The legacy protocol differs only in the answer to Leader. */
+/** Protocol version, sent as a connection's first 8 bytes. The legacy one differs only in the Leader response. */
 export const PROTOCOL_VERSION = 1n;
 export const PROTOCOL_VERSION_LEGACY = 0x86104dd760433fe5n;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -14,7 +14,7 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 export interface WireMessage {
   readonly type: number;
   readonly schema: number;
-  /** The body: one or more 8-byte words. Valid only until the pushed chunk changes or the reader is used again. */
+  /** The body, a multiple of 8 bytes. A view, valid only until the input buffer changes or the next message is read. */
   readonly body: Uint8Array;
 }
 
@@ -46,7 +46,7 @@ export function encodeMessageHeader(
 export class MessageReader {
   readonly #limitBytes: number;
   readonly #fields = new FieldStream(MESSAGE_HEADER_BYTES);
-  /** Bytes of the last chunk that were not taken yet. */
+  /** Received bytes that have not been parsed yet. */
   #chunk = NO_BYTES;
   /** Header of the message whose body is arriving. */
   #header: Omit<WireMessage, 'body'> | undefined;
@@ -57,19 +57,19 @@ export class MessageReader {
     this.#limitBytes = limitBytes;
   }
 
-  /** Bytes that have arrived and were not taken yet. */
+  /** Number of received bytes that have not been returned as a message yet. */
   get bufferedBytes(): number {
     const headerBytes = this.#header === undefined ? 0 : MESSAGE_HEADER_BYTES;
     return headerBytes + this.#fields.partialBytes + this.#chunk.length;
   }
 
-  /** Adds bytes, which must not change before `next` has returned undefined. */
+  /** Adds received bytes without copying. They must not change until `next` has returned all complete messages. */
   push(chunk: Uint8Array): void {
     const { length } = this.#chunk;
     this.#chunk = length === 0 ? chunk : new Uint8Array(Buffer.concat([this.#chunk, chunk]));
   }
 
-  /** Takes one word, such as the protocol version at the start; undefined until it is complete. */
+  /** Reads 8 raw bytes, such as the protocol version that opens a connection; undefined until all have arrived. */
   word(): bigint | undefined {
     let word: bigint | undefined;
     this.#read((field) => {
@@ -89,7 +89,7 @@ export class MessageReader {
     return this.#message;
   }
 
-  /** Returns a copy of all unread bytes. After a Connect message, they belong to the raft stream. */
+  /** Returns a copy of all unread bytes, for when a peer's Connect request switches the connection to Raft messages. */
   rest(): Uint8Array<ArrayBuffer> {
     const rest = new Uint8Array(this.#chunk);
     this.#chunk = NO_BYTES;
@@ -103,7 +103,7 @@ export class MessageReader {
   /** Handles a header or a body. */
   readonly #take = (field: Uint8Array): number => {
     if (this.#header !== undefined) {
-      // Copy the fields by name: an object spread would take ten times as long as the rest of this class.
+      // Copy the header's properties by name: an object spread would take ten times as long as all other parsing here.
       const { type, schema } = this.#header;
       this.#message = { type, schema, body: field };
       this.#header = undefined;

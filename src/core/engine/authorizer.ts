@@ -24,12 +24,12 @@ export const ACTION = {
   FUNCTION: 31,
 } as const;
 
-/** Prefix of the engine's own tables. */
+/** Name prefix that is reserved for Quorate's internal tables. */
 const RESERVED_PREFIX = '__quorate_';
-/** Tables for locks, jobs, keyed writes and changed rows. Clients create and write them (`client/coordination`). */
+/** Internal tables that clients may create and write: locks, jobs, idempotency keys and the log of changed rows. */
 const COORDINATION = /^__quorate_(?:lock|fence|job|key|row)(?:_|$)/i;
 
-/** Matches REFERENCES with a reserved name anywhere after it. */
+/** Matches SQL that may have a foreign key to an internal table: REFERENCES with `__quorate_` anywhere after it. */
 const REFERENCE = new RegExp(`\\breferences\\b[^]*${RESERVED_PREFIX}`, 'i');
 
 /** Virtual tables that expose raw pages. */
@@ -113,11 +113,11 @@ function reservedRefusal(
   context: AuthorizerContext,
 ): string | undefined {
   const { action, first, second, schema, source } = question;
-  // VACUUM rebuilds every table in a database `vacuum_…`. A user's database of such a name exposes nothing.
+  // Let VACUUM copy internal tables into its scratch database `vacuum_…`. A user's database of that name is harmless.
   if (schema?.startsWith('vacuum_') === true) return undefined;
   if (context.privileged && source === undefined) return undefined;
-  // SQLite does not report the new name in a RENAME or of a column, so the SQL text is searched. Nor does it report the
-  // target of a foreign key, through which a user's rows could block changes to the engine's rows.
+  // SQLite tells the authorizer neither the new names in ALTER TABLE nor a foreign key's target, so search the SQL for
+  // the reserved prefix. A foreign key to an internal table would let a user's rows block changes to that table.
   const creates = action === ACTION.CREATE_TABLE || action === ACTION.CREATE_TEMP_TABLE;
   if (creates && REFERENCE.test(context.sql())) {
     return `no foreign key may refer to a table that starts with ${RESERVED_PREFIX}`;
@@ -132,14 +132,14 @@ function reservedRefusal(
   return undefined;
 }
 
-/** Whether a statement creates, changes or drops an object of the main database, including those for coordination. */
+/** Whether a statement creates, alters or drops anything in the main database, even Quorate's lock and job tables. */
 export function changesObjects({ action, first, schema }: AuthorizerQuestion): boolean {
   if (action === ACTION.ALTER_TABLE) return first === 'main';
-  // Tables named `sqlite_…` do not count, because ANALYZE creates them.
+  // Creating a table named `sqlite_…` is not treated as a schema change, because ANALYZE creates such tables.
   return isDefinition(action) && schema === 'main' && first?.startsWith('sqlite_') !== true;
 }
 
-/** Whether a statement changes the application's schema, as opposed to temporary or coordination objects. */
+/** Whether a statement changes the application's schema, not just temporary objects or Quorate's own tables. */
 export function definesSchema(question: AuthorizerQuestion): boolean {
   return changesObjects(question) && !COORDINATION.test(question.first ?? '');
 }
@@ -153,8 +153,8 @@ export function makesSessionState(question: AuthorizerQuestion): boolean {
     return inTemporary || pragmaMakesState((first ?? '').toLowerCase(), second);
   }
   if (action >= ACTION.CREATE_TEMP_INDEX && action <= ACTION.CREATE_TEMP_VIEW) return true;
-  // SQLite reports `CREATE TRIGGER temp.t` like any trigger, but its definition goes into the temporary database.
+  // `CREATE TRIGGER temp.t` is reported as an ordinary trigger, so detect it by its write to the temp schema.
   if (schema === 'temp' && (isDefinition(action) || action === ACTION.INSERT)) return true;
-  // VACUUM also attaches a temporary database, but only while it runs.
+  // ATTACH is session state. VACUUM attaches a database internally too, but that one is gone when it finishes.
   return action === ACTION.ATTACH;
 }

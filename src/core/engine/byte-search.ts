@@ -1,8 +1,8 @@
-/** `Buffer.indexOf` is used up to this many comparisons in the worst case. It is faster, except on crafted input. */
+/** If haystack length × needle length is at most this, `Buffer.indexOf` is used: fast, but quadratic at worst. */
 const PLAIN_STEPS = 2 ** 22;
-/** A needle of at most this length always uses the simple search, however long the haystack is. */
+/** A needle of at most this length is searched naively, which takes linear time however long the haystack is. */
 const SHORT_BYTES = 16;
-/** Positions that a loop checks before calling `Buffer.indexOf`, whose call overhead hurts if matches are frequent. */
+/** Number of positions tried in a loop before calling `Buffer.indexOf`, whose overhead hurts if matches are close. */
 const NEAR_PLACES = 32;
 
 /**

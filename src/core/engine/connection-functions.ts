@@ -6,8 +6,8 @@ import type { SqlFunction, SqliteLibrary } from './sqlite-library.ts';
 type Connections = ReadonlyMap<Pointer, Connection>;
 
 /**
- * Returns changes() and total_changes() for the session (M11). last_insert_rowid() needs no replacement: the connection
- * gets the session's value before each statement, so that the function is also right inside triggers.
+ * Returns versions of SQL's changes() and total_changes() that count per session, as sessions share connections (M11).
+ * last_insert_rowid() is not replaced but set to the session's value before each statement, so triggers see it too.
  */
 export function counterFunctions(library: SqliteLibrary, connections: Connections): SqlFunction[] {
   const { exports } = library;
@@ -22,7 +22,7 @@ export function counterFunctions(library: SqliteLibrary, connections: Connection
   ];
 }
 
-/** Returns quorate_changes(INDEX, TABLES), which only connections with the hook `changes` get. */
+/** Returns the SQL function quorate_changes(INDEX, TABLES), which tells which tables changed since a log index. */
 export function changesFunction(library: SqliteLibrary, connections: Connections): SqlFunction {
   const { exports } = library;
   return library.sqlFunction('quorate_changes', 2, FUNCTION.directOnly, (context, values) => {
@@ -31,7 +31,7 @@ export function changesFunction(library: SqliteLibrary, connections: Connections
       library.text(exports.sqlite3_value_text(library.words[values + i]));
     const [after, tables] = [Number(argument(0)), argument(1)];
     const answer = pin && hooks?.changes?.(pin.version.change, after, tables);
-    // Without an answer the function returns NULL, which tells the client to ask again.
+    // If the changed tables cannot be determined now, the SQL function returns NULL, and the client asks again.
     if (answer !== undefined) library.answer(context, 'text', utf8(answer));
   });
 }

@@ -1,8 +1,8 @@
 import { fromUtf8, utf8 } from '../../common/base/index.ts';
 
 /**
- * What a word in double quotes means: only a name, or, as in plain SQLite, a string if nothing has that name. Stored
- * views and triggers always follow the second rule.
+ * How a word in double quotes is read: always as a name ('names'), or, as in plain SQLite, as a string if nothing has
+ * that name ('names-and-texts'). Stored views and triggers always get SQLite's behaviour.
  */
 export type DoubleQuotes = 'names' | 'names-and-texts';
 
@@ -23,8 +23,8 @@ const LOWER_CASE = 32;
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 
 /**
- * Changes double quotes around names to backquotes, in place, keeping all byte offsets; false = none found. Otherwise
- * SQLite reads an unknown name as a string: `DELETE FROM t WHERE "missing" <> 'x'` would delete every row.
+ * Changes double quotes around names to backquotes, in place; false = none found. SQLite would read an unknown name in
+ * double quotes as a string, so that `DELETE FROM t WHERE "missing" <> 'x'` would delete every row.
  */
 export function exactNames(sql: Uint8Array, start = statementStart(sql)): boolean {
   let found = false;
@@ -56,7 +56,7 @@ export function exactNames(sql: Uint8Array, start = statementStart(sql)): boolea
   return found;
 }
 
-/** Applies `exactNames`, except to CREATE and ALTER statements, whose text SQLite stores in the schema. */
+/** Changes double-quoted names to backquoted ones, except in CREATE and ALTER, whose text is stored in the schema. */
 export function quotedNames(sql: Uint8Array): 'names' | 'none' | 'definition' {
   const start = statementStart(sql);
   if (isDefinition(sql, start)) return 'definition';
@@ -111,7 +111,7 @@ function requote(sql: Uint8Array, start: number): number {
   return end;
 }
 
-/** Puts a name with quotes inside into brackets, or backquotes if it has `]`. Does nothing if that needs more room. */
+/** Requotes a name that contains quote characters, as [name] or else in backquotes. Skipped if it would get longer. */
 function requoteOddName(sql: Uint8Array, start: number, end: number): void {
   const name = fromUtf8(sql.subarray(start + 1, end)).replaceAll('""', '"');
   const quoted = utf8(name.includes(']') ? `\`${name.replaceAll('`', '``')}\`` : `[${name}]`);
@@ -120,7 +120,7 @@ function requoteOddName(sql: Uint8Array, start: number, end: number): void {
   sql.set(quoted, start);
 }
 
-/** Restores column names as the program wrote them. SQLite names an expression by the text that `exactNames` made. */
+/** Restores the double quotes in result column names, which SQLite takes from the SQL rewritten with backquotes. */
 export function writtenNames(names: readonly string[], sql: string): readonly string[] {
   if (!names.some((name) => name.includes('`') || name.includes('['))) return names;
   const bytes = utf8(sql);

@@ -5,7 +5,7 @@ import { SCRATCH_BYTES, type SqliteLibrary, sqliteError } from './sqlite-library
 /** Copies SQL texts into the WASM heap for SQLite. */
 export class HeapTexts {
   readonly #library: SqliteLibrary;
-  /** The last long text, and the address of its copy. */
+  /** The last SQL text that was too long for the scratch buffer, and the address of its copy in the WASM heap. */
   #script: { readonly text: Uint8Array; readonly at: Pointer } | undefined;
 
   constructor(library: SqliteLibrary) {
@@ -13,8 +13,8 @@ export class HeapTexts {
   }
 
   /**
-   * Returns the address of a zero-terminated copy of `text` from `offset`. The copy of a long text is kept for its next
-   * statement, so a script is copied only once.
+   * Returns the address of a zero-terminated copy of `text` from `offset`. The copy of a long script is kept, so that
+   * it is not copied again for each of its statements.
    */
   addressOf(text: Uint8Array, offset: number): Pointer {
     if (this.#script?.text === text) return this.#script.at + offset;
@@ -32,7 +32,7 @@ export class HeapTexts {
     return at + offset;
   }
 
-  /** Frees the copy of the long text. */
+  /** Frees the copy of a long SQL script that was kept in the WASM heap, if there is one. */
   free(): void {
     if (this.#script !== undefined) this.#library.exports.sqlite3_free(this.#script.at);
     this.#script = undefined;

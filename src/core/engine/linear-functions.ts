@@ -7,7 +7,7 @@ import type { SqlFunction, SqliteLibrary } from './sqlite-library.ts';
 const CHARACTER_BYTES_MAX = 4;
 const SHORT_PIECE_BYTES = 32;
 
-/** Soundex digits for the letters A to Z; 0 for letters that only separate others. */
+/** Soundex digits for the letters A to Z; 0 for letters that have no digit, such as vowels. */
 const DIGITS = '01230120022455012623010202';
 const SOUNDEX_LENGTH = 4;
 const LETTER_A = 97;
@@ -31,7 +31,7 @@ export function linearFunctions(library: SqliteLibrary): SqlFunction[] {
   ): SqlFunction =>
     library.sqlFunction(name, arity, FUNCTION.pure, (context, first) => {
       let areBlobs = true;
-      // Converting a value to a text may move the heap, so the views are made afterwards.
+      // Collect addresses first: converting an argument to text may grow the WASM heap and invalidate views of it.
       const places: ([start: number, end: number] | undefined)[] = [];
       for (let i = 0; i < arity; i++) {
         const value = library.words[first + i];
@@ -66,8 +66,8 @@ export function linearFunctions(library: SqliteLibrary): SqlFunction[] {
 
 function instr(bytes: Buffer, wanted: Buffer, areBlobs: boolean): number {
   if (wanted.length === 0) return 1;
-  // In texts a match must begin at the start of a character. A needle that begins within a character can match only at
-  // the start of the text.
+  // In text, instr() matches only at character boundaries. So a search string that starts with a UTF-8 continuation
+  // byte can match only at the very start.
   if (!areBlobs && isContinuation(wanted[0])) {
     return bytes.subarray(0, wanted.length).equals(wanted) ? 1 : 0;
   }
@@ -76,11 +76,11 @@ function instr(bytes: Buffer, wanted: Buffer, areBlobs: boolean): number {
 }
 
 function replace(bytes: Buffer, wanted: Buffer, inserted: Argument): Result {
-  // SQLite reads the replacement only if there is a pattern. A pattern that begins with NUL counts as empty.
+  // As in SQLite, an empty search string (or one starting with NUL) returns the input even if the replacement is NULL.
   if (wanted.length === 0 || wanted[0] === 0) return Buffer.from(bytes);
   if (inserted === undefined) return undefined;
   const next = byteSearch(bytes, wanted);
-  // The text is searched twice, since a list of all positions could be many times as long as the text.
+  // Count the matches to size the result, then search again: a list of their positions could far exceed the text.
   let count = 0;
   for (let at = next(0); at >= 0; at = next(at + wanted.length)) count++;
   const length = bytes.length + count * (inserted.length - wanted.length);
@@ -131,8 +131,8 @@ function charactersBefore(bytes: Uint8Array, end: number): number {
 }
 
 /**
- * Returns the characters before the first NUL, as one set for each UTF-8 length. A character is stored as the number
- * that its bytes form. Invalid UTF-8 is split as SQLite splits it.
+ * Returns the characters that trim() should remove, up to the first NUL, as one set per UTF-8 length. Each character is
+ * stored as the integer that its bytes form. Invalid UTF-8 is split into characters as SQLite does it.
  */
 function charactersOf(bytes: Uint8Array): readonly ReadonlySet<number>[] {
   const sets = Array.from({ length: CHARACTER_BYTES_MAX + 1 }, () => new Set<number>());
@@ -150,7 +150,7 @@ function codeOf(bytes: Uint8Array, from: number, to: number): number {
   return code;
 }
 
-/** Returns the length of the character that begins at `start`, or ends at `end`, if it is in the set; otherwise 0. */
+/** Returns the byte length of a range's first character (last if `atEnd`) if trim() should remove it; otherwise 0. */
 function matchingLength(
   bytes: Uint8Array,
   start: number,
@@ -173,7 +173,7 @@ function soundex(text: Uint8Array): string {
   let code = '';
   let before = '';
   for (let at = 0; at < text.length && text[at] !== 0 && code.length < SOUNDEX_LENGTH; at++) {
-    // Upper-case and lower-case letters differ in one bit.
+    // `| 32` turns an ASCII letter into lower case.
     const digit = DIGITS[(text[at] | 32) - LETTER_A];
     if (code === '') {
       if (digit !== undefined) code = String.fromCharCode(text[at] & ~32);

@@ -6,7 +6,7 @@ import type { Execution } from './execution.ts';
 const MISSING = 'no such column: ';
 const DOUBLE_QUOTE = 34;
 
-/** If the error is about a missing column in double quotes, gives it SQLite's usual message for that case. */
+/** Adds SQLite's hint "should this be a string literal" to a "no such column" error about a double-quoted name. */
 export function asMissingName(error: unknown, sql: Uint8Array): unknown {
   if (!(error instanceof QuorateError) || error.offset === undefined) return error;
   const name = nameIn(error);
@@ -15,8 +15,8 @@ export function asMissingName(error: unknown, sql: Uint8Array): unknown {
 }
 
 /**
- * Returns an error if a definition has a double-quoted name that does not exist. With foreign keys off, definitions are
- * not checked: dumps and table rebuilds turn foreign keys off, and only repeat definitions stored before.
+ * Returns an error if a CREATE or ALTER statement has a double-quoted name that does not exist. Skipped while foreign
+ * keys are off, which indicates a dump or table rebuild that only repeats a schema that was stored before.
  */
 export function missingInDefinition(execution: Execution, sql: string): QuorateError | undefined {
   if (!sql.includes('"')) return undefined;

@@ -13,7 +13,7 @@ export class SqlError extends Error {
   }
 }
 
-/** A query that a function or virtual table runs on its own connection. Methods throw SqlError. */
+/** A query that an SQL function or virtual table runs on the connection that called it. Methods throw SqlError. */
 export class NestedQuery {
   readonly #at: Pointer;
   readonly #library: SqliteLibrary;
@@ -32,7 +32,7 @@ export class NestedQuery {
     return new SqlError(this.#library.text(exports.sqlite3_errmsg(this.#db)), code);
   }
 
-  /** Binds the first parameters. */
+  /** Binds the values to the parameters 1, 2, and so on. */
   bind(...values: readonly (string | Uint8Array)[]): this {
     for (const [i, value] of values.entries()) {
       const code = this.#library.bindCopy(this.#at, i + 1, value);

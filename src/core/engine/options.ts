@@ -1,14 +1,14 @@
 import type { Clock, Random, TemporaryFile } from '../../common/base/index.ts';
 
-/** Version that a statement reads: 'published' = stored by a majority, 'head' = the newest, replicated or not (M4). */
+/** Database version to read: 'published' = the newest that Raft has committed, 'head' = even if unreplicated (M4). */
 export type PinPolicy = 'published' | 'head';
 
 export interface EngineOptions {
-  /** For CURRENT_TIMESTAMP and similar functions. */
+  /** Source of the time for CURRENT_TIMESTAMP and SQLite's date functions. */
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** For random(), randomblob() and row ids. */
+  /** Source of randomness for SQLite's random(), randomblob() and randomly chosen row ids. */
   readonly random: Random;
-  /** Creates files for data that `TemporaryFiles` does not keep in memory. Default: all data stays in memory. */
+  /** Creates a file for SQLite's journals and temporary data when they outgrow memory. Default: keep all in memory. */
   readonly temporaryFile?: (() => TemporaryFile) | undefined;
   /**
    * Total memory, in bytes, at which SQLite's caches of databases, sorts and temporary tables stop growing. Default: no
@@ -42,30 +42,30 @@ export interface ConnectionOptions {
  */
 export interface ConnectionHooks {
   /**
-   * Last point at which a commit can be refused (FCNTL_SYNC). Rollbacks of many pages also pass here. Returns 0, or the
-   * code with which the statement fails, unchanged: one of SQLite's I/O errors (for example 10250, IOERR_NOT_LEADER).
+   * Called at the last point at which a commit can be refused (FCNTL_SYNC), and also during large rollbacks. Return 0
+   * to proceed, or a SQLite I/O error code with which the statement then fails (for example 10250, IOERR_NOT_LEADER).
    */
   beforeCommit?(): number;
-  /** Called once the write set is in the newest version (COMMIT_PHASETWO). `changed` = whether any page changed. */
+  /** Called after a local commit, before replication (COMMIT_PHASETWO). `changed` = whether any page changed. */
   committed?(changed: boolean): void;
   /**
-   * Called about every 1,000 operations of the virtual machine. True interrupts the statement (SQLITE_INTERRUPT). While
-   * `mayNest` is true, the hook may use other connections of the engine.
+   * Called about every 1,000 operations of SQLite's virtual machine. Return true to interrupt the statement
+   * (SQLITE_INTERRUPT). If the argument `mayNest` is true, the hook may run SQL on other connections.
    */
   progress?(mayNest: boolean): boolean;
-  /** Called before a page is copied from the version that is being read. True ends the statement (SQLITE_INTERRUPT). */
+  /** Called before SQLite reads a page from the VFS. Return true to interrupt the statement (SQLITE_INTERRUPT). */
   pageRead?(): boolean;
   /** Called after a schema change was compiled. Return a message to refuse the statement. */
   definition?(sql: string): string | undefined;
-  /** Called for a pragma before all other rules; undefined = the usual rules apply. The name is in lower case. */
+  /** Lets the owner answer a pragma (named in lower case) in place of SQLite; undefined = handle it as usual. */
   pragma?(name: string, argument: string | undefined): PragmaAnswer | undefined;
   /**
    * Implements the SQL function quorate_changes(after, tables), which exists only with this hook. Returns the tables
-   * that changed between log index `after` and the version that the statement reads, or undefined for NULL. `version`
-   * is the change number of that version.
+   * that changed between log index `after` and the snapshot that the statement reads, or undefined for NULL. `version`
+   * identifies that snapshot by a counter that grows with each commit.
    */
   changes?(version: number, after: number, tables: string): string | undefined;
 }
 
-/** One row, by the names of its columns; an object without columns means no row. */
+/** Result of a pragma that Quorate answers itself: one row, keyed by column name. An empty object means no row. */
 export type PragmaAnswer = Readonly<Record<string, string | number>>;

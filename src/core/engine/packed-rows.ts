@@ -3,9 +3,9 @@ import { type Execution, NO_ROWID } from './execution.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 
-/** Bytes of packed rows that are copied into the WASM heap at a time. */
+/** Number of bytes of a batch's encoded parameters that are copied into the WASM heap at a time. */
 const WINDOW_BYTES = 64 * 1024;
-/** SQLITE_STATIC: texts and blobs stay in place until the statement is bound again. */
+/** SQLITE_STATIC: SQLite does not copy a bound text or blob, which must stay in place until it is bound again. */
 const STATIC = 0;
 const NO_ROWID_DOUBLE = Number(NO_ROWID);
 /** Bits that are set in a 32-bit word if any of its bytes is not ASCII. */
@@ -26,7 +26,7 @@ export interface PackedRows {
 
 /** Result of `Statement.runRows`. */
 export interface RowsRun {
-  /** Number of rows whose statement has succeeded. */
+  /** Number of parameter rows for which the statement has run successfully. */
   count: number;
   /** Position of the next row. */
   offset: number;
@@ -43,8 +43,8 @@ interface Parameters {
 }
 
 /**
- * Executes a statement that has no result columns for many rows of parameters, in one tight loop. SQLite needs 2 µs per
- * short row, and the usual calls and objects would double that. A row that needs special treatment ends the loop.
+ * Runs a statement without result columns for many rows of parameters in a tight loop, as the general path would double
+ * SQLite's 2 µs per row. Stops at a row that fails, is too large for the buffer or has the wrong number of values.
  */
 export class PackedRowsLoop {
   readonly #library: SqliteLibrary;
@@ -100,7 +100,7 @@ export class PackedRowsLoop {
       if (code !== SQLITE.DONE) {
         all.error = this.#execution.errorOf(code);
         exports.sqlite3_reset(at);
-        // OR FAIL keeps rows that were inserted before the failure.
+        // Update the last inserted row id even after an error, because OR FAIL keeps the rows inserted before it.
         this.#inserted();
         break;
       }
@@ -129,7 +129,7 @@ export class PackedRowsLoop {
     return this.#last;
   }
 
-  /** Binds the row at an address. Returns the next row's address; 0 = this row is incomplete or has a wrong count. */
+  /** Binds one row of parameters. Returns the next row's address; 0 if it is cut off or has too many or few values. */
   #bind(row: Pointer, end: Pointer): Pointer {
     const { exports } = this.#library;
     const { parameterCount } = this.#statement;
@@ -168,7 +168,7 @@ export class PackedRowsLoop {
         exports.sqlite3_bind_text(at, index, content, low, STATIC);
       else {
         this.#statement.bind(index, fromUtf8(this.#library.bytes.subarray(content, content + low)));
-        // SQLite has allocated memory for a copy, so the heap may have moved.
+        // Binding a copy of the text may have grown the WASM heap, which invalidates the old view of it.
         ({ words } = this.#library);
       }
     }

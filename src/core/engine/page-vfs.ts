@@ -19,10 +19,10 @@ import { TemporaryFiles } from './temporary-files.ts';
 const FCNTL_PRAGMA = 14;
 const FCNTL_SYNC = 21;
 const FCNTL_COMMIT_PHASETWO = 22;
-/** READWRITE | CREATE | NOMUTEX. */
+/** Flags for sqlite3_open_v2: SQLITE_OPEN_READWRITE | CREATE | NOMUTEX. */
 const OPEN_FLAGS = 2 | 4 | 0x8000;
 const OPEN_MAIN_DB = 0x100;
-/** TEMP_DB | TRANSIENT_DB | MAIN_JOURNAL | TEMP_JOURNAL | SUBJOURNAL. */
+/** xOpen flags of files kept only temporarily: TEMP_DB | TRANSIENT_DB | MAIN_JOURNAL | TEMP_JOURNAL | SUBJOURNAL. */
 const OPEN_TEMPORARY = 0x3e00;
 /** POWERSAFE_OVERWRITE | SUBPAGE_READ: SQLite need not journal whole sectors, and may read parts of pages. */
 const DEVICE_CHARACTERISTICS = 0x9000;
@@ -35,7 +35,7 @@ const VFS_NAME = 'quorate';
 /** Julian day of 1970-01-01 in milliseconds. */
 const JULIAN_EPOCH_MS = 210_866_760_000_000;
 
-/** Bytes of page 1 that mean "WAL" in stored pages. SQLite must see "rollback journal". */
+/** Offsets of the header's journal mode bytes. They are stored as "WAL", but shown to SQLite as "rollback journal". */
 const FORMAT_BYTES = [18, 19] as const;
 /** Offsets of two fields in the database header: the change counter and the version-valid-for number. */
 const COUNTER_BYTES = [24, 25, 26, 27, 92, 93, 94, 95] as const;
@@ -69,14 +69,14 @@ function damaging(problem: string): FileRefusal {
 }
 
 /**
- * SQLite's file layer over page sources: one VFS per WASM instance, in rollback-journal mode. Each journal is a
- * temporary file that ends with its transaction. Written pages collect in the store's write set. SQLite announces two
- * steps of a COMMIT through xFileControl: at SYNC it can still be refused, at COMMIT_PHASETWO the write set moves into
- * head (the newest version). Unlocking without these steps is a rollback, so SQLite may write pages before COMMIT.
+ * The SQLite VFS that serves databases from Quorate's page stores: one per WASM instance, in rollback-journal mode.
+ * Each journal is a temporary file that ends with its transaction. Written pages collect in a write set, private to the
+ * transaction. COMMIT calls xFileControl twice: at SYNC it can still be refused, and at COMMIT_PHASETWO the write set
+ * becomes the newest database version. Unlocking without these calls is a rollback, so early page writes are safe.
  *
- * A write transaction is refused only with I/O errors or "disk full" (E9). SQLite also uses the file while it rolls a
- * transaction back. If the rollback fails, SQLite clears its cache after these codes only. After any other code the
- * pages of the transaction would stay in the cache, and a later commit would include them.
+ * A write transaction is refused only with I/O errors or "disk full" (E9), because SQLite also uses the file during the
+ * rollback, and if that fails, it clears its cache only after these codes. After any other code the transaction's pages
+ * would stay in the cache, and a later commit would include them.
  *
  * This class is long because SQLite calls its functions in sequence, and each depends on the state that the previous
  * one left (E8).
@@ -87,7 +87,7 @@ export class PageVfs {
   readonly #random: Random;
   /** Number of pages that a transaction may change (M13). */
   transactionPages = LIMITS.transactionBytes / PAGE_SIZE_BYTES;
-  /** Number of pages that a database may have. All members must be able to store it. */
+  /** Maximum size of a database, in pages. Must not exceed what any member of the cluster can store. */
   databasePages: number = LIMITS.databasePages;
   readonly #files: (FileHandle | undefined)[] = [undefined];
   readonly #freeIds: number[] = [];
@@ -151,7 +151,7 @@ export class PageVfs {
     const file = this.#file(at);
     const { pin } = file;
     if (pin === undefined) {
-      // The only read without a lock is that of the header, when SQLite opens the file.
+      // SQLite reads the header without a lock when it opens the file. Serve that read from the committed version.
       file.pin = file.source.pinPublished();
       try {
         return this.#read(at, target, count, offset);
@@ -165,7 +165,7 @@ export class PageVfs {
     }
     if (file.hooks.pageRead?.() === true) return SQLITE.INTERRUPT;
     const { writes } = pin;
-    // The node lost leadership and reverted the store, which discarded this transaction's write lock and changes.
+    // Fail the read if the node has lost leadership, which discarded this transaction's write lock and changes.
     if (!writes && file.lock >= LOCK.reserved) return SQLITE.IOERR_READ;
     const { bytes } = this.#library;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
@@ -235,14 +235,14 @@ export class PageVfs {
     return SQLITE.OK;
   }
 
-  /** Fails a write, so that SQLite rolls back. Cancels a running flush, which would keep the transaction open (E5). */
+  /** Fails a write so that SQLite rolls back, even during a flush, which would leave the transaction open (E5). */
   #refuse(file: FileHandle, code: number, refusal = file.refusal): number {
     file.refusal = refusal;
     file.flushing = false;
     return code;
   }
 
-  /** Whether page 1 differs from the writer's version only in its counters. It then need not be replicated. */
+  /** Whether a write of page 1 changes nothing but the header's change counters, and so need not be replicated. */
   #isPageOneUnchanged(file: FileHandle, source: Pointer): boolean {
     const { memory } = file.source;
     const slot = memory.find(must(file.pin).version.root, 1);
@@ -299,17 +299,17 @@ export class PageVfs {
     if (!file.dirty) return SQLITE.OK;
     const store = must(file.store);
     const set = store.writeSet;
-    // SQLite also syncs after a rollback, which is the only way for the database to have no pages.
+    // A database without pages means that this sync belongs to a rollback, not a commit, so there is nothing to check.
     if (set.pages === 0) return SQLITE.OK;
-    // Pages by which the database grows are part of the entry even if SQLite did not write them (M10).
+    // Pages by which the database grows go into the log entry even if unwritten, so they count for the limit (M10).
     const growth = set.pages - must(file.pin).version.pages;
     if (Math.max(set.numbers.length, growth) > this.transactionPages) {
       return this.#refuse(file, SQLITE.FULL, TOO_LARGE);
     }
-    // Check without the final size, because SQLite truncates a shrinking database only after this point.
+    // Check the written pages for corruption, but not the size: SQLite truncates a shrinking database only later.
     const problem = writeProblem(store, false);
     if (problem !== undefined) return this.#refuse(file, SQLITE.IOERR_WRITE, damaging(problem));
-    // All pages are written now. BUSY is the only code after which SQLite keeps the transaction open.
+    // A flush only wants the pages written, so stop its COMMIT with BUSY, the one code that keeps the transaction open.
     if (file.flushing) return SQLITE.BUSY;
     const code = file.hooks.beforeCommit?.() ?? SQLITE.OK;
     assert(code === SQLITE.OK || (code & 255) === SQLITE.IOERR, () => `refused with ${code}`);
@@ -350,14 +350,14 @@ export class PageVfs {
     const { bytes, words } = library;
     const name = words[(argument >> 2) + 1];
     const value = words[(argument >> 2) + 2];
-    // Before every write transaction, SQLite 3.54 sends its own pragma `experimental_…`.
+    // Pass on the internal pragma `experimental_…`, which SQLite 3.54 sends before every write transaction.
     if (bytes[name] === LETTER_E && bytes[name + 1] === LETTER_X) return SQLITE.NOTFOUND;
     const text = library.text(name).toLowerCase();
     const given = value === 0 ? undefined : library.text(value);
     const answer = file.hooks.pragma?.(text, given) ?? answerPragma(text, given);
     if (answer === undefined) return SQLITE.NOTFOUND;
     file.answer = answer;
-    // Set the result for `SELECT * FROM pragma_journal_mode`. A `PRAGMA` gets its whole answer from the connection.
+    // This result is used by `SELECT * FROM pragma_journal_mode`. A plain PRAGMA is instead replaced with a SELECT.
     const [first] = Object.values(answer);
     if (first !== undefined) {
       const at = library.allocateText(String(first));
@@ -407,7 +407,7 @@ export class PageVfs {
     assert(code === SQLITE.OK, () => `sqlite3_vfs_register: ${code}`);
   }
 
-  /** xOpen, xDelete, xAccess, xFullPathname, 4 × dynamic loading, xRandomness … xCurrentTimeInt64. */
+  /** Returns the function pointers of the sqlite3_vfs struct in their order, from xOpen to xCurrentTimeInt64. */
   #vfsFunctions(): number[] {
     const library = this.#library;
     return [
@@ -446,8 +446,8 @@ export class PageVfs {
 }
 
 /**
- * Changes the header of page 1 for SQLite: rollback-journal format, and the version's change number in both counters,
- * so that SQLite's cache is valid exactly for that version. A read may cover only a part of the page (E2).
+ * Patches the database header as SQLite reads it: sets rollback-journal mode, and puts the version's commit count into
+ * both change counters, so that SQLite drops its cache when the version differs. The read may be partial (E2).
  */
 function patchHeader(
   bytes: Uint8Array,
@@ -460,7 +460,7 @@ function patchHeader(
   const end = start + count;
   for (const i of FORMAT_BYTES) if (i >= start && i < end) bytes[header + i] = 1;
   for (const i of COUNTER_BYTES) {
-    // Both big-endian counters start at a multiple of four, so `i % 4` selects the byte.
+    // The header's two change counters are big-endian and 4-byte aligned, so `i % 4` is the byte within a counter.
     if (i >= start && i < end) bytes[header + i] = (change >>> (24 - 8 * (i % 4))) & 255;
   }
 }

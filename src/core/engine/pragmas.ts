@@ -1,6 +1,6 @@
 import type { PragmaAnswer } from './options.ts';
 
-/** Pragmas that change only the database, or nothing, so that an argument leaves no state in the session. */
+/** Pragmas that, even with an argument, change no setting of the connection: they read or change the database. */
 const STATELESS = new Set(
   (
     'application_id auto_vacuum foreign_key_check foreign_key_list incremental_vacuum index_info ' +
@@ -17,9 +17,9 @@ export function pragmaMakesState(name: string, argument: string | undefined): bo
 }
 
 /**
- * Returns what SQLite would answer to a pragma that must not reach SQLite, or undefined. Programs often send these
- * pragmas at startup. The settings are either always in force, or meaningless here, where writes wait in a queue and
- * are made durable by a replicated log. The name is in lower case.
+ * Returns the result of a pragma that Quorate only pretends to run, or undefined to let SQLite run it. Programs often
+ * send these at startup, but the settings are fixed, or meaningless where writes wait in a queue and are made durable
+ * by a replicated log. The name is in lower case.
  */
 export function answerPragma(name: string, argument: string | undefined): PragmaAnswer | undefined {
   switch (name) {
@@ -34,7 +34,7 @@ export function answerPragma(name: string, argument: string | undefined): Pragma
     case 'wal_checkpoint':
       return { busy: 0, log: 0, checkpointed: 0 };
     case 'encoding':
-      // The build supports only UTF-8, and lacks this pragma.
+      // This build of SQLite supports only UTF-8 and has no `encoding` pragma, so it is answered here.
       return argument === undefined ? { encoding: 'UTF-8' } : {};
     case 'page_size':
     case 'read_uncommitted':

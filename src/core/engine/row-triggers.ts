@@ -3,13 +3,13 @@ import { LOGGED, NOW_MS, quoteIdentifier, quoteText, ROW_LOG } from '../../commo
 import type { Execution } from './execution.ts';
 import { NestedQuery, SqlError } from './nested-query.ts';
 
-/** Size of the row log, in bytes, above which each change deletes some of the oldest entries. */
+/** Size limit of the table that logs changed rows. Above it, each new entry deletes some of the oldest. */
 const LOG_BYTES = 64 * 1024 * 1024;
-/** Maximum number of entries that one change deletes. */
+/** Maximum number of old entries deleted from the log of changed rows each time an entry is added. */
 const FORGOTTEN_AT_ONCE = 8;
-/** Estimated size of a row log entry, not counting the old and new row. */
+/** Estimated size of an entry in the log of changed rows, not counting the row's old and new values. */
 const ENTRY_BYTES = 100;
-/** Larger values are left out, since the entry might exceed SQLite's limit. */
+/** Column values larger than this are not logged, since the log entry might exceed SQLite's maximum row size. */
 const VALUE_BYTES = 1_000_000;
 /** Maximum number of arguments of an SQL function. */
 const ARGUMENTS_MAX = 100;
@@ -40,7 +40,7 @@ const KEYS = `
 export class RowTriggers {
   readonly #execution: Execution;
   readonly #ownsTransaction: boolean;
-  /** Logged tables by their root page, which stays the same when a table is renamed. */
+  /** Names of the tables whose changes are logged, keyed by root page because that survives a rename. */
   readonly #tables = new Map<string, string>();
 
   /**
@@ -64,7 +64,7 @@ export class RowTriggers {
   keep(): void {
     try {
       if (this.#run(EXISTS).length > 0) this.#make();
-      // If the statement has dropped the log, logging ends.
+      // If the statement has dropped the table that logs changed rows, drop the views that mark tables for logging.
       else for (const view of this.#run(VIEWS)) this.#run(`drop view ${quoteIdentifier(view)}`);
       if (this.#ownsTransaction) this.#run('commit');
     } catch (error) {
@@ -75,7 +75,7 @@ export class RowTriggers {
 
   /** Call this after the statement has failed. */
   restore(): void {
-    // Some failures end the transaction.
+    // If the failure has already rolled the transaction back, the dropped triggers are back and nothing is left to do.
     if (this.#execution.library.exports.sqlite3_get_autocommit(this.#execution.db) !== 0) return;
     if (this.#ownsTransaction) this.#run('rollback');
     else this.#make();
@@ -88,7 +88,7 @@ export class RowTriggers {
       if (name === table) continue;
       known.add(name);
       this.#run(`create view if not exists ${quoteIdentifier(LOGGED + name)} as select 1`);
-      // Rename the table in existing entries too, because readers will ask for them under the new name.
+      // Update the table's name in the changes already logged, because readers will ask for them under the new name.
       this.#run(`update ${ROW_LOG} set name = ?1 where name = ?2`, name, table);
     }
     for (const table of this.#run(LOGGED_TABLES)) {
@@ -118,8 +118,8 @@ function run(execution: Execution, sql: string, ...parameters: readonly string[]
 }
 
 /**
- * Returns the triggers for one table. SQLite fires the newest triggers first, so a change made by another trigger is
- * logged after the change that caused it. `keys`: the primary key first.
+ * Returns the SQL of the triggers that log a table's changes. `keys` are its unique keys, the primary key first. SQLite
+ * fires the newest triggers first, so a change made by a user's trigger is logged after the change that caused it.
  */
 function triggersOf(
   table: string,
@@ -156,7 +156,7 @@ function triggersOf(
   ];
 }
 
-/** Returns a row as lines of JSON: texts with a leading `t`, other values as SQL, omitted ones as `?`. */
+/** Builds SQL that encodes a row as JSON arrays: `t` + text, an SQL literal for other types, or `?` if too large. */
 function rowOf(row: string, columns: readonly string[]): string {
   const values = columns
     .map((column) => `${row}.${quoteIdentifier(column)}`)

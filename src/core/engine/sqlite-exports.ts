@@ -8,9 +8,9 @@ export const TRANSIENT = -1;
 export const FUNCTION = {
   /** SQLITE_INNOCUOUS: allowed in triggers and views, although the schema is not trusted. */
   innocuous: 0x200001,
-  /** SQLITE_DETERMINISTIC too: also allowed in indexes and checks. */
+  /** SQLITE_INNOCUOUS | SQLITE_DETERMINISTIC: allowed in triggers, views, indexes and CHECK constraints. */
   pure: 0x200801,
-  /** SQLITE_DIRECTONLY: forbidden in triggers and views, which are stored for all connections. */
+  /** SQLITE_DIRECTONLY: forbidden in triggers and views, since connections that lack the function would run them. */
   directOnly: 0x80001,
 } as const;
 

@@ -1,6 +1,6 @@
 import { assert, ByteReader, DecodeError, PAGE_SIZE_BYTES, pad8, utf8 } from '../../base/index.ts';
 
-/** A command's header has one byte each for format, type and the `PART` flag. The rest is unused. */
+/** Header size of a command in the Raft log: one byte each for format, type and a partial-transaction flag. */
 const HEADER_BYTES = 8;
 const FORMAT = 1;
 const TYPE_OPEN = 1;
@@ -8,12 +8,12 @@ const TYPE_FRAMES = 2;
 /** The highest known command type. Type 3 (UNDO) has no constant, because no code refers to it. */
 const TYPE_CHECKPOINT = 4;
 const PAGE_NUMBER_MAX = 2 ** 31 - 1;
-/** Third byte of an entry that holds only part of a transaction. Other implementations always write zero there. */
+/** Third header byte of a log entry that holds only part of a transaction. Other implementations always write 0. */
 const PART = 1;
 /** Greatest length of a database name in the replicated formats, in bytes (fsm.md §1). */
 export const DATABASE_NAME_BYTES_MAX = 504;
 
-/** Position of an entry's pages within their transaction, which may take several entries (fsm.md §2.3). */
+/** Says which part of a transaction a log entry holds, as a large one takes several entries (fsm.md §2.3). */
 export interface FramesPart {
   /** Number of pages of the same transaction in earlier entries. */
   readonly before: number;
@@ -26,16 +26,16 @@ const WHOLE: FramesPart = { before: 0, isLast: true };
 export interface FramesCommand extends FramesPart {
   readonly kind: 'frames';
   readonly database: string;
-  /** Page numbers, from 1. If a number occurs several times, its last image wins. */
+  /** Page numbers, from 1. If a page occurs several times, its last occurrence has the valid content. */
   readonly pageNumbers: Uint32Array;
   /** The page images in the order of `pageNumbers`, 4096 bytes each. A view of the entry's data, not a copy. */
   readonly images: Uint8Array;
 }
 
-/** Data of a log entry of the type command. OPEN, UNDO and CHECKPOINT come from old leaders and have no effect. */
+/** A decoded command from the Raft log. 'historic' = OPEN, UNDO or CHECKPOINT from old dqlite, which is ignored. */
 export type Command = FramesCommand | { readonly kind: 'historic' };
 
-/** Encodes a FRAMES command. `copyPage` writes a page's image into `target`, so each page is copied once (W5). */
+/** Encodes a transaction's pages as a FRAMES command. `copyPage` writes each page in place, saving a copy (W5). */
 export function encodeFrames(
   database: string,
   pageNumbers: ArrayLike<number>,
@@ -55,7 +55,7 @@ export function encodeFrames(
   bytes.set(name, HEADER_BYTES);
   let at = headerBytes - count * 8 - 16;
   if (part.before > 0 || !part.isLast) bytes[2] = PART;
-  // Old implementations stored a transaction id in this field. Unused fields stay zero.
+  // The count of pages in earlier entries reuses the field in which old implementations stored a transaction id.
   view.setUint32(at - 8, part.before, true);
   if (part.isLast) bytes[at + 4] = 1;
   view.setUint32(at + 8, count, true);
@@ -74,7 +74,7 @@ export function encodeFrames(
   return bytes;
 }
 
-/** Image `index` of a FRAMES command (from 0), sharing memory. */
+/** Returns the content of the page at `index` (from 0) in a FRAMES command, as a view and not a copy. */
 export function frameImage(frames: FramesCommand, index: number): Uint8Array {
   return frames.images.subarray(index * PAGE_SIZE_BYTES, (index + 1) * PAGE_SIZE_BYTES);
 }
@@ -84,7 +84,7 @@ export function isPartOfTransaction(bytes: Uint8Array): boolean {
   return bytes[0] === FORMAT && bytes[1] === TYPE_FRAMES && bytes[2] === PART;
 }
 
-/** Whether this release can read the data of a command entry. */
+/** Whether this version of Quorate knows the format and type of the command in a log entry. */
 export function isKnownCommand([format = 0, type = 0]: Uint8Array): boolean {
   return format === FORMAT && type >= TYPE_OPEN && type <= TYPE_CHECKPOINT;
 }
@@ -111,7 +111,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   if (isPart ? isLast && before === 0 : !isLast) {
     throw new DecodeError('pages without a commit are not supported');
   }
-  // C dqlite 1.11 leaves garbage in the bytes after the commit flag.
+  // Skip the padding after the commit flag without checking it, because C dqlite 1.11 leaves garbage there.
   reader.skip(3);
   const count = reader.u32();
   const pageBytes = reader.u16();
@@ -130,7 +130,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   return { kind: 'frames', database, pageNumbers, images, before, isLast };
 }
 
-/** Reads a database name. Refuses invalid UTF-8, which C allows, because two such names could decode to the same. */
+/** Reads a database name. Unlike C dqlite, refuses invalid UTF-8, since two such names could decode to one string. */
 export function readDatabaseName(reader: ByteReader): string {
   const start = reader.offset;
   const end = reader.bytes.indexOf(0, start);

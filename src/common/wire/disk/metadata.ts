@@ -5,7 +5,7 @@ import { encodeField, format, INTEGER, struct, TERM, U64, type Values } from '..
 export const METADATA_BYTES = 32;
 
 export const METADATA_FIELDS = {
-  /** Number of times that metadata was written. Odd versions go to `metadata1`, even ones to `metadata2`. */
+  /** Counts the writes of term and vote. Odd versions go to the file `metadata1`, even ones to `metadata2`. */
   version: INTEGER,
   term: TERM,
   /** Id of the node voted for in this term; 0n = nobody. */

@@ -17,10 +17,10 @@ const HEADER_BYTES = 16;
 const WAL_HEADER_BYTES = 32;
 const WAL_FRAME_HEADER_BYTES = 24;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_SIZE_BYTES;
-/** The magic number without its last bit, which says the byte order of the checksums. */
+/** Magic number of SQLite's WAL header, without its last bit, which gives the byte order of the checksums. */
 const WAL_MAGIC = 0x377f0682;
 
-/** A database in a snapshot: `pages` images follow its header, pages 1 to `pages` without gaps. */
+/** Header of one database in a snapshot. Its pages follow in order, from 1 to `pages`. */
 export interface SnapshotDatabase {
   readonly name: string;
   readonly pages: number;
@@ -35,12 +35,12 @@ export function snapshotContentBytes(databases: readonly SnapshotDatabase[]): nu
   return bytes;
 }
 
-/** Returns the beginning of the content. The header and page images of each database follow. */
+/** Encodes the header that starts a snapshot. The header and pages of each database follow it. */
 export function encodeSnapshotHeader(databaseCount: number): Uint8Array<ArrayBuffer> {
   return encodeField(HEADER, { databases: databaseCount });
 }
 
-/** Returns the header before the page images of a database. The WAL part is always empty. */
+/** Encodes the header of one database in a snapshot. The format allows a WAL, whose size is always written as 0. */
 export function encodeSnapshotDatabase(database: SnapshotDatabase): Uint8Array<ArrayBuffer> {
   assert(database.pages >= 1, 'a database without pages does not belong into a snapshot');
   assert(database.name !== '' && !database.name.includes('\0'), 'a bad database name');
@@ -54,8 +54,8 @@ export function encodeSnapshotDatabase(database: SnapshotDatabase): Uint8Array<A
 export interface SnapshotDecoderEvents {
   database(name: string): void;
   /**
-   * An image of a page (from 1). Pages of the WAL part, which old C nodes write, come after those of the main image
-   * and replace them. `image` has 4096 bytes and is valid only during the call.
+   * Called with each page (numbered from 1). Snapshots of old C dqlite include a WAL, whose pages come after those of
+   * the database file and replace them. `image` has 4096 bytes and is valid only during the call.
    */
   page(pageNumber: number, image: Uint8Array): void;
   /** The database is complete and consists of pages 1 to `pages`. Pages with higher numbers must be dropped. */
@@ -63,8 +63,8 @@ export interface SnapshotDecoderEvents {
 }
 
 /**
- * Decodes a snapshot's content that arrives in chunks of any size, with the WAL that dqlite before 1.17 writes. Keeps
- * only the current field (W3). Throws DecodeError on anything malformed or missing.
+ * Decodes a snapshot that arrives in chunks of any size, including the WAL that dqlite before 1.17 writes. Buffers at
+ * most one header or page at a time (W3). Throws DecodeError on anything malformed or missing.
  */
 export class SnapshotDecoder extends ParsedStream {
   constructor(events: SnapshotDecoderEvents) {
@@ -89,7 +89,7 @@ function* readSnapshot(events: SnapshotDecoderEvents): FieldParser {
 
 type PageEvents = Pick<SnapshotDecoderEvents, 'page'>;
 
-/** Returns the number of pages in the main image of a database, and of frames in its WAL. Throws DecodeError. */
+/** Converts the byte sizes of a database file and its WAL to numbers of pages and frames. Throws DecodeError. */
 export function imageSizes(
   mainBytes: number,
   walBytes: number,
@@ -142,7 +142,7 @@ export function* readWal(
   }
   let present = Math.min(mainPages, pages);
   for (const number of added) if (number <= pages) present++;
-  // SQLite never writes the page of the lock byte.
+  // The lock-byte page (at 1 GiB) may be missing from the WAL, because SQLite never writes it.
   const lockBytePage = 2 ** 30 / PAGE_SIZE_BYTES + 1;
   const absent = pages >= lockBytePage && mainPages < lockBytePage ? 1 : 0;
   if (present < pages - absent) throw new DecodeError('pages are missing in a snapshot');

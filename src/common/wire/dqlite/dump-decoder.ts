@@ -7,7 +7,7 @@ import { decodeFailure, type FailureResponse, RESPONSE } from './response.ts';
 const WORD_BYTES = 8;
 /** Largest Failure response that is accepted. It holds only a code and a text. */
 const FAILURE_BYTES_MAX = 64 * 1024;
-/** Longer than any name of a database. */
+/** Maximum length of a file name in a dump. Far above the longest valid database name. */
 const NAME_BYTES_MAX = 4096;
 
 export interface DumpDecoderEvents {
@@ -15,7 +15,7 @@ export interface DumpDecoderEvents {
   refused(response: FailureResponse): void;
   /** The database does not exist, which dqlite before 1.17 reports with two empty files. Nothing follows. */
   absent(): void;
-  /** The main image has `pages` pages. */
+  /** Called before the first page, with the number of pages in the main database file (without its WAL). */
   begin(pages: number): void;
   /** A page image. Old C nodes send the WAL separately, and its pages replace those of the main file. */
   page(pageNumber: number, image: Uint8Array): void;
@@ -24,8 +24,8 @@ export interface DumpDecoderEvents {
 }
 
 /**
- * Decodes the answer to a Dump while it arrives (client-protocol.md §8.12): the main image and its WAL, which are never
- * in memory as a whole. Throws DecodeError on anything malformed.
+ * Streaming decoder for the response to a Dump request (client-protocol.md §8.12), which holds a database file and its
+ * WAL. Neither is ever in memory as a whole. Throws DecodeError on anything malformed.
  */
 export class DumpDecoder extends ParsedStream {
   constructor(events: DumpDecoderEvents) {
@@ -50,7 +50,7 @@ function* readFiles(bodyBytes: number, events: DumpDecoderEvents): FieldParser {
   const namesBytes = pad8(nameBytes + 1) + pad8(nameBytes + '-wal'.length + 1);
   const filesBytes = bodyBytes - 3 * WORD_BYTES - namesBytes;
   const mainBytes = filesBytes < 0 ? 0 : yield* integer();
-  // The WAL's size field comes only after the main file, so derive the size from the length of the message.
+  // The WAL's size is needed now but is sent only after the database file, so derive it from the message's length.
   const walBytes = filesBytes - mainBytes;
   if (walBytes < 0) throw new DecodeError('a dump is longer than its message');
   const isAbsent = mainBytes === 0 && walBytes === 0;

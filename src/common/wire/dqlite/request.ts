@@ -6,7 +6,7 @@ import { type DecodedParameters, MALFORMED_PARAMETERS, readTuple, writeTuple } f
 /** Roles by their codes in the client protocol. Raft configurations use different codes. */
 export const CLIENT_ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
 
-/** An Assign without a role field is the old Promote request and means voter. Unknown roles mean voter too. */
+/** The role in an Assign request. Defaults to voter if unknown, or if missing as in dqlite's old Promote request. */
 const ASSIGNED_ROLE: Field<Role> = {
   write: (writer, role) => writer.safe(CLIENT_ROLES.indexOf(role)),
   read: (reader) => CLIENT_ROLES[reader.remaining > 0 ? Number(reader.u64()) : 0] ?? 'voter',
@@ -45,10 +45,10 @@ type Requests<P> =
   | Exclude<Message, { readonly type: 'prepare' | WithParameters }>
   | (Extract<Message, { readonly type: 'prepare' }> & { readonly schema: number })
   | (Extract<Message, { readonly type: WithParameters }> & {
-      /** Format of the parameter tuple: 0 = its count has 8 bits, 1 = 32 bits. */
+      /** Encoding of the parameter list: 0 = the number of parameters is an 8-bit field, 1 = a 32-bit field. */
       readonly schema: number;
       readonly parameters: P;
-      /** Whether all numbers are floats, even whole ones. */
+      /** If true, every JavaScript number among the parameters is sent as a float, even a whole one. */
       readonly exact?: boolean | undefined;
     });
 
@@ -58,7 +58,7 @@ export type ClientRequest = Requests<readonly Value[]>;
 /** A request as a server reads it. */
 export type DecodedRequest =
   | Requests<DecodedParameters>
-  /** An unknown type or schema is answered with Failure 1005, and the connection continues. */
+  /** A request of unknown type or format version (`schema`). It gets error 1005, and the connection stays open. */
   | { readonly type: 'unknown'; readonly code: number; readonly schema: number };
 
 /** Encodes a request, header included (W1). Throws RangeError for values the protocol cannot carry. */
@@ -70,9 +70,7 @@ export function encodeClientRequest(request: ClientRequest): Uint8Array<ArrayBuf
   return finishMessage(writer);
 }
 
-/**
- * Decodes the body of a request, and ignores bytes after its fields. Throws DecodeError if a field runs past the end.
- */
+/** Decodes a request's body, ignoring trailing bytes. Throws DecodeError if a field runs past the end. */
 export function decodeClientRequest(
   code: number,
   schema: number,
@@ -82,7 +80,7 @@ export function decodeClientRequest(
   const hasParameters =
     code >= REQUEST.exec && code <= REQUEST['query-sql'] && code !== REQUEST.finalize;
   if (hasParameters && schema > 1) return { type: 'unknown', code, schema };
-  // Decoded inline, because nearly all requests have these types and the message table is several times slower.
+  // Nearly all requests are Exec or Query, so these bypass the table-driven decoder, which is several times slower.
   if (code === REQUEST.exec || code === REQUEST.query) {
     const type = code === REQUEST.exec ? 'exec' : 'query';
     const [db, statement] = [reader.u32(), reader.u32()];
@@ -103,7 +101,6 @@ export function decodeClientRequest(
   }
 }
 
-/** Whether decoded parameters are well-formed. */
 export function areUsable(parameters: DecodedParameters): parameters is readonly Value[] {
   return parameters !== MALFORMED_PARAMETERS;
 }

@@ -53,7 +53,7 @@ const RESPONSES = new MessageTable({
   welcome: [2, { heartbeatMs: INTEGER }],
   servers: [3, { servers: listOf(struct({ id: U64, address: TEXT, role: ROLE })) }],
   db: [4, { db: U32, reserved: reserved(4) }],
-  /** `tail`: byte offset of the rest of the text, in schema 1 only. */
+  /** `tail`: byte offset of the SQL after the prepared statement. Only sent in version 1 of this response. */
   stmt: [5, { db: U32, statement: U32, parameters: INTEGER, tail: INTEGER_IF_ANY }],
   result: [6, { lastInsertRowid: I64, rowsAffected: I64 }],
   /** One batch of a row set, to be read with `RowSetReader`. */
@@ -65,14 +65,14 @@ const RESPONSES = new MessageTable({
 
 export const RESPONSE = RESPONSES.codes;
 
-/** Format 0 of Cluster has no roles. */
+/** The list of servers in the response to a Cluster request that asked for format 0, which omits their roles. */
 const SERVERS_WITHOUT_ROLES = listOf(struct({ id: U64, address: TEXT }));
 
 type Message = NonNullable<ReturnType<typeof RESPONSES.read>>;
 
 export type ClientResponse =
   | Exclude<Message, { readonly type: 'server' | 'servers' }>
-  /** `legacy`: the connection speaks the legacy protocol, whose answer has no id. */
+  /** `legacy`: the connection uses dqlite's legacy protocol, in which this response has an address but no node id. */
   | (Extract<Message, { readonly type: 'server' }> & { readonly legacy?: boolean | undefined })
   | (Extract<Message, { readonly type: 'servers' }> & { readonly format: 0 | 1 });
 
@@ -80,11 +80,11 @@ export type FailureResponse = Extract<Message, { readonly type: 'failure' }>;
 
 /** Facts about the connection and the request that are needed to decode a response. */
 export interface ResponseContext {
-  /** The legacy protocol version was chosen. */
+  /** True if the connection uses the legacy version of dqlite's protocol. */
   readonly legacy?: boolean | undefined;
-  /** Format that the Cluster request asked for; default 1. */
+  /** Format of the server list that the Cluster request asked for: 0 = without roles, 1 (default) = with roles. */
   readonly clusterFormat?: 0 | 1 | undefined;
-  /** The request was Query or Query SQL, so a C node's Failure may be malformed (client-protocol.md §7.1). */
+  /** True if the request was a query. C dqlite may then send rows inside its Failure (client-protocol.md §7.1). */
   readonly afterQuery?: boolean | undefined;
 }
 
@@ -95,7 +95,7 @@ export function encodeClientResponse(response: ClientResponse): Uint8Array<Array
   const hasTail = response.type === 'stmt' && response.tail !== undefined;
   beginMessage(writer, RESPONSE[response.type], hasTail ? 1 : 0);
   if (response.type === 'result') {
-    // Encoded inline: each statement without rows gets this response, and the message table is several times slower.
+    // Every statement without rows gets this response, so it bypasses the several times slower table-driven encoder.
     writer.u64(response.lastInsertRowid).u64(response.rowsAffected);
   } else if (response.type === 'server' && response.legacy === true) writer.text(response.address);
   else if (response.type === 'servers' && response.format === 0) {
@@ -105,8 +105,8 @@ export function encodeClientResponse(response: ClientResponse): Uint8Array<Array
 }
 
 /**
- * Returns the parts of a Files response that precede the contents, for streaming: the first part begins with the
- * message header. Sizes are multiples of 8, so contents need no padding. There is at least one file.
+ * Encodes the header (name and size) of each file in a database dump, so that the contents can be streamed in between.
+ * The first part also has the message header. Needs at least one file, and sizes that are multiples of 8.
  */
 export function encodeFilesParts(
   files: readonly { readonly name: string; readonly sizeBytes: number }[],
@@ -125,9 +125,7 @@ export function encodeFilesParts(
   return parts;
 }
 
-/**
- * Decodes a response, which shares memory with `body`. Throws DecodeError, also for types that dqlite does not have.
- */
+/** Decodes a response, which shares memory with `body`. Throws DecodeError if it is malformed or of unknown type. */
 export function decodeClientResponse(
   code: number,
   body: Uint8Array,
@@ -153,15 +151,15 @@ export function decodeClientResponse(
 export function decodeFailure(body: Uint8Array, afterQuery: boolean): FailureResponse {
   const reader = new ByteReader(body, afterQuery ? failureOffset(body) : 0);
   const code = reader.u64();
-  // Codes are small. Any other number means that the peer speaks another protocol.
+  // Error codes fit into 32 bits. A larger number means that the peer speaks another protocol.
   if (code > CODE_MAX) throw new DecodeError(`failure code ${code}`);
   return { type: 'failure', code: Number(code), message: reader.text() };
 }
 
-/** Returns the first row boundary after which the body holds just a code and a text; 0 if there is none. */
+/** Returns the offset of the error code in a Failure that C dqlite prefixed with rows; 0 if there are no such rows. */
 function failureOffset(body: Uint8Array): number {
   if (!body.includes(0, body.length - WORD_BYTES)) return 0;
-  // The error text begins after this zero byte. Find it once, because a search at every row takes quadratic time.
+  // The error text lies after the last NUL before the final word. Find it once: a search per row would be quadratic.
   const lastNul = body.lastIndexOf(0, body.length - WORD_BYTES - 1);
   const isFailureAt = (at: number): boolean =>
     at + WORD_BYTES > lastNul && at + 2 * WORD_BYTES <= body.length;

@@ -38,15 +38,15 @@ const NULL_TYPES: Readonly<Record<ColumnKind, number>> = {
 const TIME = /^(?:datetime|date|timestamp)$/i;
 const BOOLEAN = /^boolean$/i;
 
-/** How a column's declared type changes the encoding. Only whole names count, in any case (client-protocol.md §7.2). */
+/** Maps a declared column type, matched exactly but ignoring case, to its encoding (client-protocol.md §7.2). */
 function columnKind(declaredType: string): ColumnKind {
   if (TIME.test(declaredType)) return 'time';
   return BOOLEAN.test(declaredType) ? 'boolean' : 'plain';
 }
 
-/** Writes row sets as C dqlite does, encoding values by declared type. A batch holds many complete messages. */
+/** Encodes query results as C dqlite does, by declared column type. One output buffer holds many Rows messages. */
 export class RowSetWriter extends RowsWriter {
-  /** Where the last message begins. */
+  /** Offset in the output buffer at which the current Rows message begins. */
   #messageAt = 0;
   #kinds: readonly ColumnKind[] = [];
 
@@ -62,7 +62,7 @@ export class RowSetWriter extends RowsWriter {
     this.columns = columns;
     this.#kinds = columns.map((_, i) => columnKind(declaredTypes[i] ?? ''));
     this.column = columns.length;
-    // Start in pooled memory, because most results are small. Later batches get large buffers.
+    // The first batch of rows uses a small pooled buffer, since most results are small. Later ones get large buffers.
     this.writer = ByteWriter.pooled();
     this.#beginMessage();
   }
@@ -86,7 +86,7 @@ export class RowSetWriter extends RowsWriter {
     this.writer.patchU32(this.#messageAt, bodyBytes / 8);
   }
 
-  /** Like C dqlite, ends a full message before fetching the next row, even if there is no next row. */
+  /** Starts a new Rows message if the current one is full. Like C dqlite, does so even if no row follows. */
   #nextMessageIfFull(): void {
     if (!this.#isMessageFull()) return;
     this.#endMessage(true);
@@ -117,7 +117,7 @@ export class RowSetWriter extends RowsWriter {
     writer.raw(text).zeros(pad8(text.length + 1) - text.length);
   }
 
-  /** C sends NULL as an empty text in a time column and as 0 in a boolean one, and clients expect that. */
+  /** Writes NULL. Clients expect C dqlite's encoding: an empty text in a time column, and 0 in a boolean column. */
   null(): void {
     this.begin(NULL_TYPES[this.#kinds[this.column] ?? 'plain']).safe(0);
   }

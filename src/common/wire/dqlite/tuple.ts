@@ -17,7 +17,7 @@ const PARAMETERS_SHORT_MAX = 255;
 /** SQLite's default for the number of parameters of a statement. */
 const PARAMETERS_MAX = 32_766;
 
-/** Result for parameters with correct framing but invalid content; the request gets a Failure. */
+/** Stands for parameters that cannot be decoded, as with an unknown value type. The request gets an error response. */
 export const MALFORMED_PARAMETERS = 'malformed';
 export type DecodedParameters = readonly Value[] | typeof MALFORMED_PARAMETERS;
 
@@ -35,8 +35,8 @@ function wireType(value: Value, exact: boolean): number {
 }
 
 /**
- * Appends a tuple; nothing for no parameters. Safe integers travel as integers unless `exact`, NaN as NULL. Throws
- * RangeError for an integer outside 64 bits, a text with NUL, and more parameters than the schema can count.
+ * Appends SQL parameters, if any. NaN is sent as NULL, and safe integers as integers (as floats with `exact`). Throws
+ * RangeError for an integer outside 64 bits, a text with NUL, or over 255 parameters with `schema` 0 (8-bit count).
  */
 export function writeTuple(
   writer: ByteWriter,
@@ -68,7 +68,7 @@ function writeTupleValue(writer: ByteWriter, value: Value, exact: boolean): void
   } else writeBytes(writer, value);
 }
 
-/** Reads a blob, sharing memory with the message, whose end may lack the padding. */
+/** Reads a blob as a view of the message. Its padding to 8 bytes may be missing if the blob ends the message. */
 export function takeBlob(reader: ByteReader): Uint8Array {
   const length = reader.safe();
   const bytes = reader.take(length);
@@ -77,8 +77,8 @@ export function takeBlob(reader: ByteReader): Uint8Array {
 }
 
 /**
- * Reads the parameters at the end of a request. Integers come as bigint, so that 1 and 1.0 stay apart. Returns
- * MALFORMED_PARAMETERS for an unknown type or an impossible length. Throws DecodeError.
+ * Reads the SQL parameters at the end of a request. Integers become bigint, so that 1 can be told from 1.0. Returns
+ * MALFORMED_PARAMETERS for an unknown value type or an impossible length. Throws DecodeError.
  */
 export function readTuple(reader: ByteReader, schema: number): DecodedParameters {
   if (reader.remaining === 0) return [];

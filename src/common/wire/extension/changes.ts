@@ -1,13 +1,13 @@
 import { DecodeError, type Value } from '../../base/index.ts';
 import type { StatementText } from './value.ts';
 
-/** Result of a transaction that borrowed the right to write from the leader's SQL thread and ran elsewhere. */
+/** Result of a transaction that a client ran itself, while the leader lent it the database's write lock. */
 export interface TransactionChanges {
   readonly turn: number;
   readonly epoch: number;
-  /** Sequence number that the leader gives the transaction's changes if they commit as one log entry. */
+  /** Number that this transaction gets in the leader's sequence of commits, if it is replicated as one log entry. */
   readonly sequence: number;
-  /** The changed pages as a FRAMES command; undefined = none. */
+  /** The changed pages, encoded as a Raft log command (FRAMES); undefined = no page changed. */
   readonly command: Uint8Array | undefined;
   /** Values of last_insert_rowid(), changes() and total_changes() after the transaction. */
   readonly counters: {
@@ -18,13 +18,13 @@ export interface TransactionChanges {
 }
 
 /**
- * What the leader does with the changes: 'commit' them, 'commit and keep' lending the right to write, or 'go on' with
- * the transaction itself. 'ask' is a keep-alive, which also checks that the leader's epoch is unchanged.
+ * What the leader does with a transaction that a client ran: 'commit' it, 'commit and keep' the write lock lent, or 'go
+ * on' running it itself. 'ask' is a keep-alive that also checks that leadership was not interrupted (same epoch).
  */
 const ENDS = ['commit', 'commit and keep', 'go on', 'ask'] as const;
 export type ChangesEnd = (typeof ENDS)[number];
 
-/** Encodes changes as the statement of a Run of kind 'changes'. */
+/** Packs a client-run transaction's changes into a statement's parameters, so that a Run request can carry them. */
 export function changesStatement(changes: TransactionChanges, end: ChangesEnd): StatementText {
   const { turn, epoch, sequence, command, counters } = changes;
   const counted = [counters.lastInsertRowid, counters.changes, counters.totalChanges];

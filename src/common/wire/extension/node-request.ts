@@ -3,33 +3,33 @@ import type { ChangesEnd, TransactionChanges } from './changes.ts';
 import type { StatementBatch } from './statement-batch.ts';
 import type { StatementText } from './value.ts';
 
-/** Encoding of row batches: that of dqlite's Rows, or of the extension's (docs/spec/protocol-extension.md). */
+/** Encoding of result rows: dqlite's, or that of Quorate's protocol extension (docs/spec/protocol-extension.md). */
 export type RowFormat = 'dqlite' | 'extension';
 
 /** What happens to a statement's rows: they are sent, make the statement fail (dqlite's Exec), or are discarded. */
 export type RowMode = 'send' | 'refuse' | 'drop';
 
 /**
- * SQL text and its parameters. A 'statement' is a single statement. A 'script' has any number of statements, which
- * share the parameters (client-protocol.md §6.2). Each is its own transaction, unless the text has BEGIN.
+ * SQL text and its parameters: a single 'statement', or a 'script' of any number of statements that take their values
+ * from one parameter list (client-protocol.md §6.2). Each statement commits on its own, unless the text has BEGIN.
  */
 export interface TextWork extends StatementText {
   readonly action: 'statement' | 'script';
-  /** What happens to result rows. With 'send', a statement with more parameters than placeholders also fails. */
+  /** Whether result rows are sent, refused or dropped. With 'send', passing too many parameters is an error. */
   readonly rows: RowMode;
   /**
-   * True if the client wants to borrow the right to write and run the transaction itself (`fork/`). If the node agrees,
-   * it does not run the statement, and its response has `lent`.
+   * True if the client wants to borrow the database's write lock and run the transaction itself (see `fork/`). If the
+   * node agrees, it does not run the statement, and sets `lent` in its response.
    */
   readonly borrows?: boolean | undefined;
 }
 
 /** The work that a session requests from a database. */
 export type Work =
-  /** Prepares the text, and returns parameters, columns and tail. */
+  /** Compiles a statement without running it. Returns its parameters, its columns and where it ends in the text. */
   | { readonly action: 'describe'; readonly sql: string }
   | TextWork
-  /** Statements as one transaction, all or nothing. The rows of each are sent. */
+  /** Runs several statements as one transaction, and sends the result rows of each. */
   | {
       readonly action: 'batch';
       readonly statements: StatementBatch;
@@ -37,11 +37,11 @@ export type Work =
     }
   /**
    * A request about schema migrations (`migration-rules`), as JSON. The answer is one row with one JSON text. 'dry-run'
-   * tries migrations on a reader, against a copy of the committed database (`DryRunRequest`).
+   * tests migrations on a reader thread, against a copy of the committed database (`DryRunRequest`).
    */
   | { readonly action: 'schema' | 'dry-run'; readonly json: string };
 
-/** A transaction that borrowed the right to write and ran outside this node's SQL thread. */
+/** The changes of a transaction that a client ran itself, with the write lock borrowed from this node. */
 export interface ChangesWork {
   readonly action: 'changes';
   readonly changes: TransactionChanges;
@@ -50,21 +50,21 @@ export interface ChangesWork {
 
 export type Consistency = 'linearizable' | 'lease' | 'session' | 'local';
 
-/** A request from a session, plain dqlite or extension, to the node. */
+/** A client's request to the node, in a form common to dqlite's protocol and Quorate's extension of it. */
 export interface NodeRequest {
   readonly database: string;
   readonly work: Work | ChangesWork;
   readonly format: RowFormat;
   readonly consistency: Consistency;
-  /** Log index that the replica must have applied; 0 = none. Only a 'session' read can rely on that index existing. */
+  /** Log index to apply before serving the request; 0 = none. It may be in the future, except in a 'session' read. */
   readonly minimumIndex: LogIndex;
-  /** For 'local' reads: the read is refused if the replica lags by more than this; undefined = no limit. */
+  /** For consistency 'local': refuse the read if the replica lags the leader by more; undefined = no limit. */
   readonly maxStalenessMs: number | undefined;
   readonly maxStalenessEntries: number | undefined;
   /** Time limit of the request; 0 = the caller sets none. */
   readonly timeoutMs: number;
-  /** Id of the migrations that the calling code knows (`Declaration.id` in `migration-rules`); '' = unknown. */
+  /** Identifies the list of schema migrations that the client application has (`Declaration.id`); '' = unknown. */
   readonly declaration: string;
-  /** Whether the request belongs to the session's open transaction. If none is open, it is refused, not run alone. */
+  /** True if the client expects an open transaction. If there is none, the request fails instead of autocommitting. */
   readonly inTransaction: boolean;
 }

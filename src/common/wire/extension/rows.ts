@@ -14,12 +14,10 @@ import { isInteger, readName, writeBytes, writeString } from './value.ts';
 
 const ROWS_END = 0xff;
 const ROWS_MORE = 0xee;
-/** A batch is sent on once it reaches this size. With that many rows, the overhead per batch is small. */
+/** Result rows are sent in batches of about this size, which is large enough to keep the overhead per batch small. */
 export const ROWS_BATCH_BYTES = 32 * 1024;
 
-/**
- * Writes a result value by value. In both protocols the types of a row's values, four bits each, precede the values.
- */
+/** Base class that encodes result rows value by value. Each row starts with its values' types, four bits each. */
 export abstract class RowsWriter {
   protected writer = new ByteWriter(0);
   protected columns: readonly string[] = [];
@@ -28,7 +26,7 @@ export abstract class RowsWriter {
   #typesAt = 0;
   #types = 0;
 
-  /** Whether the batch has reached its size, and may end here. */
+  /** Whether the current batch of rows is large enough to be ended and sent. */
   abstract get full(): boolean;
   /** Begins the first batch of a statement. `declaredTypes` has one text for each column, '' for an expression. */
   abstract beginFirst(columns: readonly string[], declaredTypes: readonly string[]): void;
@@ -74,7 +72,7 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 
   beginFirst(columns: readonly string[]): void {
-    // Start in pooled memory, because most results are small. Later batches get large buffers.
+    // The first batch of rows uses a small pooled buffer, since most results are small. Later ones get large buffers.
     this.writer = ByteWriter.pooled().safe(columns.length);
     this.columns = columns;
     for (const column of columns) writeString(this.writer, column);
@@ -92,7 +90,7 @@ export class ExtensionRowsWriter extends RowsWriter {
     this.begin(COLUMN_TYPE.null);
   }
 
-  /** Adds a JavaScript value, as opposed to one in SQLite's memory. Safe integers are written as integers. */
+  /** Writes a JavaScript value, choosing the SQL type from its type. Safe integers are written as SQL integers. */
   value(value: Value): void {
     if (value === null) this.null();
     else if (typeof value === 'bigint') this.integer(value);
@@ -109,7 +107,7 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 }
 
-/** Converts a 64-bit integer to a value: a number if safe and else a bigint ('auto'), or always to one type. */
+/** Converts a 64-bit integer, given as two 32-bit halves, to the JavaScript type that the client wants. */
 export type IntegerReader = (high: number, low: number) => Value;
 
 /** `high` is the signed upper half, `low` the unsigned lower half of a 64-bit integer. */
@@ -125,7 +123,7 @@ export const readIntegerBigint = (high: number, low: number): bigint =>
 export class ExtensionRowsReader {
   /** Column names; undefined until the first batch is read. */
   columns: readonly string[] | undefined;
-  /** Whether the batch with the end marker was read. */
+  /** Whether the last batch of the result has been read. */
   ended = false;
   readonly #integer: IntegerReader;
 
@@ -133,7 +131,7 @@ export class ExtensionRowsReader {
     this.#integer = integer;
   }
 
-  /** Returns the rows of a batch. Throws DecodeError, and whatever the reader of integers throws. */
+  /** Decodes one batch of rows. Throws DecodeError, and any error of the `IntegerReader` given to the constructor. */
   batch(bytes: Uint8Array): Value[][] {
     if (this.ended) throw new DecodeError('rows after the end of a row set');
     const reader = new ByteReader(bytes);
@@ -148,7 +146,7 @@ export class ExtensionRowsReader {
     const integer = this.#integer;
     const end = bytes.length;
     const view = new DataView(bytes.buffer, bytes.byteOffset, end);
-    // Read fields inline rather than through `reader`, because a batch has thousands of them.
+    // Read the values straight from the buffer: a batch has thousands, and a ByteReader call for each is slower.
     let at = reader.offset;
     for (;;) {
       if (at + 8 > end) throw new DecodeError(TOO_SHORT);
@@ -194,7 +192,7 @@ const TOO_SHORT = 'a row batch ends before its rows';
 const SHORT_TEXT_BYTES = 32;
 
 function textOf(bytes: Uint8Array, start: number, end: number): string {
-  // For most column values, a call of TextDecoder would take longer than this loop.
+  // For short ASCII texts, which most values are, building the string in a loop is faster than TextDecoder.
   if (end - start <= SHORT_TEXT_BYTES) {
     let text = '';
     let at = start;

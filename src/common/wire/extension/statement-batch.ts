@@ -11,7 +11,7 @@ import {
 /** Consecutive statements with the same text. */
 export interface TextRun {
   readonly sql: string;
-  /** Number of statements with this text, at least 1. */
+  /** Number of consecutive statements that have the text `sql`; at least 1. */
   readonly count: number;
 }
 
@@ -22,10 +22,10 @@ export interface StatementBatch {
   readonly parameters: Uint8Array;
 }
 
-/** Most memory that is reserved in advance for the parameters of a batch. */
+/** Upper limit on the buffer space that is preallocated for the parameters of a batch. */
 const EXPECTED_BYTES_MAX = 1024 * 1024;
 
-/** Appends the protocol's *statements* field: the runs of equal texts, then the parameters. */
+/** Encodes a batch of statements: first each SQL text with how often it repeats in a row, then all parameters. */
 export function writeStatements(writer: ByteWriter, statements: readonly StatementText[]): void {
   const at = writer.length;
   writer.safe(0);

@@ -11,7 +11,7 @@ import {
 } from '../../base/index.ts';
 import { type Field, readCount } from '../message-table.ts';
 
-/** Parameters by position, or by name with or without the prefix. `exact`: all numbers are floats, even whole ones. */
+/** SQL parameters, by position or by name (a prefix like `:` is optional). `exact` sends whole numbers as floats. */
 export type ExtensionParameters =
   | {
       readonly kind: 'positional';
@@ -39,7 +39,7 @@ export function writeString(writer: ByteWriter, text: string): void {
   const at = writer.length;
   writer.safe(0);
   const length = writer.utf8(text);
-  // A text has less than 2^32 bytes, so the upper half of its length stays 0.
+  // Fill in only the low 32 bits of the 64-bit length field, which is enough for any string.
   writer.patchU32(at, length).zeros(pad8(length) - length);
 }
 
@@ -83,21 +83,21 @@ export function readIdentifier(reader: ByteReader): string {
 export const IDENTIFIER: Field<string> = { write: writeIdentifier, read: readIdentifier };
 
 const PLACES = 256;
-/** Longest text that `readName` caches. Longer texts are decoded each time. */
+/** Maximum length of a string in the cache of recently decoded strings. Longer ones are decoded each time. */
 const KNOWN_BYTES = 512;
 const knownBytes = new Array<Uint8Array | undefined>(PLACES).fill(undefined);
 const knownTexts = new Array<string>(PLACES).fill('');
 
 /**
- * Reads a *string* that programs repeat often, such as SQL or a name. A cache of recent strings is searched by bytes,
- * and returns the same string object, whose hash is already computed. Cache size: 256 texts of 512 bytes.
+ * Reads a string that programs send repeatedly, such as SQL or a name. The bytes are looked up in a cache (256 strings
+ * of up to 512 bytes), so a repeat yields the same string object, whose hash V8 has already computed.
  */
 export function readName(reader: ByteReader): string {
   const bytes = readBytes(reader);
   const { length } = bytes;
   if (length === 0) return '';
   if (length > KNOWN_BYTES) return fromUtf8(bytes);
-  // Hash the length and bytes sampled from the whole text, because similar statements differ in the middle.
+  // Choose the cache slot from the length and bytes across the whole text, as similar SQL differs in the middle.
   let hash = length;
   const step = (length >> 4) + 1;
   for (let i = length - 1; i >= 0; i -= step) hash = (hash * 31 + bytes[i]) | 0;
@@ -119,7 +119,7 @@ export function isInteger(value: number): boolean {
   return Number.isSafeInteger(value) && !Object.is(value, -0);
 }
 
-/** Appends an SQL value. Safe integers are sent as integers unless `exact`, other numbers as floats, NaN as NULL. */
+/** Appends an SQL value. NaN is sent as NULL, and safe integers as integers (as floats if `exact` is set). */
 function writeValue(writer: ByteWriter, value: Value, exact = false): void {
   if (value === null || Number.isNaN(value)) writer.safe(COLUMN_TYPE.null);
   else if (typeof value === 'number') {
@@ -228,7 +228,7 @@ function endOfBytes(view: DataView, at: number): number {
   return end <= view.byteLength ? end : 0;
 }
 
-/** Throws unless everything was read. */
+/** Throws DecodeError if the message has unread bytes left. */
 export function expectEnd(reader: ByteReader): void {
   if (reader.remaining !== 0) throw new DecodeError(`${reader.remaining} bytes too many`);
 }

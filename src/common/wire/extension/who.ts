@@ -7,25 +7,25 @@ import {
 import { type Field, INDEX, TERM, U64, type Values } from '../message-table.ts';
 import { IDENTIFIER, readBytes, STRING, writeBytes } from './value.ts';
 
-/** The node can read transactions that take several log entries (fsm.md §2.3). */
+/** Capability bit: the node can read transactions that span several log entries (fsm.md §2.3). */
 export const LARGE_TRANSACTIONS = 1n;
 
-/** The node identifies its cluster by a name, and stores that name. */
+/** Capability bit: the node stores the name of its cluster, and identifies the cluster by it. */
 export const CLUSTER_NAMES = 2n;
 
-/** The node supports databases of more than `smallDatabasePages`. */
+/** Capability bit: the node supports databases larger than 4 GiB (`smallDatabasePages`). */
 export const LARGE_DATABASES = 4n;
 
-/** The node has the vector functions, which an index or trigger may need, and allows triggers that log changed rows. */
+/** Capability bit: the node has the vector functions that a schema may use, and allows triggers that log changes. */
 export const NEW_TRIGGERS = 8n;
 
 /**
- * Abilities of this release that must not be used before all members have them, such as a new form of log entry. The
- * answer to Who contains them as bits. Each bit is declared here, and never gets another meaning.
+ * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
+ * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
  */
 export const ABILITIES = LARGE_TRANSACTIONS | CLUSTER_NAMES | LARGE_DATABASES | NEW_TRIGGERS;
 
-/** One start of a node on a data directory. Comparing a member's records reveals an outdated copy of its directory. */
+/** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {
   /** Random id of the data directory, chosen once; never 0. */
   readonly birth: bigint;
@@ -38,7 +38,7 @@ export interface StartRecord {
 /** What the answering node remembers about the node that asks. */
 export interface Remembered {
   readonly start: StartRecord;
-  /** Highest committed index that the asking node acknowledged while the answering node was leader; 0 = none. */
+  /** Highest committed index that the asking node has acknowledged to the answering node as its leader; 0 = none. */
   readonly acknowledged: LogIndex;
 }
 
@@ -71,7 +71,7 @@ const REMEMBERED: Field<Remembered | undefined> = {
 export const WHO_QUESTION = {
   id: U64,
   address: STRING,
-  /** undefined = the node has no start record, or could not write it. */
+  /** Identifies the node's current start on its data directory; undefined = not recorded, as after a failed write. */
   start: START,
 };
 export type WhoQuestion = Values<typeof WHO_QUESTION>;

@@ -1,7 +1,7 @@
 import { assert, DecodeError, type WasmProgram, wasmProgram } from '../../base/index.ts';
 import { copyBytes, copyWords, SPARE_BYTES } from './copy.ts';
 
-/** Reads the remaining bytes of a length that did not fit into the token. */
+/** Code that reads the extra bytes of a literal or match length that exceeds its 4 bits in the LZ4 token byte. */
 const REST_OF_LENGTH = `
   (do-while (== byte 255)
     (if (>= source sourceEnd) (return -1))

@@ -3,7 +3,7 @@ import { copyBytes, SPARE_BYTES } from './copy.ts';
 
 /** Matches reach back at most this far. */
 export const LZ4_WINDOW_BYTES = 65_536;
-/** Keeps the hash table in the processor's cache. 16 bits would save 1 % of the bytes but take 10 % more time. */
+/** Hash width, chosen so the match table fits the CPU cache. 16 bits would save 1 % of output but be 10 % slower. */
 const HASH_BITS = 14;
 /** Size of the hash table of recent positions. An unused slot holds 0, which is too far back to ever match. */
 const TABLE_BYTES = 4 << HASH_BITS;
@@ -11,23 +11,23 @@ const MATCH_BYTES_MIN = 4;
 /** The format requires that the last 5 bytes are literals, and that no match starts in the last 12. */
 const LAST_LITERALS = 5;
 const MATCH_START_LIMIT = 12;
-/** After 64 failed searches the step grows by one, to skip incompressible data quickly. */
+/** After every 2^6 positions without a match, the search skips one more byte, to pass incompressible data quickly. */
 const SEARCHES_BITS = 6;
 
-/** Whether the source has `bytes` left at a position. */
+/** Returns code that tests whether at least `bytes` bytes of input remain at position `at`. */
 const hasBytes = (at: string, bytes: number): string => `(>= sourceEnd (+ ${at} ${bytes}))`;
 const putByte = (value: string): string => `(store8 out ${value}) (+= out 1)`;
-/** The part of a length that fits into half of a token. */
+/** Returns code that caps a length at 15, the largest value of a 4-bit length field in an LZ4 token byte. */
 const half = (length: string): string => `(select ${length} 15 (< ${length} 15))`;
 
-/** Writes the part of the length in `rest` that did not fit into the token. */
+/** Code that writes the extra bytes of a length (the variable `rest`) too large for its 4 bits in the token byte. */
 const PUT_REST = `
   (if (>= rest 15)
     (+= rest -15)
     (while (>= rest 255) ${putByte('255')} (+= rest -255))
     ${putByte('rest')})`;
 
-/** Returns code that writes a sequence's token and its literals, from `anchor` to `end`, but not its match. */
+/** Returns code that writes an LZ4 token byte and the literal bytes between the previous match and `end`. */
 const putLiterals = (end: string, matchLength: string): string => `
   (set rest (- ${end} anchor))
   ${putByte(`(+ (<< ${half('rest')} 4) ${half(matchLength)})`)}
@@ -112,7 +112,7 @@ export class Lz4BlockEncoder {
     return this.#target.subarray(0, end - start);
   }
 
-  /** Returns the first `bytes` of the source as they are, in the memory that `encode` uses for its results. */
+  /** Copies the first `bytes` of the input to the output buffer unchanged, for a block that does not compress. */
   copy(bytes: number): Uint8Array {
     this.#target.set(this.source.subarray(0, bytes));
     return this.#target.subarray(0, bytes);

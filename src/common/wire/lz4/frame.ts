@@ -14,7 +14,7 @@ const CONTENT_CHECKSUM = 0x04;
 const RESERVED_FLAG = 0x02;
 const DICTIONARY = 0x01;
 const STORED = 0x8000_0000;
-/** Descriptor code of 256 KiB blocks; codes 4 to 7 are 64 KiB, 256 KiB, 1 MiB, 4 MiB. */
+/** Block size code in the LZ4 frame header. Codes 4 to 7 mean 64 KiB, 256 KiB, 1 MiB and 4 MiB. */
 const BLOCK_CODE = 5;
 /** Block size. Compressing a block takes about a millisecond, so it does not stall consensus on the same thread. */
 const BLOCK_BYTES = 256 * 1024;
@@ -45,9 +45,7 @@ export class Lz4FrameEncoder {
     this.#parts = [frameHeader(contentBytes)];
   }
 
-  /**
-   * Adds at most 256 KiB of content. Returns finished parts of the frame, often none. The next call reuses their memory.
-   */
+  /** Adds up to 256 KiB of content. Returns any finished parts of the frame, which are valid until the next call. */
   write(content: Uint8Array): readonly Uint8Array[] {
     assert(content.length <= BLOCK_BYTES, 'lz4: too much content at once');
     this.#takenBytes += content.length;
@@ -104,16 +102,16 @@ interface Descriptor {
 }
 
 /**
- * Decompresses one LZ4 frame of any kind that arrives in chunks of any size. Memory: a compressed block, the window and
- * one block of content, at most 12 MiB, whatever the frame announces (W3). Throws DecodeError on any damage, and when
- * the content becomes larger than announced.
+ * Decompresses one LZ4 frame of any kind that arrives in chunks of any size. Holds one compressed block, one decoded
+ * block and the earlier output that matches may refer to: at most 12 MiB, whatever the frame announces (W3). Throws
+ * DecodeError on any damage, and when the content becomes larger than announced.
  */
 export class Lz4FrameDecoder {
   readonly #stream = new ParsedStream('lz4', this.#frame());
   /** Length of the content if the frame says so and its header was read. */
   contentBytes: number | undefined;
   #emit: (content: Uint8Array) => void = () => undefined;
-  /** The block decoder. Its `target` holds up to a window of earlier content, followed by the current block. */
+  /** The block decoder. Its output buffer holds the earlier content that matches may refer to, then the new block. */
   #blocks: Lz4BlockDecoder | undefined;
   #windowBytes = 0;
 
@@ -138,7 +136,7 @@ export class Lz4FrameDecoder {
     let produced = 0;
     for (let head = readU32(yield 4); head !== 0; head = readU32(yield 4)) {
       const bytes = head & ~STORED;
-      // A compressed block is always smaller than what it holds; otherwise it is stored.
+      // No valid block exceeds the frame's block size, because data that does not shrink is stored uncompressed.
       if (bytes === 0 || bytes > frame.blockBytes) throw new DecodeError('lz4: a bad block size');
       const field = yield bytes + (frame.blockChecksum ? 4 : 0);
       const content = this.#block(frame, head >= STORED, field);
@@ -164,10 +162,10 @@ export class Lz4FrameDecoder {
     return isStored && frame.independent ? data : this.#decode(frame, isStored, data);
   }
 
-  /** Decodes into the window behind the earlier content that linked blocks may refer to. */
+  /** Decodes a block and appends it to the earlier output, which its matches may refer to if blocks are linked. */
   #decode(frame: Descriptor, isStored: boolean, data: Uint8Array): Uint8Array {
     const roomBytes = Math.min(frame.blockBytes, frame.contentBytes ?? frame.blockBytes);
-    // The history has room for two windows, so that small blocks rarely move it.
+    // Matches reach back 64 KiB. Leave room for twice as much earlier output, so that it rarely has to be moved.
     const historyBytes = frame.independent ? 0 : 2 * LZ4_WINDOW_BYTES;
     this.#blocks ??= new Lz4BlockDecoder(frame.blockBytes, historyBytes + roomBytes);
     const window = this.#blocks.target;
@@ -189,7 +187,7 @@ export class Lz4FrameDecoder {
   }
 }
 
-/** `field`: block descriptor byte, content size if flagged, checksum byte. */
+/** Parses the LZ4 frame header. `field` has the bytes after the flags: block size, optional content size, checksum. */
 function readDescriptor(flags: number, field: Uint8Array): Descriptor {
   if ((flags & VERSION_MASK) !== VERSION) throw new DecodeError('lz4: unknown version');
   if (flags & DICTIONARY) throw new DecodeError('lz4: dictionaries are not supported');

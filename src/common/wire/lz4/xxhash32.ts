@@ -21,7 +21,7 @@ export class XxHash32 {
   #b = PRIME2;
   #c = 0;
   #d = -PRIME1 | 0;
-  /** Bytes that are not hashed yet. Aligned words are read far faster than bytes. */
+  /** Input that is not hashed yet. It is copied here so that it can be read as aligned words, which is far faster. */
   readonly #block = new Uint8Array(BLOCK_BYTES);
   readonly #words = new Int32Array(this.#block.buffer);
   #blockBytes = 0;
@@ -60,7 +60,7 @@ export class XxHash32 {
       this.#totalBytes >= STRIPE_BYTES
         ? rotate(this.#a, 1) + rotate(this.#b, 7) + rotate(this.#c, 12) + rotate(this.#d, 18)
         : PRIME5;
-    // The length counts modulo 2^32.
+    // xxHash32 adds the total length of the input, modulo 2^32.
     hash = (hash + (this.#totalBytes % 2 ** 32)) | 0;
     let at = 0;
     for (; at + 4 <= this.#blockBytes; at += 4) {

@@ -18,13 +18,11 @@ import {
 export interface RaftDecoderEvents {
   /** Called for each message. The snapshot content of an InstallSnapshot follows in calls of `payload`. */
   message(message: RaftMessage): void;
-  /**
-   * Content of the InstallSnapshot reported last, valid during the call only. `last`: whether it is the final piece.
-   */
+  /** Called with each piece of the snapshot that follows an InstallSnapshot. `bytes` is valid only during the call. */
   payload(bytes: Uint8Array, last: boolean): void;
 }
 
-/** Entries are passed on in parts of up to this size. Quorate sends smaller messages, unless one entry is larger. */
+/** An AppendEntries above this size is decoded in parts. Quorate sends such a message only for one huge entry. */
 const PART_BYTES = 32 * 1024 * 1024;
 /** Content of a snapshot is passed on in pieces of this length. */
 const PIECE_BYTES = 64 * 1024;
@@ -34,7 +32,7 @@ export class RaftDecoder {
   readonly #events: RaftDecoderEvents;
   readonly #partBytes: number;
   readonly #stream = new ParsedStream('raft', this.#messages());
-  /** An AppendEntries that has arrived only in part, without its entries. */
+  /** The header of the AppendEntries whose entries are still arriving; undefined if there is none. */
   arriving: AppendEntries | undefined;
 
   constructor(events: RaftDecoderEvents, partBytes = PART_BYTES) {
@@ -51,7 +49,7 @@ export class RaftDecoder {
     for (;;) {
       const preamble = new ByteReader(yield RAFT_PREAMBLE_BYTES);
       const type = preamble.u16();
-      // Skip the rest of the type word, which C dqlite ignores too.
+      // The message type has an 8-byte field, but only 2 bytes count. C dqlite ignores the other 6 too.
       preamble.skip(6);
       const headerBytes = preamble.safe();
       if (headerBytes === 0 || headerBytes > LIMITS.raftHeaderBytes) {
@@ -68,8 +66,8 @@ export class RaftDecoder {
   }
 
   /**
-   * Passes entries on in parts, each as its own AppendEntries. A C leader sends everything that a member lacks in one
-   * message, however long, and repeats that message until it gets the first answer.
+   * Delivers a long AppendEntries as several shorter ones while it arrives. A C dqlite leader sends all entries that a
+   * follower lacks in one message, however long, and repeats that message until it gets the first answer.
    */
   *#entries(message: AppendEntries, headers: readonly EntryHeader[]): FieldParser {
     const tooLong = headers.find(({ dataBytes }) => dataBytes > LIMITS.raftPayloadBytes);

@@ -39,12 +39,12 @@ const TYPES: readonly (EntryType | undefined)[] = [
   'configuration',
 ];
 
-/** Type and header length before every message. */
+/** Size of the prefix of every Raft message, which holds the message's type and the length of its header. */
 export const RAFT_PREAMBLE_BYTES = 16;
 const FLAG_DISRUPT = 1n;
 const FLAG_PRE_VOTE = 2n;
 
-/** The answer to a vote request is 1 or 0. */
+/** Whether a vote was granted, encoded as 1 or 0. */
 const GRANTED: Field<boolean> = {
   write: (writer, granted) => writer.safe(granted ? 1 : 0),
   read: (reader) => reader.u64() === 1n,
@@ -58,14 +58,14 @@ const CONFIGURATION: Field<Configuration> = {
   write: (writer, configuration) => SIZED_BYTES.write(writer, encodeConfiguration(configuration)),
   read: (reader) => decodeConfiguration(SIZED_BYTES.read(reader)),
 };
-/** An unused last word that C dqlite writes. A header without this word is also valid. */
+/** Eight unused bytes that C dqlite writes at the end of some message headers. They are optional when reading. */
 const LAST_WORD: Field<undefined> = {
   write: (writer) => writer.zeros(8),
   read: (reader) => void (reader.remaining > 0 && reader.skip(8)),
 };
 
 const APPEND_ENTRIES = 1;
-/** All messages except AppendEntries (raft-rpc.md §2). A word with flags follows the fields of RequestVote. */
+/** Layout of all Raft messages except AppendEntries (raft-rpc.md §2). RequestVote's flags are handled separately. */
 const MESSAGES = new MessageTable({
   'append-entries-result': [
     2,
@@ -97,8 +97,8 @@ export function encodeRaftConnect(id: NodeId, address: string): Uint8Array<Array
 }
 
 /**
- * Encodes a message in the form that all dqlite versions read (raft-rpc.md §3): preamble and header, then the data of
- * each entry, not copied. The caller sends the `dataLength` bytes of an InstallSnapshot (W1, W5).
+ * Encodes a message in the form that all dqlite versions read (raft-rpc.md §3). Returns the header, then each entry's
+ * data, not copied. After an InstallSnapshot, the caller must send the snapshot's bytes itself (W1, W5).
  */
 export function encodeRaftMessage(message: RaftMessage): Uint8Array[] {
   if (message.type === 'append-entries') return encodeAppendEntries(message);
@@ -198,8 +198,8 @@ export function writeBatchHeader(writer: ByteWriter, entries: readonly Entry[]):
 }
 
 /**
- * Reads a batch header: the count word and the entry headers. The checksum on disk covers exactly these bytes: take
- * them from `reader.bytes` between the offsets before and after. Throws DecodeError.
+ * Reads the header of a batch of log entries: their count, then one header per entry. It consumes exactly the bytes
+ * that the checksum on disk covers, so a caller can verify that from the reader's offsets. Throws DecodeError.
  */
 export function readBatchHeader(reader: ByteReader, countMax: number): EntryHeader[] {
   const count = reader.safe();
