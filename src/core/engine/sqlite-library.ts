@@ -9,7 +9,7 @@ const CONFIG_LOOKASIDE = 13;
 /** Memory that each connection reserves for short allocations. SQLite's default of 47 KB makes nothing faster. */
 const LOOKASIDE_BYTES = 512;
 const LOOKASIDE_COUNT = 8;
-/** Size of the buffer for short texts and blobs. */
+/** Size of the scratch buffer in the WASM heap, through which short texts and blobs are passed to SQLite. */
 export const SCRATCH_BYTES = 65536;
 const UNKNOWN = -1;
 
@@ -28,8 +28,8 @@ export interface SqlFunction {
 }
 
 /**
- * One instance of sqlite3.wasm: its functions and its heap. When the heap grows it moves, which makes existing views
- * unusable. So get views from here each time, and never keep them across a call.
+ * One instance of sqlite3.wasm: its functions and its heap. Growing the heap invalidates all typed arrays over it, so
+ * read them from this object each time, and never keep one across a call into SQLite.
  */
 export class SqliteLibrary {
   readonly exports: SqliteExports;
@@ -37,9 +37,9 @@ export class SqliteLibrary {
   readonly columnDoubleOfInteger: NumberFunction;
   /** sqlite3_last_insert_rowid as a double, which is exact for safe integers. */
   readonly lastInsertRowid: NumberFunction;
-  /** Buffer for arguments. Its content is lost at the next use. */
+  /** Heap buffer for passing a short text or blob to SQLite. Each use overwrites its content. */
   readonly scratch: Pointer;
-  /** Space for two pointers to results. */
+  /** Heap space for two output parameters of an SQLite function, such as `ppStmt` and `pzTail`. */
   readonly out: Pointer;
   readonly memory: WebAssembly.Memory;
   /** The heap as bytes. */
@@ -48,9 +48,9 @@ export class SqliteLibrary {
   buffer = Buffer.alloc(0);
   /** The heap as 32-bit integers: index = address / 4. */
   words: Int32Array = new Int32Array(0);
-  /** Error that a callback threw during the last call, until it is taken. */
+  /** Error that a JavaScript callback threw during the last call into SQLite. `takeFailure` clears it. */
   failure: unknown;
-  /** Callbacks that have a slot at the end of SQLite's function table, which `link` has not filled yet. */
+  /** JavaScript callbacks that have a reserved slot in the WASM function table, but are not yet installed in it. */
   readonly #unlinked: TypedFunction[] = [];
   readonly #constants = new Map<string, Pointer>();
 
@@ -62,8 +62,8 @@ export class SqliteLibrary {
     // The exports of a WASM instance have no types; `sqlite-exports.ts` declares the ones used.
     this.exports = instance.exports as unknown as SqliteExports;
     this.exports.__wasm_call_ctors();
-    // Turn off SQLite's 20 preallocated cache pages per connection, which dominate the memory of a small database. This
-    // option takes a third argument that the wrapper cannot pass. SQLite reads 0 from its still unused stack.
+    // Turn off SQLite's 20 preallocated cache pages per connection, which dominate the memory of a small database. The
+    // C wrapper cannot pass this option's third argument, but SQLite then reads 0 from its still unused stack.
     this.exports.sqlite3__wasm_config_ii(CONFIG_PAGECACHE, 0, 0);
     this.exports.sqlite3__wasm_config_ii(CONFIG_LOOKASIDE, LOOKASIDE_BYTES, LOOKASIDE_COUNT);
     const code = this.exports.sqlite3_initialize();
@@ -136,7 +136,7 @@ export class SqliteLibrary {
     exports.sqlite3_free(at);
   }
 
-  /** Compiles a statement of the engine itself. Returns SQLite's result code; the statement is at `out`. */
+  /** Compiles internal SQL and returns SQLite's result code. The statement's pointer is stored at address `out`. */
   prepare(db: Pointer, sql: string): number {
     const text = this.allocateText(sql);
     const code = this.exports.sqlite3_prepare_v3(db, text, -1, 0, this.out, 0);
@@ -165,7 +165,7 @@ export class SqliteLibrary {
     return this.buffer.toString('utf8', at, bytes.indexOf(0, at));
   }
 
-  /** Returns a C function pointer for a JavaScript function that must not throw. It can be called only after `link`. */
+  /** Returns a C function pointer for a JavaScript function that must not throw. `link()` makes it callable. */
   tableFunction(signature: string, call: (...args: number[]) => number): number {
     const table = this.exports.__indirect_function_table;
     this.#unlinked.push([signature, call]);
@@ -198,7 +198,7 @@ export class SqliteLibrary {
     });
   }
 
-  /** Creates an SQL function. `answer` gets `values`, the index in `words` of the pointers to the arguments. */
+  /** Creates an SQL function that runs `answer`. Its `values` is the address of SQLite's `argv`, divided by 4. */
   sqlFunction(
     name: string,
     arity: number,
@@ -218,7 +218,7 @@ export class SqliteLibrary {
     assert(code === 0, () => `sqlite3_create_function_v2: ${code}`);
   }
 
-  /** Returns the error that a callback threw during the last call, once. */
+  /** Returns and clears the error that a JavaScript callback threw during the last call into SQLite. */
   takeFailure(): unknown {
     const { failure } = this;
     this.failure = undefined;

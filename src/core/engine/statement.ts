@@ -15,9 +15,9 @@ import { SCRATCH_BYTES, type SqliteLibrary } from './sqlite-library.ts';
 
 /** Maximum number of UTF-8 bytes for one UTF-16 code unit. */
 const BYTES_PER_UNIT = 3;
-/** Below this length, a loop is faster than the call that decodes a text. */
+/** Below this length, decoding an ASCII text in a JavaScript loop is faster than `Buffer.toString`. */
 const SHORT_TEXT_BYTES = 24;
-/** Below this length, a loop that copies ASCII is faster than the call that copies any text. */
+/** Up to this length, copying an ASCII text in a JavaScript loop is faster than `Buffer.write`. */
 const ASCII_LOOP_BYTES = 256;
 
 /** SQLITE_STMTSTATUS_REPREPARE. */
@@ -40,9 +40,9 @@ export type Traits = Record<
 /** A compiled statement of one connection. */
 export class Statement {
   readonly sql: string;
-  /** Byte offset in the UTF-8 text after the statement and its semicolon. */
+  /** Byte offset in the UTF-8 SQL text at which this statement, including its semicolon, ends. */
   readonly tail: number;
-  /** How words in double quotes were understood; undefined = there are none. */
+  /** Whether double-quoted words were allowed only as names, or also as strings; undefined = the SQL has none. */
   readonly quotes: DoubleQuotes | undefined;
   /** Text under which the connection caches the statement while it is unused; undefined = not cached. */
   readonly cacheKey: string | undefined;
@@ -50,7 +50,7 @@ export class Statement {
   readonly makesSessionState: boolean;
   /** True if the statement changes the application's schema: CREATE, ALTER or DROP of a non-temporary object. */
   readonly definesSchema: boolean;
-  /** Like `definesSchema`, but also true for objects that clients create for coordination. */
+  /** Like `definesSchema`, but also true for the tables and triggers behind client features such as locks. */
   readonly changesObjects: boolean;
   /** True if the statement uses last_insert_rowid(), changes() or total_changes(), even in a view or trigger. */
   readonly usesCounters: boolean;
@@ -115,7 +115,7 @@ export class Statement {
     return this.#exports.sqlite3_stmt_status(this.#pointer(), STATUS_REPREPARE, 0);
   }
 
-  /** Cached until SQLite compiles the statement again for a changed schema, which happens in its first step. */
+  /** Names and types of the result columns, cached until SQLite recompiles the statement after a schema change. */
   get columns(): Columns {
     const at = this.#pointer();
     const { compilation } = this;
@@ -204,7 +204,7 @@ export class Statement {
     const library = this.#library;
     if (value.length > SCRATCH_BYTES) return library.bindCopy(at, index, value);
     library.bytes.set(value, library.scratch);
-    // The pointer is not null, so an empty blob stays a blob.
+    // SQLite binds NULL for a null pointer. The scratch buffer's address is never null, so an empty blob stays a blob.
     return this.#exports.sqlite3_bind_blob(at, index, library.scratch, value.length, TRANSIENT);
   }
 
@@ -241,8 +241,8 @@ export class Statement {
   }
 
   /**
-   * Executes the statement for many rows of parameters, much faster than `bind` and `step`. The statement must have no
-   * columns and not use counters. Stops before a row with a wrong number of values, or larger than 64 KiB.
+   * Executes the statement for many rows of parameters, much faster than `bind` and `step`. It must not return rows or
+   * use functions like changes(). Stops before a row that has a wrong number of values or exceeds 64 KiB.
    */
   runRows(rows: PackedRows): RowsRun {
     if (this.#running) this.reset();
@@ -278,17 +278,17 @@ export class Statement {
 
   // ---- the current row ----
 
-  /** Returns one of `COLUMN_TYPE`. */
+  /** Returns the SQLite type of a column in the current row, as one of `COLUMN_TYPE`. */
   type(column: number): number {
     return this.#exports.sqlite3_column_type(this.#at, column);
   }
 
-  /** Returns a float, or an integer rounded to a double. */
+  /** Returns a column of the current row as a double. A large integer is rounded. */
   double(column: number): number {
     return this.#exports.sqlite3_column_double(this.#at, column);
   }
 
-  /** Returns an integer without loss. */
+  /** Returns an integer column of the current row with all of its 64 bits. */
   bigint(column: number): bigint {
     return this.#exports.sqlite3_column_int64(this.#at, column);
   }

@@ -66,7 +66,7 @@ class BufferedFile {
     if (!this.#fits(offset, end)) this.#flush();
     if (this.#fits(offset, end)) {
       if (end - this.#start > this.#tail.length) this.#grow(end - this.#start);
-      // Zero the gap, because a reused buffer still holds data of an earlier file.
+      // This write leaves a hole after the end of the file. Zero it, as a reused buffer holds an earlier file's data.
       if (offset > this.size) this.#tail.fill(0, this.size - this.#start, offset - this.#start);
       this.#tail.set(bytes, offset - this.#start);
       this.size = Math.max(this.size, end);
@@ -164,7 +164,7 @@ export class TemporaryFiles {
     ]);
   }
 
-  /** Turns the file object at `at` into a new temporary file. */
+  /** Initializes the sqlite3_file struct at address `at` as a new temporary file. */
   open(at: Pointer): number {
     this.#files.set(at, new BufferedFile(this.#create));
     this.#library.words[at >> 2] = this.#methods;

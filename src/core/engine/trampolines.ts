@@ -8,7 +8,7 @@ const END = 0x0b;
 /** The instructions that convert a value to a type: f64.convert_i64_s and i64.trunc_f64_s. */
 const CONVERT_TO = { [F64]: 0xb9, [I64]: 0xb0 } as const;
 
-/** A function called across the border of JavaScript and WASM. Its 64-bit integers are passed as doubles. */
+/** A function that JavaScript calls in WASM, or the reverse. JavaScript sees its 64-bit integers as doubles. */
 export type NumberFunction = (...args: number[]) => number;
 
 /**
@@ -47,7 +47,7 @@ function moduleOf(signatures: readonly string[], inner: Long, outer: Long): WebA
   });
 }
 
-/** Compiled modules by their signatures, since the next engine needs the same ones. */
+/** Cache of compiled trampoline modules by function signatures, since every SQLite instance needs the same ones. */
 const compiled = new Map<string, WebAssembly.Module>();
 
 /**

@@ -3,7 +3,7 @@ import type { Execution, RunningStatement } from './execution.ts';
 import { NestedQuery, SqlError } from './nested-query.ts';
 
 const NAME = '("(?:[^"]|"")*"|`(?:[^`]|``)*`|\\[[^\\]]*\\]|[\\w$\\u0080-\\uffff]+)';
-/** Captures table, column, settings and condition of a definition. */
+/** Matches the CREATE INDEX of a vector index, and captures its table, column, settings and WHERE condition. */
 const DEFINITION = new RegExp(
   `\\bon\\s*${NAME}\\s*\\(\\s*libsql_vector_idx\\s*\\(\\s*${NAME}\\s*((?:,\\s*'[^']*'\\s*)*)\\)\\s*\\)\\s*(?:where\\b([^]*))?;?\\s*$`,
   'i',
@@ -101,8 +101,8 @@ const known = new WeakMap<
 >();
 
 /**
- * Returns the dimensions of the vector indexes that the running statement may write. SQLite does not say which index a
- * function call is for, so this uses the indexes of all tables named in the statement, or else all indexes.
+ * Returns the vector lengths allowed by the indexes that the running statement may update. SQLite does not say which
+ * index it is updating, so this takes the indexes of all tables named in the statement, or all if there are none.
  */
 export function indexedDimensions(execution: Execution): ReadonlySet<number> {
   const { running } = execution;

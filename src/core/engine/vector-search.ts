@@ -47,7 +47,7 @@ export class VectorSearch {
       call('iiiiiii', (db, _data, _count, _arguments, out) => {
         exports.sqlite3_declare_vtab(db, columns);
         exports.sqlite3__wasm_vtab_config(db, INNOCUOUS, 0);
-        // The table object: the three fields of sqlite3_vtab, then the connection's pointer.
+        // Allocate the virtual table's struct: the three fields of sqlite3_vtab, then the connection's pointer.
         return make(out, [0, 0, 0, db]);
       }),
       call('iii', (table, plan) => this.#plan(table, plan >> 2)),
@@ -96,7 +96,7 @@ export class VectorSearch {
       if (isKnown === 0) return CONSTRAINT;
       given++;
       words[(usage >> 2) + 2 * i] = column + 1;
-      // Tells SQLite not to check the condition itself.
+      // Set `omit`, so that SQLite does not check this constraint against the returned rows.
       bytes[usage + 8 * i + 4] = 1;
     }
     if (given === PARAMETERS) return SQLITE.OK;

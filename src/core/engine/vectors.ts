@@ -45,14 +45,14 @@ export class Vectors {
     const distance =
       (between: Distance): Answer =>
       (context, [first, second]) => {
-        // Convert the second value first, so that reading it cannot move the heap and invalidate the first view.
+        // Converting a value to a blob may grow the WASM heap, which invalidates views. So convert `second` up front.
         exports.sqlite3_value_blob(second);
         const [a, b] = [this.#read(first), this.#read(second)];
         if (a.length !== b.length) {
           const lengths = `${a.length} != ${b.length}`;
           throw new SqlError(`vector_distance: vectors must have the same length: ${lengths}`);
         }
-        // SQLite turns NaN into NULL.
+        // An undefined distance (NaN) needs no special case, because SQLite turns NaN into NULL.
         exports.sqlite3_result_double(context, Math.fround(between(a, b)));
       };
     this.functions = [
@@ -119,13 +119,13 @@ function checkLength(length: number): void {
   if (length > DIMENSIONS_MAX) throw new SqlError(`vector: max size exceeded ${DIMENSIONS_MAX}`);
 }
 
-/** Tries JSON first, which programs usually send. libSQL also accepts `+1`, `.5`, and white space anywhere. */
+/** Parses a vector's text. Tries JSON first, then libSQL's looser syntax with `+1`, `.5` and spaces anywhere. */
 function parseVector(text: string): Float32Array {
   let numbers: unknown;
   try {
     numbers = JSON.parse(text);
   } catch {
-    // The code below reports the error, if there is one.
+    // The text is not JSON. The more tolerant parser below either accepts it or reports the error.
   }
   const isVector = Array.isArray(numbers) && numbers.every((each) => typeof each === 'number');
   const vector = isVector ? (numbers as number[]) : parseLoosely(text.replaceAll(/\s+/g, ''));

@@ -4,9 +4,9 @@ import { readPart, removeDurably, withFile } from './whole-file.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** Makes the files match the log that was loaded. After a crash, the next start loads the same log and continues. */
+/** Changes the files to match the log that startup loaded. If a crash interrupts this, the next startup finishes it. */
 export async function applyCleanup(disk: Disk, cleanup: Cleanup): Promise<void> {
-  // This also syncs the directory, so file names that a killed process never synced are durable before they are used.
+  // `removeDurably` also syncs the directory, which makes file names durable that a killed process never synced.
   await removeDurably(disk, cleanup.leftovers);
   for (const file of cleanup.rewrite) await settle(disk, file, 0);
   for (const name of cleanup.segments) await removeDurably(disk, [name]);

@@ -17,7 +17,7 @@ import {
 
 /** Size of the two checksums that precede the batch header (disk-format.md §4.2). */
 const CHECKSUM_BYTES = 8;
-/** Offset of a batch's mark (see `groupMark`): three unused bytes in the header of the first entry. */
+/** Offset in a batch of three bytes, unused by dqlite, that mark the first batch written after a sync (`groupMark`). */
 const MARK_OFFSET = CHECKSUM_BYTES + 8 + 9;
 /** Offset of the length of the data in an entry header. */
 const LENGTH_OFFSET = 12;
@@ -46,8 +46,8 @@ export function batchBytes(entries: readonly Entry[]): number {
 }
 
 /**
- * Encodes a batch (disk-format.md §4.2) without copying the data. `mark` goes into the three unused bytes of the first
- * entry header, which readers ignore; 0 = none.
+ * Encodes a batch (disk-format.md §4.2) without copying the data. `mark` flags the first batch after a sync (0 = none).
+ * It goes into three unused bytes of the first entry header, which dqlite ignores.
  */
 export function encodeBatch(entries: readonly Entry[], mark = 0): Uint8Array[] {
   assert(entries.length > 0 && entries.length <= BATCH_ENTRIES_MAX, 'a batch has a bad count');

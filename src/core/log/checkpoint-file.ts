@@ -36,7 +36,7 @@ const HEAD = struct({
   sizes: listOf(struct({ name: TEXT, pages: INTEGER })),
 });
 
-/** Describes a state of all databases in the page file, plus what startup needs to know about the earlier log. */
+/** Describes the state of all databases that the page file holds, so that startup can skip the log up to that state. */
 export interface Checkpoint {
   /** Index and term of the last entry applied to the stored pages, and the cluster's configuration at that entry. */
   readonly state: SnapshotInfo;
@@ -47,7 +47,7 @@ export interface Checkpoint {
   readonly databases: readonly PlacedDatabase[];
 }
 
-/** Writes a checkpoint under a temporary name, for `publish`. The pages that it names must be durable. */
+/** Writes a checkpoint file under a temporary name; the caller renames it. The pages that it lists must be durable. */
 export async function writeCheckpoint(disk: Disk, checkpoint: Checkpoint): Promise<void> {
   const { state, committed, terms, databases } = checkpoint;
   const members = encodeSnapshotMeta(state);

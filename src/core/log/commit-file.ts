@@ -11,7 +11,7 @@ const RECORD = struct({ format: format('commit', 1), ...POSITION_FIELDS });
  */
 export const COMMIT_FILE = new RecordFile('quorate-commit', RECORD);
 
-/** The newest entry that is certainly committed, and with it all entries before. */
+/** The newest log entry that is known to be committed. All earlier entries are then committed too. */
 export interface CommittedEntry {
   readonly index: number;
   readonly entry: Entry;
@@ -25,8 +25,8 @@ export function positionOf({ index, entry }: CommittedEntry): CommittedPosition 
 }
 
 /**
- * Whether the entry is the one that the commit file recorded. Index and term are not enough: the log may since have
- * been copied from elsewhere or restarted, and after a recovery even the term can be the same.
+ * Whether the entry is the one that the commit file recorded. Compares the checksum too, because a log that was copied
+ * from elsewhere, or rebuilt by disaster recovery, may have a different entry with the same index and term.
  */
 export function isCommitted({ term, data }: Entry, position: CommittedPosition): boolean {
   return term === position.term && crc32(data) === position.checksum;

@@ -39,7 +39,7 @@ export class CountingDisk extends DiskLayer {
 
   override syncDirectory(): Promise<void> {
     this.counters.syncs++;
-    // Report a full disk as a fatal error here: after a failed directory sync, a new file name may or may not exist.
+    // Treat a full disk as fatal: after a failed directory sync, nobody knows which file names are durable.
     return neverFull(this.disk.syncDirectory());
   }
 }

@@ -91,7 +91,7 @@ export class DirectoryPicture implements Disk {
     if (content !== undefined) return inMemory(content);
     const file = this.#open.get(name);
     if (file === undefined) throw new DiskError('ENOENT', `${this.path}/${name} was not read`);
-    // The returned `close` does nothing, because the file stays open until the DirectoryPicture is closed.
+    // Closing the returned handle does nothing: the real file stays open until this whole directory view is closed.
     const read = async (offset: number, target: Uint8Array): Promise<number> => {
       const count = await file.read(offset, target);
       this.onRead(count);
@@ -121,8 +121,8 @@ function inMemory(content: Uint8Array): DiskFile {
 }
 
 /**
- * Returns the files that a node writes in place, in a safe reading order. `quorate-floor` is read first, since it must
- * not be newer than the metadata and log that it checks. Open segments are read newest first, to avoid gaps.
+ * Returns the files that a node writes in place, in a safe reading order. `quorate-floor` records what was durable, so
+ * it must not be newer than the metadata and log read after it. Open segments come newest first, to avoid gaps.
  */
 function inPlace(files: readonly FileInfo[], listing: DirectoryListing): FileInfo[] {
   const small = files.filter(({ name, sizeBytes }) => SMALL.test(name) && sizeBytes <= SMALL_BYTES);

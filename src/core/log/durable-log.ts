@@ -28,7 +28,7 @@ import { withRoom } from './whole-file.ts';
 
 /** The floor file (a recent durable log position) is updated after this many bytes have been written. */
 const FLOOR_BYTES = 1024 * 1024;
-/** Commits count as paused after this many calls of `noteCommitted` without a new commit. */
+/** The commit index is saved to disk once this many periodic checks (`noteCommitted`) in a row find it unchanged. */
 const IDLE_CALLS = 3;
 
 export interface LogStatistics extends Readonly<DiskCounters> {
@@ -71,19 +71,19 @@ export class DurableLog {
   readonly #queue: PersistQueue;
   #snapshotWriter: SnapshotFileWriter | undefined;
   #closed: Promise<void> | undefined;
-  /** Whether the log is quarantined: it may have lost durable entries. Cleared when the log is replaced (M15). */
+  /** Whether the log may have lost durable entries. Cleared when a leader's snapshot replaces the log (M15). */
   #isDoubted: boolean;
   /** The newest entry that is certainly committed. The caller sets it, and it is stored from time to time. */
   committed: CommittedEntry | undefined;
   #committedOnDisk = 0;
-  /** For detecting a pause in commits: the entry that `noteCommitted` saw last, and how many times in a row. */
+  /** The committed entry that the last periodic check saw, and how many checks in a row have seen the same one. */
   #idleAt: CommittedEntry | undefined;
   #idleCalls = 0;
-  /** Index up to which the databases have applied the log; set by the caller. `makeRoom` keeps later entries. */
+  /** Index of the last entry applied to the databases, set by the caller. Freeing disk space spares later entries. */
   applied = Number.POSITIVE_INFINITY;
   /**
-   * Runs the operations in order and resolves when they are durable. On rejection, they and all operations queued after
-   * them count as failed. Throws DISK_FULL (retry from the log's end), DISK_FAILED, LOG_CLOSED (L1).
+   * Runs appends, truncations and writes of term and vote in order, and resolves when they are durable. A rejection
+   * also fails all later queued calls. Throws DISK_FULL (retry from the log's end), DISK_FAILED, LOG_CLOSED (L1).
    */
   readonly persist: PersistQueue['persist'];
   /** The page file: a recent state of all databases, from which the next startup begins. */
@@ -212,8 +212,8 @@ export class DurableLog {
   }
 
   /**
-   * Frees disk space by removing the older snapshot and the applied entries that the newest snapshot covers. They serve
-   * lagging followers and are the fallback if the newest snapshot is damaged, so that is verified first (S10, L10).
+   * Frees disk space by removing the older snapshot and the applied entries that the newest snapshot covers. Verifies
+   * the newest snapshot first, because the removed files are the only fallback if it is damaged (S10, L10).
    */
   async makeRoom(): Promise<boolean> {
     this.#queue.checkUsable();
@@ -232,8 +232,8 @@ export class DurableLog {
   }
 
   /**
-   * Call this regularly. Saves the commit index once commits pause, in case the node is killed. Does not wait for the
-   * write, and saves nothing on a full disk.
+   * Call this regularly. Saves the commit index once it has stopped advancing, so that it survives if the node is
+   * killed. Does not wait for the write, and saves nothing on a full disk.
    */
   noteCommitted(): void {
     const committed = this.#unnoted;
@@ -271,7 +271,7 @@ export class DurableLog {
       if (this.#queue.broken !== undefined) await this.#segments.abandon();
       else {
         await this.#segments.close();
-        // Ignore a full disk: a clean close does not need the floor and commit files.
+        // Ignore a full disk: after a clean close, saving the log's end and the commit index is optional.
         await this.#writeExtras().catch(ignoreFull);
       }
     } catch (error) {
@@ -289,7 +289,7 @@ export class DurableLog {
   ): Promise<SnapshotWriter> {
     assert(this.#snapshotWriter === undefined, 'another snapshot is being written');
     this.#queue.checkUsable();
-    // To free space, remove the older snapshot before the preallocated segments: it is about the size of the new one.
+    // On a full disk, first remove the older snapshot, which frees about as much as the new one needs.
     const makeRoom = async (): Promise<boolean> =>
       (await this.makeRoom()) || (await this.#queue.control(() => this.#segments.pool.hold()));
     let writer: SnapshotFileWriter | undefined;
@@ -332,9 +332,9 @@ export class DurableLog {
   async #prepareToReplace(): Promise<void> {
     await this.#segments.rotate();
     this.#queue.extrasAt = 0;
-    // A quarantined log keeps its floor file, which proves that entries are missing, in case the node crashes now.
+    // If the log may have lost entries, keep the floor file as it is: after a crash, it is the proof of that loss.
     if (this.#isDoubted) return;
-    // A crash may leave the old log or the new one, so the floor file must name a position that both have reached.
+    // A crash may leave the old log or the new one, so record a durable position (the floor) that both have reached.
     const { index, term: common } = this.#snapshots.newest ?? { index: 0, term: 0 };
     await this.#floor.lower({ index, term: common, metadata: this.#metadata });
   }
@@ -347,7 +347,7 @@ export class DurableLog {
     this.#queue.full = false;
   }
 
-  /** Writes term and vote, or truncates the log. A truncation first records the new end in the floor file (L7). */
+  /** Writes term and vote, or truncates the log after lowering its recorded durable end (the floor) to match (L7). */
   async #runAlone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void> {
     if (operation.kind === 'metadata') {
       await this.#writeMetadata(operation.term, operation.vote);
@@ -381,8 +381,8 @@ export class DurableLog {
   }
 
   /**
-   * Copies term and vote into the floor file before they are sent to any peer. The metadata files have no checksum, so
-   * this copy reveals a later bit flip in them. On a full disk the log continues without the copy.
+   * Writes a second copy of term and vote, to `quorate-floor`, before they are sent to any peer. The metadata files
+   * have no checksum, so this copy reveals a later bit flip in them. On a full disk the copy is skipped.
    */
   async rememberVote(): Promise<void> {
     if (this.#floor.vouchesFor(this.#metadata.version)) return;
@@ -394,7 +394,7 @@ export class DurableLog {
     try {
       await this.#writeExtras();
     } catch (error) {
-      // On a full disk the log continues without updating the floor and commit files.
+      // A full disk is not fatal here: the log works without saving its durable end and the commit index.
       if (!isFull(error)) this.#queue.break(diskFailure(error, 'writing how far the log is'));
     }
   }
@@ -406,7 +406,7 @@ export class DurableLog {
 
   get #unnoted(): CommittedEntry | undefined {
     const { committed } = this;
-    // A leader may have committed an entry that is not yet on its own disk.
+    // Do not save a commit index beyond the durable log. A leader can commit an entry before its own write ends.
     if (committed === undefined || committed.index > this.lastIndex) return undefined;
     const known = Math.max(this.#committedOnDisk, this.#snapshots.newest?.index ?? 0);
     return committed.index > known ? committed : undefined;
@@ -421,12 +421,12 @@ export class DurableLog {
 
   async #writeFloor(): Promise<void> {
     const { lastIndex, terms } = this.#segments;
-    // A quarantined log records a position beyond its end, so that the next startup sees that entries are missing.
+    // If the log may have lost entries, record a position beyond its end, so that the next startup sees the loss too.
     const index = this.#isDoubted
       ? Math.max(lastIndex + 1, this.#floor.current?.index ?? 0)
       : lastIndex;
     if (this.#metadata.version === 0) return;
-    // If the disk is full, `extrasAt` stays 0, so the write of the floor file is retried whenever the log is idle.
+    // Mark the write as due until it succeeds, so that after a full disk it is retried whenever the log is idle.
     this.#queue.extrasAt = 0;
     await this.#floor.write({ index, term: terms.at(lastIndex), metadata: this.#metadata });
     this.#queue.extrasAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;

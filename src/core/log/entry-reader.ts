@@ -2,7 +2,7 @@ import { type Disk, DiskError, type Entry } from '../../common/base/index.ts';
 import { readClosedSegment } from './segment-scan.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
-/** Maximum number of attempts to read a segment. Closing may rename the file between the lookup and the open. */
+/** Maximum number of attempts to open a segment file, which may be renamed from open to closed at the same moment. */
 const ATTEMPTS = 3;
 
 interface LoadedSegment {

@@ -33,14 +33,14 @@ export function formatUnsupported(place: DamagePlace, what: string): QuorateErro
   );
 }
 
-/** Decodes a file that begins with the format word 1. Throws LOG_DAMAGED or FORMAT_UNSUPPORTED. */
+/** Decodes a file whose first 8 bytes must hold the format version 1. Throws LOG_DAMAGED or FORMAT_UNSUPPORTED. */
 export function decodeFile<T>(
   place: DamagePlace,
   bytes: Uint8Array,
   decode: (bytes: Uint8Array) => T,
   affected: string,
 ): T {
-  // A format word from 2 to 255 means another version of the format. A larger one is treated as damage.
+  // A format version from 2 to 255 is taken to come from a newer release. A larger number is treated as damage.
   if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
     throw formatUnsupported(place, `its format is ${bytes[0]}`);
   }

@@ -14,7 +14,7 @@ export interface ExaminedFile {
   readonly problem: string | undefined;
 }
 
-/** Checks each segment independently, even after a damaged one. `after` is the snapshot's last index. */
+/** Checks every segment, continuing past damaged ones. `after` is the last log index that the snapshot covers. */
 export async function examineSegments(
   disk: Disk,
   listing: DirectoryListing,

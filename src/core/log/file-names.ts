@@ -18,7 +18,7 @@ export interface OpenSegmentFile extends FileInfo {
   readonly counter: number;
 }
 
-/** A pair of snapshot files: the data, and its metadata under `snapshotMetaName`. Empty data is unusable. */
+/** A snapshot on disk: a data file and a `.meta` file beside it. A snapshot with an empty data file is unusable. */
 export interface SnapshotFile extends FileInfo {
   readonly term: number;
   readonly index: number;

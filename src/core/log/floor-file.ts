@@ -7,8 +7,8 @@ const FIELDS = {
   index: INTEGER,
   term: INTEGER,
   /**
-   * A copy of the durable term and vote, because the metadata files have no checksum. The record is ignored once those
-   * files have a newer version, since a C node may have truncated the log in the meantime.
+   * A copy of the durable term and vote, because the metadata files have no checksum. If those files are newer than
+   * this copy, the whole floor file is ignored: a C dqlite node may have run here and truncated the log.
    */
   metadata: struct(METADATA_FIELDS),
 };
@@ -24,7 +24,7 @@ export type Floor = Values<typeof FIELDS>;
 export class DurableFloor {
   readonly #disk: Disk;
   current: Floor | undefined;
-  /** Metadata version in the last completed write of the floor file; -1 while that is unknown. */
+  /** Version number of the term and vote that the floor file holds a copy of; -1 while that is unknown. */
   #vouched: number;
 
   constructor(disk: Disk, current: Floor | undefined) {
@@ -47,7 +47,7 @@ export class DurableFloor {
     this.#vouched = floor.metadata.version;
   }
 
-  /** Call this before removing the entries after `end`, or the next startup would consider them lost (L7). */
+  /** Records `end` as the durable end of the log. Call before truncating, or startup would report lost entries (L7). */
   async lower(end: Floor): Promise<void> {
     if (this.current !== undefined && this.current.index > end.index) await this.write(end);
   }

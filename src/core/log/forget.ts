@@ -9,13 +9,13 @@ import { removeDurably } from './whole-file.ts';
 
 const OF_CLUSTER = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name];
 
-/** Removes leftover node state from a directory without a log, since it must not apply to the new node. */
+/** Removes an earlier node's state files from a directory without a log, so that a new node does not inherit them. */
 export function forgetNode(disk: Disk): Promise<void> {
   const ofLog = [CHECKPOINT_NAME, PAGES_NAME, FLOOR_FILE.name, COMMIT_FILE.name];
   return removeDurably(disk, [...ofLog, ...OF_CLUSTER]);
 }
 
-/** Removes the start history, known members and cluster name, for a node that founds a new cluster on its data. */
+/** Removes the records of past starts, members and cluster name, when a node founds a new cluster from its data. */
 export function forgetCluster(disk: Disk): Promise<void> {
   return removeDurably(disk, OF_CLUSTER);
 }

@@ -48,7 +48,7 @@ export interface Recovered {
   readonly term: Term;
   readonly vote: NodeId;
   readonly snapshot: SnapshotInfo | undefined;
-  /** The state that was loaded into the `SnapshotSink`: the snapshot, or a newer checkpoint of the page file. */
+  /** The state from which the databases were loaded: the snapshot, or a newer checkpoint of the page file. */
   readonly state: SnapshotInfo | undefined;
   /** Log index of the first element of `entries`. It may be at or before the snapshot's index. */
   readonly firstIndex: LogIndex;
@@ -58,9 +58,12 @@ export interface Recovered {
   readonly entries: readonly Entry[];
   /** Highest index that is known to be committed, at least the snapshot's; 0 = unknown. */
   readonly committed: LogIndex;
-  /** Commands before this index are committed, and their data stays on disk. Those in `state` have only a term. */
+  /**
+   * Commands before this index are committed, and their data was left on disk. Entries that the checkpoint covers are
+   * not read at all, and appear as placeholders with only a term.
+   */
   readonly readFrom: LogIndex;
-  /** Whether the node may have lost a vote or an acknowledged entry. It must then not vote or acknowledge (M15). */
+  /** Whether the disk may have lost a vote or an entry. The node must then not vote or acknowledge entries (M15). */
   readonly quarantined: boolean;
   readonly quarantineReason: string | undefined;
   /** Warnings for the operator about what startup found. */
@@ -88,7 +91,7 @@ export interface Cleanup {
   readonly leftovers: string[];
   /** Segments to remove in this order, each durably before the next, so that a crash leaves a prefix of the log. */
   readonly segments: string[];
-  /** Closed segments whose truncation was undone by a crash, with the length that they should have. */
+  /** Closed segments that still end in unused zeroes after a crash, each with the length to truncate it to. */
   shorten: ClosedSegment[];
   /** Open segments that have entries. Startup turns them into closed segments (L2). */
   close: { readonly name: string; readonly closed: ClosedSegment }[];
@@ -169,7 +172,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const snapshot = snapshots.at(-1);
   await log.loadSegments(snapshot);
   const isRecovered = endsWithRecovery(listing, log);
-  // The start file may belong to another member, because dqlite's recovery procedure copies data directories.
+  // dqlite's recovery copies data directories, so the file of past node starts may be another member's. Remove it.
   if (isRecovered) cleanup.leftovers.push(START_FILE.name);
   const wasReplaced = isRecovered && metadata.version === 0;
   if (wasReplaced && floor !== undefined) {
@@ -211,7 +214,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   };
 }
 
-/** Raises the term to that of the log. Without metadata (legal: disk-format.md §11), the highest term counts. */
+/** Returns term and vote. The term is at least the log's, as metadata files may be missing (disk-format.md §11). */
 function termAndVote(
   { version, term, vote }: LoadedMetadata,
   { entries, lastTerm }: LogLoader,
@@ -261,7 +264,7 @@ class LogLoader {
   /** Highest index of a loaded entry that the commit file or the checkpoint shows to be committed. */
   committed = 0;
   closed: readonly ClosedSegment[] = [];
-  /** Whether the log has the entry that was committed when the checkpoint was made. */
+  /** Whether the log contains the committed entry that the checkpoint names, which proves that they belong together. */
   isProven = false;
   readFrom = 1;
   readonly #source: Source;
@@ -360,8 +363,8 @@ class LogLoader {
   }
 
   /**
-   * Whether a segment's command data need not be kept in memory, which requires that it is committed (L13). Commands
-   * from a newer release are always kept, so that startup can refuse them.
+   * Whether a segment's commands may be dropped from memory and reread later. They must be committed (L13). Commands
+   * from a newer release are always kept in memory, so that startup can refuse them.
    */
   #mayBeLeft({ last }: ClosedSegment, entries: readonly Entry[]): boolean {
     if (!this.#mayLeave || last >= (this.#noted?.index ?? 0)) return false;
@@ -411,7 +414,7 @@ class LogLoader {
     for (const entry of found) this.entries.push(isLeft ? withoutBulk(entry) : entry);
   }
 
-  /** Whether the entries `found` include the committed entry at position `noted`. If so, raises `committed` (L12). */
+  /** Whether `found` contains the entry that `noted` records as committed. If so, raises the commit index (L12). */
   #look(noted: CommittedPosition | undefined, first: number, found: readonly Entry[]): boolean {
     const entry = noted && found[noted.index - first];
     if (noted === undefined || entry === undefined || !isCommitted(entry, noted)) return false;
@@ -433,7 +436,7 @@ class LogLoader {
     });
   }
 
-  /** Returns the newest gapless run of segments. Those before a gap predate a snapshot and are removed (L3). */
+  /** Returns the segments after the log's last gap. Earlier ones are older than a snapshot and get removed (L3). */
   #newestContiguous(closed: readonly ClosedSegment[]): ClosedSegment[] {
     let from = Math.max(0, closed.length - 1);
     while (from > 0 && closed[from - 1].last === closed[from].first - 1) from--;

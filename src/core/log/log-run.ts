@@ -22,7 +22,7 @@ export interface LogRun {
 
 export const RUN_ENTRIES_MAX: number = BATCH_ENTRIES_MAX;
 
-/** Encodes a run into a new buffer that can be transferred to another thread. */
+/** Encodes consecutive log entries for a backup, into a new buffer that can be transferred to another thread. */
 export function encodeRun(run: LogRun): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter(HEADER_BYTES + batchBytes(run.entries));
   HEADER.write(writer, run);
@@ -30,7 +30,7 @@ export function encodeRun(run: LogRun): Uint8Array<ArrayBuffer> {
   return writer.finish();
 }
 
-/** Returns consecutive runs, whose entries share memory with `bytes`. Throws DecodeError at damaged bytes. */
+/** Decodes the groups of entries in a backup's log file, without copying. Throws DecodeError at damaged bytes. */
 export function* readRuns(bytes: Uint8Array): Generator<LogRun> {
   for (let at = 0; at < bytes.length; ) {
     const reader = new ByteReader(bytes, at);

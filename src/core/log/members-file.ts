@@ -12,9 +12,9 @@ const RECORD = struct({
   acknowledged: INDEX,
   abilities: U64,
 });
-/** Divides the sector size, so that no record spans two sectors. */
+/** Size of one member's record. It divides the disk's sector size, so that no record spans two sectors. */
 const RECORD_BYTES = 64;
-/** Maximum number of records that are read, which is more than any cluster has members. */
+/** Maximum number of member records that are read from the file. No cluster has that many members. */
 const RECORDS = 4096;
 
 /** What a node remembers of another one: that it is a Quorate node, and the abilities of its release (`ABILITIES`). */
@@ -51,7 +51,7 @@ export async function storeMembers(
       await writeTemporary(disk, MEMBERS_NAME, [bytes.finish()]);
       await publish(disk, MEMBERS_NAME);
     } else {
-      // Overwrite the file from the last durable write. The file is missing if the disk was full then.
+      // Overwrite the existing file in place. It is missing if a full disk prevented its creation, which is ignored.
       const writing = withFile(disk, MEMBERS_NAME, 'write', (file) =>
         file.write(0, [bytes.finish()]),
       );

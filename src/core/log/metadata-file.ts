@@ -31,7 +31,7 @@ export async function loadMetadata(
   ];
   const [newest, other] = copies.sort((a, b) => (b?.version ?? 0) - (a?.version ?? 0));
   if (!newest) return { version: 0, term: term(0), vote: 0n, doubt: undefined };
-  // The two versions cannot be equal, since one file holds odd versions and the other even ones.
+  // The two metadata files never have the same version number: one holds the odd versions, the other the even ones.
   if (other !== undefined) checkOrder(disk, other, newest);
   const { version } = newest;
   const expected = version - 1;
@@ -54,7 +54,7 @@ function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
   }
 }
 
-/** Checks term and vote against their copy in the floor file, if that has the same version. Throws LOG_DAMAGED. */
+/** Checks term and vote against their copy in `quorate-floor`, if both have the same version. Throws LOG_DAMAGED. */
 export function checkAgainstFloor(disk: Disk, found: LoadedMetadata, floor: Metadata): void {
   if (floor.version !== found.version || found.version === 0) return;
   if (floor.term === found.term && floor.vote === found.vote) return;
@@ -76,14 +76,14 @@ async function loadCopy(
   const place = { directory: disk.path, file };
   if (size > METADATA_BYTES) throw logDamaged(place, `it has ${size} bytes`, AFFECTED);
   const bytes = await readWhole(disk, { name: file, sizeBytes: size });
-  // A node that creates this file in place leaves zeroes if it crashes after the length but before the content.
+  // Treat an all-zero file as missing: a crash during its creation can make the length durable but not the content.
   if (isZero(bytes)) return undefined;
   const metadata = decodeFile(place, bytes, decodeMetadata, AFFECTED);
   if (metadataFileName(metadata.version) === file) return metadata;
   throw logDamaged(place, `version ${metadata.version} belongs into the other file`, AFFECTED);
 }
 
-/** Writes the next version. Versions go alternately to the two files. */
+/** Writes a new version of term and vote. Versions go alternately to `metadata1` and `metadata2`. */
 export function storeMetadata(disk: Disk, metadata: Metadata): Promise<void> {
   assert(Number.isSafeInteger(metadata.version), 'metadata versions are used up');
   return writeInPlace(disk, metadataFileName(metadata.version), encodeMetadata(metadata));

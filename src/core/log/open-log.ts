@@ -17,7 +17,7 @@ interface LogOptions {
   readonly found?: LoadedDirectory | undefined;
   /** Receives the content of the newest snapshot while the directory is read. Unused if `found` is given. */
   readonly sink?: SnapshotSink | undefined;
-  /** Receives startup warnings, such as discarded torn writes, unusable snapshots or a quarantine. */
+  /** Receives startup warnings, such as discarded torn writes, unusable snapshots or possibly lost log entries. */
   readonly log?: Logger;
 }
 

@@ -19,9 +19,9 @@ import { isZero, publish } from './whole-file.ts';
 
 /** Maximum number of bytes written before a sync. One large sync at the end would delay the writes of the log. */
 const SYNC_BYTES = 8 * 1024 * 1024;
-/** Number of pages that `move` reads and writes at a time. */
+/** Number of pages that are read and written at a time when the page file is compacted. */
 const MOVED_PAGES = 256;
-/** Maximum number of pages that one checkpoint moves, so that it ends soon. The next one continues. */
+/** Maximum number of pages that one checkpoint moves to compact the file. This keeps each checkpoint short. */
 const MOVED_PAGES_MAX = 65_536;
 
 /**
@@ -47,12 +47,12 @@ export class PageFile {
   #written: number[] = [];
   /** File positions that the current checkpoint refers to and the next one does not. */
   #superseded: number[] = [];
-  /** Old positions of moved pages. The databases read from them until they get the new ones after the checkpoint. */
+  /** Old file positions of pages that compaction has moved. The databases read from them until the checkpoint ends. */
   #moved: number[] = [];
   #unsyncedBytes = 0;
-  /** File positions that must not be reused yet, because versions older than the new checkpoint still use them. */
+  /** File positions that must not be reused yet, because older versions of a database still have pages there. */
   #retained = new Int32Array();
-  /** Positions of replaced pages that could not be freed yet. The next checkpoint frees those no longer in use. */
+  /** File positions of outdated pages that could not be freed yet. The next checkpoint frees those no longer in use. */
   #unnamed: number[] = [];
   /** Whether the databases use pages in this file that no checkpoint on disk refers to yet. */
   isUnnamed = false;
@@ -73,8 +73,8 @@ export class PageFile {
   }
 
   /**
-   * Begins an incremental checkpoint, for which `write` needs only the changed pages. `retained` lists the file
-   * positions that older versions still use. Throws DiskError.
+   * Begins an incremental checkpoint, to which only changed pages are written. `retained` lists the file positions that
+   * older database versions still use, and that must not be reused. Throws DiskError.
    */
   async begin(retained = new Int32Array()): Promise<void> {
     assert(this.#file === undefined && this.isUsable, 'another checkpoint is being written');
@@ -125,7 +125,7 @@ export class PageFile {
       places[number - 1] = 0;
     }
     const runs = this.#places.takeRuns(filled.length);
-    // Record all positions before writing, so that `abort` frees them even if a write fails.
+    // Record the allocated file positions before writing to them, so that `abort` frees them even if a write fails.
     for (const { first, length } of runs) {
       for (let place = first; place < first + length; place++) this.#written.push(place);
     }
@@ -183,7 +183,7 @@ export class PageFile {
       const at = numbers.length * PAGE_SIZE_BYTES;
       const image = images.subarray(at, at + PAGE_SIZE_BYTES);
       await this.#begun.read(places[number - 1] * PAGE_SIZE_BYTES, image);
-      // A damaged page stays where it is: the reader that needs it reports it.
+      // Do not move a page with a wrong checksum. The damage is reported when a query reads that page.
       if (crc32(image) === checksums[number - 1]) numbers.push(number);
     }
     for (const number of numbers) this.#moved.push(places[number - 1]);
@@ -242,7 +242,7 @@ export class PageFile {
     const isRetained = new Uint8Array(this.#places.end);
     for (const place of [...this.#retained, ...this.#moved]) isRetained[place] = 1;
     this.#unnamed = unnamed.filter((place) => isRetained[place] === 1);
-    // If closing fails, the page file must stay unusable: the databases still read moved pages at their old positions.
+    // If closing the file fails, it must stay marked unusable: databases still read moved pages at their old positions.
     await this.#end(unnamed.filter((place) => isRetained[place] === 0));
     this.isUsable = true;
   }
@@ -257,7 +257,7 @@ export class PageFile {
     assert(this.#next.size === kept.size, 'a checkpoint lacks a database');
   }
 
-  /** Throws if a reader found a damaged page and removed the checkpoint, since the next one would inherit it. */
+  /** Throws if the checkpoint file was deleted because of a damaged page, which the next checkpoint would inherit. */
   async #checkStored(): Promise<void> {
     const files = await this.#disk.list();
     if (!this.#hasCheckpoint || files.some(({ name }) => name === CHECKPOINT_NAME)) return;
@@ -272,7 +272,7 @@ export class PageFile {
   async keep(names: readonly string[] = [...this.#next.keys()]): Promise<void> {
     if (this.#file === undefined) return;
     this.#complete(names);
-    // The replaced positions cannot be freed yet: the checkpoint on disk refers to them, and readers may use them.
+    // Do not free the positions of outdated pages yet: the checkpoint on disk refers to them, and readers may use them.
     this.#unnamed = [...this.#unnamed, ...this.#superseded];
     this.#keep(this.#next);
     this.isUnnamed = true;

@@ -8,7 +8,7 @@ import type { SegmentWriter } from './segment-writer.ts';
 /** Callbacks through which the queue does everything except appends. Calls never overlap. */
 export interface PersistWork {
   alone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void>;
-  /** Updates `quorate-floor` and `quorate-commit`. Called when the queue is idle and `extrasAt` bytes are written. */
+  /** Saves the log's durable end and the commit index. Called when idle, once total writes reach `extrasAt` bytes. */
   extras(): Promise<void>;
 }
 
@@ -33,7 +33,7 @@ export class PersistQueue {
   #working: Promise<void> | undefined;
   /** Whether an append failed for lack of space. Appends that would leave a gap after it are refused. */
   full = false;
-  /** Total of written bytes at which the floor and commit files are next updated; 0 = as soon as the queue is idle. */
+  /** The log's end and commit index are next saved when this many bytes are written in total; 0 = as soon as idle. */
   extrasAt = 0;
   /** The fatal error with which every further call fails; undefined = the log works. */
   broken: unknown;
@@ -91,7 +91,7 @@ export class PersistQueue {
     this.#working = undefined;
   }
 
-  /** Carries out a job together with the appends that wait behind it. */
+  /** Writes one queued `persist` call, and the appends queued right after it, so that they share a sync. */
   async #persist(first: PersistJob): Promise<void> {
     const jobs = [first];
     while (this.#queue.length > 0) {
@@ -124,7 +124,7 @@ export class PersistQueue {
       const failure = diskFailure(error, 'writing the log');
       if (isFull(error)) this.full = true;
       else this.broken = failure;
-      // Reject the queued operations too, because they build on the failed ones. Control jobs stay in the queue.
+      // Reject the queued log writes too, because they build on the failed ones. Other tasks stay in the queue.
       const later = this.#queue;
       this.#queue = later.filter((job) => typeof job === 'function');
       for (const job of [...jobs, ...later]) if (typeof job !== 'function') job.reject(failure);

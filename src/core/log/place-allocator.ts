@@ -5,14 +5,14 @@ const FREE_PLACES = 64;
 
 /** Tracks which places (page-sized positions) of the page file are free. Places are numbered from 1. */
 export class PlaceAllocator {
-  /** One more than the highest position in use. Only this class changes this field and the next one. */
+  /** One more than the highest file position in use. Only this class may change `end` and `count`. */
   end = 1;
   count = 0;
   /** One byte for each position in the page file; 1 = in use. */
   #taken = new Uint8Array(1024);
   /** File position at which the search for free positions continues. */
   #at = 1;
-  /** Smallest gap that is filled. It changes only in `rewind`, or a compaction would start skipping small gaps. */
+  /** Shortest run of free positions that is reused. Only `rewind` changes it, so it is constant during a compaction. */
   #runPlaces = RUN_PLACES;
 
   /**

@@ -15,7 +15,7 @@ export async function loadRecovery(disk: Disk): Promise<number> {
   return (await reported(FILE.load(disk), 'reading whether a recovery was interrupted')) ?? 0;
 }
 
-/** Records a recovery before its snapshot is stored, for a restart after a crash. Throws DISK_FULL, DISK_FAILED. */
+/** Notes on disk that a disaster recovery has begun, so that a restart can finish it. Throws DISK_FULL, DISK_FAILED. */
 export function announceRecovery(disk: Disk, index: number): Promise<void> {
   return reported(FILE.store(disk, index), 'announcing the recovery');
 }

@@ -5,7 +5,7 @@ import { openSegmentName } from './file-names.ts';
 /** Number of preallocated segments besides the one in use: the next one, and a spare for a full disk (S10). */
 const PREPARED = 2;
 
-/** The error that appends get while the preallocated segments are given up to make space for a snapshot. */
+/** The error that appends get while the preallocated segment files are deleted to make room for a snapshot. */
 const HELD = new DiskError('ENOSPC', 'a snapshot needs the room of the log segments');
 
 export interface PreparedSegment {
@@ -25,9 +25,7 @@ export interface OpenSegment extends PreparedSegment {
   renamed: boolean;
 }
 
-/**
- * Prepares open segments in the background, so that no write waits for an allocation or finds the disk full halfway.
- */
+/** Preallocates segment files in the background, so that no write waits for space or runs out of it halfway. */
 export class SegmentPool {
   readonly #disk: Disk;
   readonly #segmentBytes: number;
@@ -66,8 +64,8 @@ export class SegmentPool {
   }
 
   /**
-   * Returns a preallocated segment. On a full disk, ordinary entries are refused (DISK_FULL). Only `critical` ones get
-   * the spare segment, so that a leader can end its term properly (S10).
+   * Returns a preallocated segment. On a full disk, throws DISK_FULL unless the entries are `critical` (not commands).
+   * Those get the spare segment, so that a leader can end its term properly (S10).
    */
   async take(critical: boolean): Promise<PreparedSegment> {
     for (let attempt = 0; ; attempt++) {
@@ -89,7 +87,7 @@ export class SegmentPool {
     }
   }
 
-  /** Whether the disk has space for ordinary entries. Finds out by trying to prepare a missing segment. */
+  /** Whether the disk has space for new commands. Finds out by trying to preallocate a segment, if one is missing. */
   async hasRoom(): Promise<boolean> {
     this.refill();
     await this.#preparing;
@@ -111,9 +109,9 @@ export class SegmentPool {
     return segments.length > 0;
   }
 
-  /** Like `release`, but prepares no new segments until `resume`, so that the freed space stays available. */
+  /** Deletes the preallocated segments and creates no new ones until `resume`, so that their space stays free. */
   async hold(): Promise<boolean> {
-    // `#failure` cannot serve as this flag, because a preallocation in progress would clear it on success.
+    // The pause needs its own flag: a preallocation in progress would clear `#failure` when it succeeds.
     this.#held = true;
     return await this.release();
   }
@@ -128,7 +126,7 @@ export class SegmentPool {
     await this.release();
   }
 
-  /** Closes the files without touching the disk. */
+  /** Closes the handles of the preallocated segments, without writing to or deleting the files. */
   async abandon(): Promise<void> {
     this.#closed = true;
     await this.#preparing;
@@ -144,7 +142,7 @@ export class SegmentPool {
       await this.#disk.syncDirectory();
     } catch (error) {
       await file.close().catch(() => undefined);
-      // A part of the segment may exist. Removing it frees the space that was missing.
+      // On a full disk, delete the partly allocated segment file to give its space back.
       if (isFull(error)) await this.#disk.remove(name);
       throw error;
     }

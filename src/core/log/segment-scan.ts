@@ -4,13 +4,13 @@ import { type DamagePlace, formatUnsupported, logDamaged } from './errors.ts';
 import type { ClosedSegment } from './file-names.ts';
 import { isZero, readWhole, SECTOR_BYTES } from './whole-file.ts';
 
-/** Length of the format word before the first batch. */
+/** Length of a segment's header, which holds only the format version and precedes the first batch. */
 export const SEGMENT_HEADER_BYTES = 8;
 const FORMAT = 1n;
-/** An open segment below this size is allocated in full before use. C nodes grow larger ones as they write. */
+/** Open segments below this size were fully preallocated. C dqlite nodes extend larger ones as they write. */
 const ALLOCATED_BYTES = 8 * 1024 * 1024;
 
-/** Format word at the start of each segment that has entries. */
+/** The format version, with which every segment that has entries begins. */
 export const SEGMENT_HEADER: Uint8Array = new ByteWriter(8).u64(FORMAT).finish();
 
 export interface ScannedSegment {
@@ -82,7 +82,7 @@ export function scanOpenSegment(
     if (!isZero(bytes.subarray(0, SECTOR_BYTES))) {
       throw logDamaged({ ...place, offset: 0 }, 'its format word is 0', affected);
     }
-    // The format word is part of the first write, so a torn first write may lack the sector that holds it.
+    // The segment's header is written with the first batch, so a torn first write may leave the first sector empty.
     checkIsLast(bytes, { ...place, offset: 0 }, true, affected);
     return { ...UNUSED, torn: true };
   }
@@ -95,7 +95,7 @@ export function scanOpenSegment(
   }
   if (misplaced !== undefined) throw misplaced;
   const torn = !isZero(bytes.subarray(offset));
-  // Only Quorate marks the first batch. The mark is in the same sector as the format word, so no crash loses it.
+  // Unlike C dqlite, Quorate marks the first batch of each write. No crash can separate this mark from the header.
   const ours = markAt(bytes, SEGMENT_HEADER_BYTES) === groupMark(SEGMENT_HEADER_BYTES);
   if (torn) checkIsLast(bytes, { ...place, offset }, ours, rest);
   return { entries, usedBytes: entries.length === 0 ? 0 : offset, torn };
@@ -107,7 +107,7 @@ interface Batches {
   /** Offset after the last good batch. `bad` describes the invalid batch at that offset, if any. */
   readonly offset: number;
   readonly bad: Exclude<FoundBatch, { kind: 'batch' }> | undefined;
-  /** A LOG_DAMAGED error, if a batch is intact but its mark shows that it was meant for another offset. */
+  /** A LOG_DAMAGED error, if a batch is intact but its header shows that it was written for another file offset. */
   readonly misplaced: Error | undefined;
 }
 
@@ -122,7 +122,7 @@ function readBatches(
   const entries: Entry[] = [];
   let offset = SEGMENT_HEADER_BYTES;
   let bad: Batches['bad'];
-  // Trust the batch marks only if one is valid, which shows that Quorate wrote them. C nodes leave garbage there.
+  // Quorate tags batches with a hash of their offset, C nodes leave garbage there. Trust the tags once one matches.
   let hasMarks = false;
   let misplaced: Error | undefined;
   while (!isAtEnd(offset, entries.length)) {
@@ -174,7 +174,7 @@ function checkFormat(bytes: Uint8Array, place: DamagePlace, affected: string): v
   }
   const format = new ByteReader(bytes).u64();
   if (format === FORMAT) return;
-  // A format word from 2 to 255 means another version of the format. Any other value is treated as damage.
+  // A format version from 2 to 255 is taken to come from a newer release. Any other value is treated as damage.
   if (format > FORMAT && format < 256n) throw formatUnsupported(place, `its format is ${format}`);
   throw logDamaged(place, `its format word is ${format}`, affected);
 }

@@ -15,12 +15,12 @@ interface WriteGroup {
   readonly startIndex: number;
   readonly startSegment: OpenSegment | undefined;
   readonly startUsedBytes: number;
-  /** Index of the last entry that was added to this write group, whether written yet or not. */
+  /** Index of the last entry added to this group of batches that share a sync, whether it is written yet or not. */
   lastIndex: number;
   /** Encoded batches that wait to be written, and the segment offset at which they will end. */
   chunks: Uint8Array[];
   end: number;
-  /** Whether a write was tried, so that parts of the group may be on disk. */
+  /** Whether a write was attempted, so that some of these batches may already be on disk. */
   written: boolean;
 }
 
@@ -202,7 +202,7 @@ export class SegmentWriter {
     return removed;
   }
 
-  /** Writes the entries directly as a closed segment, for a bootstrap or a recovery. */
+  /** Writes entries directly as a closed segment file. Used for the first entry of a new cluster's log. */
   async appendClosed(entries: readonly Entry[]): Promise<void> {
     await this.rotate();
     const first = this.#lastIndex + 1;
@@ -213,7 +213,7 @@ export class SegmentWriter {
     this.#lastIndex += entries.length;
   }
 
-  /** Leaves only closed segments in the directory. */
+  /** Closes the open segment and deletes the preallocated ones, which leaves only closed segments on disk. */
   async close(): Promise<void> {
     await this.pool.close();
     await this.rotate();
@@ -228,7 +228,7 @@ export class SegmentWriter {
     this.#current = undefined;
   }
 
-  /** Writes the collected bytes of the group at the end of the open segment. */
+  /** Durably writes the batches collected in `group` at the end of the open segment. */
   async #write(group: WriteGroup): Promise<void> {
     const segment = this.#current;
     if (segment === undefined || group.chunks.length === 0) return;
@@ -277,11 +277,11 @@ export class SegmentWriter {
     const name = closedSegmentName(first, last);
     if (usedBytes > 0) this.closed.push({ name, first, last, sizeBytes: usedBytes });
     this.#toClose.push(segment);
-    // A failure is reported later, by `#closing` and by the next append.
+    // The segment is closed in the background. If that fails, `#closing` and the next append report the error.
     this.#closeRetired().catch(() => undefined);
   }
 
-  /** Closes retired segments, one after another. After a full disk this is tried again; other failures are final. */
+  /** Closes the segments that take no more entries, in order. Only a failure caused by a full disk is retried. */
   #closeRetired(): Promise<void> {
     this.#closing = this.#closing.catch(ignoreFull).then(() => this.#finalizeAll());
     return this.#closing;
@@ -351,7 +351,7 @@ export class SegmentWriter {
       () => this.pool.release(),
     );
     await neverFull(publish(this.#disk, shorter.name));
-    // The long and the short segment both exist now. After a crash, startup uses the long one, undoing the truncation.
+    // The original segment and its truncated copy both exist now. After a crash, startup would keep the original.
     this.closed.splice(-1, 1, shorter);
     await neverFull(removeDurably(this.#disk, [segment.name]));
   }
@@ -378,7 +378,7 @@ function fits(end: number, sizeBytes: number): boolean {
   return end === sizeBytes || end + TAIL_BYTES <= sizeBytes;
 }
 
-/** Whether a batch has entries other than commands. Those begin or end a term, so they may use the spare space. */
+/** Whether a batch has non-command entries. They begin or end a term, so on a full disk they get the spare segment. */
 function isCritical({ entries }: AppendBatch): boolean {
   return entries.some(({ type }) => type !== 'command');
 }

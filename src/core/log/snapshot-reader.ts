@@ -21,7 +21,7 @@ import { type DirectoryListing, type SnapshotFile, snapshotMetaName } from './fi
 import type { PageFile } from './page-file.ts';
 import { prefetch, readWhole } from './whole-file.ts';
 
-/** Minimum size of one read. Reads get smaller as the compression ratio rises. */
+/** Minimum size of one read from a snapshot file. The better the data is compressed, the smaller the reads. */
 const READ_BYTES_MIN = 1024;
 const READ_BYTES_MAX = 256 * 1024;
 /** Compressed bytes that are decoded at a time. They can expand by a factor of up to 255. */
@@ -84,7 +84,7 @@ export async function openSnapshotContent(
     if (!open) return;
     open = false;
     closed();
-    // Closing a file that was only read loses nothing.
+    // Ignore a failure to close: the file was only read, so no data can be lost.
     await file.close().catch(() => undefined);
   };
   try {
@@ -122,7 +122,7 @@ type Chunks = AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined>;
 
 async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
   const decoder = new Lz4FrameDecoder();
-  // The next part is read into one buffer while the other one is decoded.
+  // Double buffering: the next part of the file is read into one buffer while the other one is decompressed.
   let [current, coming] = [new Uint8Array(READ_BYTES_MAX), new Uint8Array(READ_BYTES_MAX)];
   let readBytes = READ_BYTES_MIN;
   const readAhead = (from: number): Promise<number> =>
@@ -152,7 +152,7 @@ async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
     const wanted = Math.round((CONTENT_BYTES * taken) / Math.max(contentBytes, 1));
     readBytes = Math.min(READ_BYTES_MAX, Math.max(READ_BYTES_MIN, wanted));
     if (taken < count) {
-      // Read the rest again later, so that other work can run. Await the read-ahead first, as it uses the same buffer.
+      // Yield to other work, and reread the undecoded bytes later. First await the read-ahead, which uses that buffer.
       await reading;
       reading = readAhead(offset);
     }
@@ -171,15 +171,13 @@ async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
   }
 }
 
-/**
- * Receives a snapshot's content at startup, then the log. The content is valid only once it has passed verification.
- */
+/** Receives a snapshot's content at startup, then the log. The content must not be used until it has been verified. */
 export interface SnapshotSink {
   /** Begins a snapshot, replacing any earlier content. Pages that do not fit in memory may be written to `pages`. */
   begin(info: SnapshotInfo, contentBytes: number, pages?: PageFile): void;
   /** Receives the next chunk of the snapshot, and may keep its memory. Reading waits for the returned promise. */
   chunk(bytes: Uint8Array<ArrayBuffer>): Promise<void>;
-  /** Replaces `begin` and `chunk` when starting from the page file. Resolves to false if its pages are unusable. */
+  /** Called instead of `begin` and `chunk` if startup uses the page file. Resolves to false if that is unusable. */
   placed?(state: SnapshotInfo, databases: readonly PlacedDatabase[]): Promise<boolean>;
   /** Called before the log is read, with the snapshot that precedes it. undefined = discard any content received. */
   logBegins?(snapshot: StoredSnapshot | undefined): void;

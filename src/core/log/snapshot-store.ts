@@ -65,7 +65,7 @@ export class SnapshotStore {
     return this.newestVerified;
   }
 
-  /** False if the snapshot is unreadable, so nothing it covers may be removed. A later read reports the error. */
+  /** Returns whether the whole snapshot is readable. If not, the log entries that it covers must be kept. */
   async #verify(snapshot: StoredSnapshot): Promise<boolean> {
     try {
       await verifySnapshot(this.#disk, snapshot);
@@ -77,7 +77,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Starts writing a snapshot under a temporary name, until `store`. `makeRoom` is called on a full disk. */
+  /** Starts writing a snapshot under a temporary name. `makeRoom` is called to free space if the disk is full. */
   async begin(
     info: SnapshotInfo,
     contentBytes: number,
@@ -97,7 +97,7 @@ export class SnapshotStore {
     return new SnapshotFileWriter(disk, { ...info, file }, output, contentBytes, makeRoom);
   }
 
-  /** Makes a finished snapshot the newest one, in the order of disk-format.md §8.3. */
+  /** Gives a finished snapshot's files their final names, metadata first (disk-format.md §8.3). */
   async store(writer: SnapshotFileWriter): Promise<void> {
     const { snapshot, sizeBytes } = writer;
     const { file } = snapshot;
@@ -106,7 +106,7 @@ export class SnapshotStore {
     this.stored.push({ ...snapshot, file: { ...file, sizeBytes } });
   }
 
-  /** Keeps the newest `kept` snapshots and returns how many it removed. Metadata goes first, for crash safety. */
+  /** Deletes all but the newest `kept` snapshots, `.meta` files first for crash safety. Returns how many it deleted. */
   async removeOld(kept: number = KEPT): Promise<number> {
     const old = this.stored
       .slice(0, -kept)
@@ -122,7 +122,7 @@ export class SnapshotStore {
     return files.length;
   }
 
-  /** Opens the content. The file stays until the reader is done. undefined = there is no such snapshot. */
+  /** Opens a snapshot for reading, and protects it from deletion meanwhile; undefined = there is no such snapshot. */
   async read(
     at: Pick<SnapshotInfo, 'index' | 'term'>,
     take?: TakeMemory,

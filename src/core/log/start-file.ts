@@ -12,7 +12,7 @@ import {
 import { ignoreFull, reported } from './errors.ts';
 import { RecordFile } from './record-file.ts';
 
-/** Number of marks that are kept. A mark is a random value that identifies one start of the node. */
+/** Number of recent starts of the node that the file remembers, each by a random id (a mark). */
 const MARKS_MAX = 32;
 const MARKS: Field<readonly bigint[]> = {
   write: (writer, all) => {
@@ -29,11 +29,11 @@ const HISTORY = {
   starts: INTEGER,
   /** Id of a member whose records show that this directory is outdated, like a restored copy; 0 = none. */
   contradictedBy: U64,
-  /** Acknowledgements up to this index that peers remember are ignored: the node was readmitted without them. */
+  /** After this node lost entries and was readmitted, its old acknowledgements up to this index no longer count. */
   forgiven: INTEGER,
-  /** Highest term and newest log that peers reported when this node's quarantine ended; zeros = no quarantine. */
+  /** Highest term and log position among the peers when this node rejoined after a data loss; zeros = no loss. */
   debt: struct({ term: TERM, lastTerm: TERM, lastIndex: INDEX }),
-  /** One random value for each of the last 32 starts at most, newest last. */
+  /** A random id for each of the node's most recent starts (at most 32), newest last. */
   marks: MARKS,
 };
 const RECORD = struct({ format: format('start', 1), owner: U64, ...HISTORY });

@@ -49,7 +49,7 @@ export async function readPart(
   throw new DiskError('EIO', `${name} ended after ${at + count} of ${sizeBytes} bytes`);
 }
 
-/** Files above this size get a buffer of MAPPED_BYTES. It exceeds the largest usual log entry. */
+/** Files above this size, which is just over the largest usual log entry, get a buffer of at least MAPPED_BYTES. */
 const LONG_BYTES = 2.25 * 1024 * 1024;
 const MAPPED_BYTES = 32 * 1024 * 1024;
 
@@ -153,7 +153,7 @@ export async function writeInPlace(disk: Disk, name: string, bytes: Uint8Array):
   try {
     await publish(disk, name);
   } catch (error) {
-    // Remove the file, because a later call would find it and assume that its name is durable.
+    // The rename may not be durable. Remove the file, or a later call would find it and assume that its name is.
     await disk.remove(name);
     throw error;
   }

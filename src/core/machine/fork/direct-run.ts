@@ -9,25 +9,25 @@ const QUERIES_ONLY = 'a local read takes queries only';
 
 /** Limits the work of a query on a thread that also has other duties. */
 export interface Budget {
-  /** Calls of the progress hook, one for each thousand operations. */
+  /** Maximum number of calls of SQLite's progress handler, which runs once per thousand bytecode operations. */
   readonly progress: number;
-  /** Pages copied out of shared memory. A single operation, such as count(*), may read any number of them. */
+  /** Maximum number of page reads. Limited separately, since one operation such as count(*) can read any number. */
   readonly pages: number;
 }
 
-/** Limit of a query: its time in ms (0 = none), or a budget on threads that have other work, too. */
+/** Limit of a query: a time in ms (0 = none), or, on a thread with other duties, a count of operations and pages. */
 export type RunLimit =
   | { readonly statementMs: number; readonly nowMs: () => number }
   | { readonly budget: Budget };
 
-/** Runs queries on the calling thread, each to its end or its limit. */
+/** Runs queries synchronously on the calling thread, and interrupts those that exceed a limit of time or work. */
 export class DirectRun {
   readonly hooks: ConnectionHooks;
   readonly #statementMs: number;
-  /** Set by the first call of the progress hook. Most queries finish earlier, and never read the clock. */
+  /** The query's deadline. Set only at SQLite's first progress callback, so short queries never read the clock. */
   #deadlineMs: number | undefined;
   #tooLong = false;
-  /** True while a query runs. Pages read at other times, such as to pin a version, do not count against its budget. */
+  /** True while a query runs. Only pages that are read during that time count against the query's limit. */
   #querying = false;
   #progressed = 0;
   #pages = 0;
@@ -76,12 +76,12 @@ export class DirectRun {
           this.#accepted.add(statement);
         }
         const taken = take(statement);
-        // A statement that was cut short may end without an error: an integrity check reports unread pages as damaged.
+        // Check the limit even without an error: an interrupted integrity check lists unread pages as damaged.
         if (this.#tooLong) throw this.#statementTooLong(undefined);
         statement.release();
         return taken;
       } catch (error) {
-        // Any other exception leaves SQLite in an undefined state, so SQLite must not be called again.
+        // Clean up only after a QuorateError. After any other exception, SQLite must not be called again.
         if (error instanceof QuorateError) statement.release();
         throw error;
       }
@@ -90,12 +90,12 @@ export class DirectRun {
 
   /** Compiles a statement and returns its description; undefined = another thread must describe the statement. */
   describe(connection: Connection, sql: string, format: RowFormat): Described | undefined {
-    // Some pragmas already act when they are compiled.
+    // Do not compile a statement that changes connection state: some pragmas take effect during compilation.
     if (guess(sql).placement === 'state') return undefined;
     return attempt(() => this.within(connection, () => describe(connection, sql, format)));
   }
 
-  /** Calls `work`, which may use SQLite, within the limit. */
+  /** Calls `work`, and throws STATEMENT_TOO_LONG if its use of SQLite is interrupted by the time or work limit. */
   within<T>(connection: Connection, work: () => T): T {
     if (connection.closed) throw new QuorateError('CLOSED', 'the node is closed');
     this.#querying = true;
@@ -122,9 +122,9 @@ export class DirectRun {
   }
 }
 
-/** Throws unless the statement is a query and the only one of its text. */
+/** Throws unless the statement is a read-only query and `sql` contains no second statement. */
 function refuseOthers(connection: Connection, statement: Statement, sql: string): void {
-  // SQLite counts BEGIN and COMMIT as read-only, but they would change the version that a snapshot reads.
+  // Require result columns too: SQLite calls BEGIN and COMMIT read-only, but they would change the version being read.
   if (!statement.readonly || !statement.hasColumns) throw readOnly(QUERIES_ONLY);
   if (statement.usesCounters) {
     throw new QuorateError(

@@ -20,9 +20,9 @@ const IDLE_MAX = 256;
 /** An SQLITE_LIMIT_* and its value. */
 export type EngineLimit = readonly [id: number, value: number];
 
-/** What a thread needs to read published databases. */
+/** What a thread needs in order to read the committed versions of databases. */
 export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile'> {
-  /** Returns the directory of databases. Not called before the first read. */
+  /** Returns the registry in which databases are looked up by name. Not called before the first read. */
   readonly directory: () => ReaderDirectory;
   /** Returns the compiled SQLite. Called at the first read. */
   readonly module: () => WebAssembly.Module;
@@ -34,15 +34,15 @@ export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile
 export interface ForksOptions extends Published {
   /** Time limit for statements that may take long. */
   readonly run: DirectRun;
-  /** True if this thread does not wait for a disk. A statement that needs a page from disk then ends. */
+  /** True if this thread must not wait for the disk. A statement that needs a page from disk is then aborted. */
   readonly isImpatient: boolean;
   /** Restrictions that connections enforce when they compile a statement. */
   readonly strictness?: Pick<ConnectionOptions, 'functions' | 'readOnly'>;
-  /** SQLite limits that are tighter than the engine's own. */
+  /** Values for sqlite3_limit that are lower than those which connections get by default. */
   readonly engineLimits?: readonly EngineLimit[];
 }
 
-/** A SQLite connection on which forks and queries run, one after another. */
+/** A pooled SQLite connection on the caller's thread, which runs one transaction or query at a time. */
 export interface ForkHome {
   readonly engine: Engine;
   readonly database: string;
@@ -51,9 +51,9 @@ export interface ForkHome {
   readonly store: ForkStore;
   readonly connection: Connection;
   readonly verdicts: Verdicts;
-  /** Keeps the published version alive while it is being read. */
+  /** Keeps the pages of the database version that this connection reads from being freed. */
   pin: Pin | undefined;
-  /** Number of the schema that this connection has loaded (see `Forks.#readSchema`); undefined = none yet. */
+  /** Schema cookie of the schema that this connection has loaded; undefined = none yet. */
   schema: number | undefined;
 }
 
@@ -74,7 +74,6 @@ export class Homes {
     this.options = options;
   }
 
-  /** Number of connections in use. */
   get busy(): number {
     return this.#busy.size;
   }
@@ -93,7 +92,7 @@ export class Homes {
     return answer;
   }
 
-  /** Returns why code that declares these migrations may not read the pinned version, or write to it. */
+  /** Returns why a program with the migrations in `declaration` may not read, or write, the pinned version. */
   refusal(home: ForkHome, declaration: string, writes: boolean): RequestFailure | undefined {
     const { source, connection } = home;
     const { version } = must(home.pin);
@@ -103,7 +102,7 @@ export class Homes {
 
   take(database: string, source: ReadableStore, epoch: number): ForkHome {
     if (this.#isInterrupted) this.abandon();
-    // SQLite recognizes a schema by its number, but two leaders may give the same number to different schemas (M3).
+    // Reuse a connection only within one leadership period: two leaders' schemas may have the same cookie (M3).
     const at = this.#idle.findLastIndex(
       (home) => home.source === source && home.epoch === epoch && !home.connection.closed,
     );
@@ -131,7 +130,7 @@ export class Homes {
     return { engine, database, source, epoch, store, connection, ...known };
   }
 
-  /** False after an exception has passed through SQLite, which must not be called again, and after `close`. */
+  /** Whether the connection is usable: it is not closed, and no exception has unwound through its SQLite instance. */
   isSound({ engine, connection }: ForkHome): boolean {
     return engine === this.#engine && !this.#isInterrupted && !connection.closed;
   }

@@ -9,8 +9,8 @@ import {
 } from '../../pages/index.ts';
 
 /**
- * Whether changes sent by a program match the turn to write that was lent to its session, and form a complete next
- * version. They are checked here because the SQL thread trusts its input (M17).
+ * Whether the page changes that a program sent were made under the write lock lent to its session, and form a complete
+ * next version of the database. They are checked here because the SQL thread trusts its input (M17).
  */
 export function fitsLent(
   database: string,

@@ -3,7 +3,7 @@ import type { Connection, Statement } from '../../engine/index.ts';
 import type { DirectRun } from './direct-run.ts';
 import type { ForkHome, Homes } from './homes.ts';
 
-/** A published version of a database, with a connection for queries on it. */
+/** One committed version of a database, kept readable until it is released, with a connection for queries on it. */
 export class PinnedDatabase {
   readonly #homes: Homes;
   readonly #home: ForkHome;
@@ -24,17 +24,17 @@ export class PinnedDatabase {
     return isHere && pin !== undefined && source.isNewest(pin);
   }
 
-  /** Whether code that declares these migrations may write to the pinned version. */
+  /** Whether a program that knows the migrations in `declaration` may write, given the schema of this version. */
   mayWrite(declaration: string): boolean {
     return this.use(() => this.#homes.refusal(this.#home, declaration, true)) === undefined;
   }
 
-  /** Throws the errors of `DirectRun.query`, and SNAPSHOT_TOO_OLD if the pinned version is lost. */
+  /** Runs a query on this version. Throws like `DirectRun.query`, and SNAPSHOT_TOO_OLD if the version is lost. */
   query<T>(sql: string, take: (statement: Statement) => T): T {
     return this.use((connection, run) => run.query(connection, sql, take));
   }
 
-  /** Throws the errors of `work`, and SNAPSHOT_TOO_OLD if the pinned version is lost. */
+  /** Calls `work` with the connection to this version. Throws SNAPSHOT_TOO_OLD if the version is lost. */
   use<T>(work: (connection: Connection, run: DirectRun) => T): T {
     const homes = this.#homes;
     const { connection } = this.#home;

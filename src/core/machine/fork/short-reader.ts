@@ -20,7 +20,7 @@ export interface ShortAnswer {
 
 /**
  * Runs short queries on the calling thread, because a hop to another thread costs more than such a query. Declines
- * other statements, and queries that fail, so that a thread without these limits can report the real error.
+ * other statements. Also declines failed queries, since the tight limits on this thread may be the only cause.
  */
 export class ShortReader {
   readonly #forks: Forks;
@@ -30,7 +30,7 @@ export class ShortReader {
     this.#forks = forks;
   }
 
-  /** Runs a query on the newest published version; undefined = declined. */
+  /** Runs a query on the newest committed version of the database; undefined = another thread must run it. */
   read<T>(
     database: string,
     declaration: string,
@@ -44,13 +44,13 @@ export class ShortReader {
     });
   }
 
-  /** Whether the database exists and the declared migrations allow writes, so that BEGIN can be answered here. */
+  /** Whether BEGIN can be answered on this thread: the database exists, and the program's migrations allow writes. */
   mayBegin(database: string, declaration: string): boolean {
     const mayWrite = () => this.#forks.newest(database, declaration).mayWrite(declaration);
     return attempt(mayWrite) ?? false;
   }
 
-  /** Answers a request in its own format; undefined = declined. */
+  /** Runs or describes a short query, with rows encoded in `format`; undefined = another thread must do it. */
   answer(
     database: string,
     declaration: string,

@@ -2,14 +2,14 @@ import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts'
 import { guess } from '../statement/placement.ts';
 
 /**
- * How a statement may run outside the SQL thread. `short`: without limits. `query`: within limits. `long`: within
- * limits, after saving earlier writes (an interrupted write makes SQLite roll them back). `elsewhere`: not at all.
+ * How a statement may run outside the SQL thread. `short`: to its end. `query`: with a time limit. `long`: with a time
+ * limit, after saving earlier writes (an interrupted write makes SQLite roll them back). `elsewhere`: not at all.
  */
 export type Verdict = 'short' | 'query' | 'long' | 'elsewhere';
 
 const VERDICTS_MAX = 1000;
 
-/** Opcodes of SQLite that may run for as long as the database is large. */
+/** SQLite opcodes that indicate a loop or scan, whose run time can grow with the size of the database. */
 const LOOPS: ReadonlySet<string> = new Set(
   (
     'Next Prev SorterNext SorterSort Sort Rewind Last VNext VUpdate VFilter VOpen RowSetRead RowSetTest Clear Destroy Count ' +
@@ -50,7 +50,7 @@ function judge(
   quotes: DoubleQuotes,
   statement: Statement,
 ): Verdict {
-  // More than one statement, or not an INSERT, UPDATE, DELETE or query.
+  // The SQL thread must run scripts of several statements, and anything but an INSERT, UPDATE, DELETE or query.
   if (statement.sql.length !== sql.length || statement.definesSchema) return 'elsewhere';
   if (statement.readonly) return statement.hasColumns ? 'query' : 'elsewhere';
   if (!guess(sql).isDml) return 'elsewhere';
@@ -60,7 +60,7 @@ function judge(
   try {
     while (program.step()) {
       const operation = program.text(1);
-      // A deferred foreign key may be violated for a while, which would fail the interim COMMIT of `Fork.#secure`.
+      // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's internal COMMITs.
       const isDeferred = operation === 'FkCounter' && program.integer(2) !== 0;
       const isConflict = operation.startsWith('Halt') && CONFLICTS.has(Number(program.integer(3)));
       // A virtual table resolves conflicts itself, so the conflict mode is an operand of VUpdate.

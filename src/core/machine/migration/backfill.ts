@@ -13,7 +13,7 @@ import type { SchemaStore } from './store.ts';
 
 /** Maximum number of rows in one batch. */
 const ROWS_MAX = 100_000;
-/** Lower bound of the first range if keys are numbers. For text keys, the bound is the empty text. */
+/** Lower bound of the keys in a backfill's first batch, if they are numbers. For text keys it is the empty text. */
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
 /** Key values that a backfill cannot reach: key ranges exclude their lower bound, and nothing sorts before these. */
 const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'the empty text' };
@@ -54,11 +54,11 @@ export function runBackfill(
   if (range?.isOver === false) {
     return continueAt({ after: range.upto, end: range.end, done, batches });
   }
-  // Check again: rows with unreachable keys may have been inserted since the first batch.
+  // Check again for NULL or empty keys, which no batch reaches: such rows may have been inserted meanwhile.
   refuseKeys(sql, name, specification);
   const left = verify === undefined ? 0 : Number(queryRows(sql, verify)[0]?.[0] ?? 0);
   if (left === 0) return { complete: true, rows: count, done };
-  // Rows with higher keys were inserted during this pass and may be the remaining ones, so extend the pass.
+  // Rows still need the backfill. If rows with higher keys were inserted meanwhile, continue with those first.
   if (range?.isLast === false) return continueAt({ after: range.upto, done, batches });
   if (done > 0) return continueAt(BEGINNING);
   const why = `${name}: ${left} rows remain after all keys were processed, and its step changes none of them`;
@@ -69,15 +69,15 @@ export function runBackfill(
 interface KeyRange {
   readonly after: Value;
   readonly upto: Value;
-  /** Highest key at the beginning of the pass, as SQL. */
+  /** The highest key that existed when this pass over the table began, as an SQL literal. */
   readonly end: string;
-  /** True if this is the last batch of the pass: no key lies between `upto` and `end`. */
+  /** True if this batch ends the pass over the table: no key lies above the batch and at or below `end`. */
   readonly isOver: boolean;
-  /** True if the table has no key above `upto`. */
+  /** True if the table has no key above this batch, not even one inserted since the backfill began. */
   readonly isLast: boolean;
 }
 
-/** Returns undefined if no key is left. */
+/** Returns the key range of the backfill's next batch; undefined if no key is left. */
 function nextRange(
   sql: SchemaSql,
   { after, end: known }: BatchProgress,
@@ -91,7 +91,7 @@ function nextRange(
   const ends = sql.first(`select min(k), max(k) from (${keys})`, ...values);
   const [lowest = null, upto = null] = ends ?? [];
   if (upto === null) return undefined;
-  // The pass's highest key is not yet recorded in its first batch, or if an older release ran the earlier batches.
+  // Look up the table's highest key unless an earlier batch of this pass recorded it. Older releases did not.
   const end = known ?? formatLiteral(sql.first(`select max(${column}) from ${from}`)?.[0] ?? null);
   const isFree = (limit: string): boolean =>
     !sql.has(`select 1 from ${from} where ${column} > ?1 ${limit} limit 1`, upto);
@@ -104,7 +104,7 @@ function nextRange(
   };
 }
 
-/** Runs the step for one range of keys, and returns the number of changed rows. Errors name the range. */
+/** Runs the backfill's statement for one key range and returns the number of changed rows. Errors name the range. */
 function changeRange(
   sql: SchemaSql,
   name: string,
@@ -157,7 +157,7 @@ function resume(
   throw new QuorateError('MIGRATION_STUCK', message);
 }
 
-/** Returns undefined if a trigger, a generated column or a view may hide what the step reads or writes. */
+/** Returns the columns that a backfill uses; undefined if a trigger, view or generated column may hide some. */
 function knownEffect(sql: SchemaSql, table: string, step: string): StepEffect | undefined {
   const effect = stepEffect(step);
   const hasUpdateTrigger = triggersOf(sql).some((trigger) => {
@@ -182,18 +182,18 @@ function refuseKeys(sql: SchemaSql, name: string, { table, key }: BatchSpecifica
   }
 }
 
-/** What the step of a backfill does to the rows of its range, according to its text. */
+/** The columns that a backfill's UPDATE statement writes and may read, as far as its SQL text shows. */
 interface StepEffect {
-  /** Columns that the step sets, in lower case. */
+  /** Columns that the backfill's UPDATE assigns to, in lower case. */
   readonly writes: readonly string[];
-  /** All other words in the step, in lower case. Any of them may name a column that the step reads. */
+  /** All words after SET that are not assigned to, in lower case. Any of them may name a column that is read. */
   readonly reads: ReadonlySet<string>;
 }
 
-/** Words that end the list of assignments. */
+/** Keywords that end the SET clause of an UPDATE. */
 const END = /^(where|from|returning)$/;
 
-/** Returns undefined unless the step is a plain UPDATE, because the effect of other statements is unknown. */
+/** Finds the columns that a backfill's statement writes and may read; undefined unless it is a plain UPDATE. */
 function stepEffect(step: string): StepEffect | undefined {
   const words = wordsOf(step).map(({ text }) => text);
   const start = words.indexOf('set') + 1;
@@ -210,7 +210,7 @@ function stepEffect(step: string): StepEffect | undefined {
     else if (word === '=' && depth === 0) isTarget = false;
     else if (isTarget) writes.push(word);
     else reads.add(word);
-    // Later commas do not separate assignments.
+    // The SET clause has ended. An infinite depth keeps later commas from being read as the start of an assignment.
     if (depth === 0 && END.test(word)) depth = Number.POSITIVE_INFINITY;
   }
   return { writes, reads };

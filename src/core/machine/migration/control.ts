@@ -10,7 +10,7 @@ import { rerecord } from './rerecord.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { record } from './transaction.ts';
 
-/** Carries out an operator's decision, and records who made it and why (MI10). */
+/** Runs an operator's command on migrations, such as hold or repair, and records who gave it and why (MI10). */
 export function control(
   store: SchemaStore,
   request: SchemaRequest<'control'>,
@@ -79,7 +79,7 @@ export function control(
   return { done: action };
 }
 
-/** Refuses an unknown name. A decision about a mistyped name would never take effect, and nobody would notice. */
+/** Refuses an unknown migration name. A command with a mistyped name would otherwise silently have no effect. */
 function refuseUnknown(store: SchemaStore, name: string): void {
   if (store.knows(name)) return;
   const why =

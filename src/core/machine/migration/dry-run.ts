@@ -37,18 +37,18 @@ const BYTES_PER_MS = 20_000;
 export interface DryRunPlatform {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** Called about every thousand operations. True ends the statement. */
+  /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
   readonly interrupted: (mayNest: boolean) => boolean;
 }
 
-/** Whether `contract` migrations run as early as allowed, or after all other migrations. */
+/** Whether `contract` migrations (which remove what old code needs) run as early as allowed, or after all others. */
 type Order = 'early' | 'late';
 type RowCounts = ReadonlyMap<string, number>;
 /** A mutable report, filled in while the migration runs. */
 type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
 
 interface Outcome extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
-  /** The final schema, row counts and failures as lines of text, for comparing the early and the late order. */
+  /** Final schema, row counts and failures as lines of text, to compare dry runs with different migration orders. */
   readonly sum: readonly string[];
 }
 
@@ -63,7 +63,7 @@ export function* dryRunSteps(
   request: DryRunRequest,
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
-  // The early and the late run use the same pinned version, so concurrent writes cannot make their results differ.
+  // Both migration orders are tried on the same database version, so concurrent writes cannot cause a difference.
   function* tryAll(order: Order): Generator<undefined, Outcome> {
     const copy = new ForkStore(source.memory, LIMITS.rehearsalBytes / PAGE_SIZE_BYTES);
     copy.begin(pin.version, pin);
@@ -84,7 +84,7 @@ export function* dryRunSteps(
   }
 }
 
-/** One pass over all pending migrations, on its own copy. */
+/** Tries all pending migrations in one order, on a private copy of the database. */
 class OrderedDryRun {
   readonly #clock: Clock;
   readonly #copy: ForkStore;
@@ -120,7 +120,7 @@ class OrderedDryRun {
       yield;
       const result = yield* this.#migration(next, rows);
       tried.set(next.name, result);
-      // A failed or skipped migration blocks the later ones, unless it is a `contract` migration.
+      // A failed or skipped migration blocks the later ones, except a `contract` migration, which may be postponed.
       if (result.outcome !== 'applied' && inLine(next)) break;
       rows = this.#rows();
     }
@@ -188,7 +188,7 @@ class OrderedDryRun {
     };
   }
 
-  /** Runs the text of a migration, or one batch of a backfill, and counts it in `result`. True = nothing is left. */
+  /** Runs a migration's SQL, or one batch of a backfill, and updates `result`. True = the migration is complete. */
   #step(entry: ManifestEntry, step: DryRunStep, result: Result): boolean {
     const store = this.#store;
     const clock = this.#clock;
@@ -218,7 +218,7 @@ class OrderedDryRun {
     return true;
   }
 
-  /** Statements of older code that may still run during the migration. None if the migration waits for that code. */
+  /** Returns the statements that older programs may still send; none if the migration waits for them to stop. */
   #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
     const { statements } = this.#request;
     if (statements.length === 0 || hasBarrier(entry)) return [];

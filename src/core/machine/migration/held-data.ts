@@ -27,7 +27,7 @@ export function countHeldData(
       const left = new Set(columnsOf(sql, table.name).map(([column]) => column.toLowerCase()));
       const missing = [...columns].filter(([column, count]) => count > 0 && !left.has(column));
       if (missing.length === 0) continue;
-      // A new column with the same number of values is taken to be the missing column, renamed.
+      // Assume that a missing column was only renamed if a new column has values in the same number of rows.
       const added = [...filled(sql, table.name)].filter(([column]) => !columns.has(column));
       const counts = added.map(([, count]) => count);
       for (const [column, count] of missing) {
@@ -50,7 +50,7 @@ function filled(sql: SchemaSql, table: string): ReadonlyMap<string, number> {
   return new Map(columns.map(([name], i) => [name.toLowerCase(), Number(row?.[i])]));
 }
 
-/** Returns the columns with the text of their defaults. */
+/** Returns the name of each column of a table, with its default value as SQL. */
 function columnsOf(sql: SchemaSql, table: string): string[][] {
   return sql.texts`select name, ifnull(dflt_value, 'null') from pragma_table_info(${table})`;
 }

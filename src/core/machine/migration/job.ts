@@ -11,16 +11,16 @@ import { type SchemaSql, text } from './sql.ts';
 
 export interface BatchProgress {
   readonly after: Value;
-  /** Highest key when this pass began, as SQL; undefined = not known. */
+  /** Highest key when the backfill's current pass over the table began, as an SQL literal; undefined = not known. */
   readonly end?: string | undefined;
-  /** Rows changed in this pass. */
+  /** Number of rows changed in the backfill's current pass over the table. */
   readonly done: number;
   readonly batches: number;
 }
 
 /** What the batches of a backfill have done to its table. */
 export interface BatchEffect {
-  /** Whether a row was changed in this pass or an earlier one. */
+  /** Whether any batch of the backfill has changed a row, in any pass over the table. */
   readonly changed: boolean;
   /** Columns that were written, in lower case; undefined = not known. */
   readonly writes?: readonly string[] | undefined;
@@ -29,31 +29,31 @@ export interface BatchEffect {
 interface EarlierBatches extends BatchEffect {
   /** Whether the earlier batches ran the same SQL as the migration has now. */
   readonly sameText: boolean;
-  /** Whether an operator has allowed corrected SQL to restart at the first key. */
+  /** Whether an operator has allowed the backfill to restart at the first key after its SQL was corrected. */
   readonly mayBeginAnew: boolean;
 }
 
-/** The JSON in column `x` of a job's row. Older releases leave the column unchanged when they update the row. */
+/** The JSON in column `x` of an unfinished migration's row. Older releases update the row but not this column. */
 interface Details {
-  /** Attempts by checksum of the SQL, since programs with the old and the corrected SQL may run at the same time. */
+  /** Attempts to run the migration, by checksum of its SQL: the old and a corrected version may both be deployed. */
   readonly texts?: Readonly<Record<string, Attempts>>;
   readonly filled?: Filled;
   readonly anew?: boolean;
-  /** Results of dry runs by the digest of the program, the newest last. */
+  /** Results of dry runs of this migration, keyed by the hash of the program's migration list, newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
 }
 
 /** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
 interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
-  /** Checksum of the SQL that the batches ran. */
+  /** Checksum of the SQL with which the backfill's batches have run so far. */
   readonly text: string;
 }
 
 /** Attempts are kept for at most this many versions of a migration's SQL. */
 const TEXTS_MAX = 10;
-/** Results of dry runs are kept for at most this many programs. */
+/** Maximum number of program versions for which a migration's dry-run results are kept. */
 const TRIALS_MAX = 3;
-/** Pause after the first attempt that took too long. Each further slow attempt doubles the pause. */
+/** Wait before retrying a migration that took too long. It doubles with each further slow attempt. */
 const FIRST_PAUSE_MS = 5_000;
 
 /** Progress of a backfill that has not begun. */
@@ -96,7 +96,7 @@ export class MigrationJob {
     this.#count(-1, { error, late: { times, again: nowMs + pauseMs } });
   }
 
-  /** Records that the last attempt would break older code. It does not count; a retry waits until that code is gone. */
+  /** Records that the migration would break older programs and must wait until they stop. Counts as no attempt. */
   breaks(breaks: BrokenCode): void {
     this.#count(-1, { breaks });
   }
@@ -137,7 +137,7 @@ export class MigrationJob {
     return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayBeginAnew: anew };
   }
 
-  /** Whether all registered programs have the same SQL for this migration, so earlier batches must have run it. */
+  /** Whether all program versions known to the database have the same SQL for this migration, so no other has run. */
   #isOnlyText(): boolean {
     const { ns, name } = this.#key;
     return !this.#sql
@@ -193,7 +193,7 @@ export function forgetJob(sql: SchemaSql, namespace: string, name: string): void
   sql.rows`delete from __quorate_schema_job where ns = ${namespace} and name = ${name}`;
 }
 
-/** Lets a migration be tried again. A backfill continues where it stopped, unless its text was corrected. */
+/** Lets a failed migration be tried again. A backfill continues where it stopped, unless its SQL was corrected. */
 export function retryJob(sql: SchemaSql, namespace: string, name: string): void {
   sql.rows`delete from __quorate_schema_job where ns = ${namespace} and name = ${name} and after_key is null`;
   sql.rows`update __quorate_schema_job set attempts = 0, error = '',

@@ -6,7 +6,7 @@ import { rowOf, type SchemaSql } from './sql.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
 const CHANGES = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH']);
-/** Maximum number of rows read from a check. More rows would only be counted, yet use memory and delay writers. */
+/** Maximum number of rows read from a migration's check query. Reading more would use memory and delay writers. */
 const ROWS_MAX = 1000;
 
 /**
@@ -24,7 +24,7 @@ export function queryRows(sql: SchemaSql, query: string): Value[][] {
   });
 }
 
-/** Runs the step of a backfill with :after and :upto. Returns how many rows it changed. Throws MIGRATION_INVALID. */
+/** Runs a backfill's statement for one key range, and returns the changed row count. Throws MIGRATION_INVALID. */
 export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Value): number {
   const problem = 'the step of a backfill is one statement that changes rows';
   foreign(sql, step, CHANGES, problem, (statement) => {
@@ -41,7 +41,7 @@ export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Val
   return Number(sql.connection.changes);
 }
 
-/** Runs a statement written by the user, without the engine's privileges. */
+/** Runs one statement of a user's migration, without the privilege to change Quorate's internal tables. */
 function foreign<T>(
   sql: SchemaSql,
   text: string,

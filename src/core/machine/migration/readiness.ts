@@ -13,7 +13,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { SchemaStore } from './store.ts';
 
-/** Error codes for migrations that must wait, by obstacle. */
+/** The error code for each reason why a migration may have to wait. */
 const CODES: Readonly<Record<Wait['obstacle'], string>> = {
   hold: 'MIGRATION_HELD',
   finalize: 'MIGRATION_HELD',
@@ -28,7 +28,7 @@ const CODES: Readonly<Record<Wait['obstacle'], string>> = {
 
 /**
  * Checks whether a migration may run now, allowing at most `attemptsMax` attempts; 'applied' = it has already run.
- * Throws the code of the obstacle that it must wait for, or other codes if the program does not fit the history (MI12).
+ * Throws if the migration must wait, or if the program's migrations do not match those already applied (MI12).
  */
 export function readiness(
   store: SchemaStore,

@@ -18,12 +18,12 @@ import { SchemaStore } from './store.ts';
 
 type Register = SchemaRequest<'register'>;
 
-/** A client, or a node that is no longer a member, is forgotten after it has been silent for this long. */
+/** The record of which migrations a client or former member knows is deleted after it has been silent this long. */
 const SILENCE_MS = 7 * 24 * 3600 * 1000;
-/** Maximum number of manifests (lists of migrations) kept without a registered program. Older code may need them. */
+/** Maximum number of migration lists (manifests) kept although no program uses them. Older code may come back. */
 const UNUSED_MAX = 100;
 
-/** Returns the answer that a registration would get, without writing. Throws the errors of `register`. */
+/** Reports, without writing, whether a program fits the schema and what is pending. Throws like `register`. */
 export function report(sql: SchemaSql, program: Program, presence: Presence): NamespaceReport {
   const store = new SchemaStore(sql, program.manifest.namespace);
   const state = store.stateFor(program);
@@ -49,8 +49,8 @@ export function report(sql: SchemaSql, program: Program, presence: Presence): Na
 }
 
 /**
- * Records a participant and the migrations that its code knows. This is serialized with migrations: either a migration
- * that waits for older code sees the participant, or the participant sees the migration. Skips known data (MI9).
+ * Records a client or node and the migrations that its code knows, unless already recorded (MI9). This is serialized
+ * with migrations: either a migration that waits for older code sees this program, or the program sees the migration.
  */
 export function register(
   sql: SchemaSql,
@@ -76,7 +76,7 @@ export function register(
   return { declaration: declaration.id, namespaces, changed };
 }
 
-/** Returns the manifest of code that knows the migrations up to and including `name`. Throws SCHEMA_TOO_OLD. */
+/** Returns a registered program's list of migrations, cut off after the one called `name`. Throws SCHEMA_TOO_OLD. */
 export function programUpTo(sql: SchemaSql, name: string): Program {
   SchemaStore.create(sql);
   const found = sql.first`select digest, body from __quorate_schema_manifest
@@ -107,7 +107,7 @@ function checkName(
   throw new QuorateError('PARTICIPANT_CONFLICT', why);
 }
 
-/** Stores the participant with its manifest. Returns whether anything was written. */
+/** Stores a client or node with the list of migrations that it knows. Returns whether anything was written. */
 function enter(
   sql: SchemaSql,
   { id, kind, boot, release }: Register['participant'],
@@ -121,7 +121,7 @@ function enter(
     sql.put('manifest', { digest: program.digest, ns: namespace, body });
   }
   const known = new SchemaStore(sql, namespace).participants().find((each) => each.id === id);
-  // An excluded participant stays excluded until it registers other code, or an operator includes it.
+  // An operator can tell migrations not to wait for a program. That holds until its code changes or it is revoked.
   const sameCode = known?.manifest === program.digest;
   const state = known?.state === 'excluded' && sameCode ? 'excluded' : 'active';
   const same =
@@ -132,7 +132,7 @@ function enter(
   return true;
 }
 
-/** Removes a participant, unless it has restarted since or is excluded: an exclusion must survive a shutdown. */
+/** Unregisters a client or node at shutdown, unless it has restarted or an operator told migrations to ignore it. */
 export function leave(sql: SchemaSql, id: string, boot: string): boolean {
   if (!SchemaStore.exist(sql)) return false;
   if (!sql.has`select 1 from __quorate_schema_member where id = ${id} and boot = ${boot}`)
@@ -143,8 +143,8 @@ export function leave(sql: SchemaSql, id: string, boot: string): boolean {
 }
 
 /**
- * Prunes the tables of participants, which grow with each client that did not close and with each release. A pruned
- * participant that is still alive gets SCHEMA_UNREGISTERED and registers again.
+ * Deletes old registrations of clients and nodes, which pile up with each release and each client that did not close. A
+ * program that is still alive then gets SCHEMA_UNREGISTERED and registers again.
  */
 export function forget(
   sql: SchemaSql,
@@ -158,8 +158,8 @@ export function forget(
   for (const [id, namespace, kind, seen, excluded] of rows) {
     const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
     const gone = !counts(who, presence);
-    // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too.
-    // Excluded participants are kept, so that they stay excluded if they come back with the same code.
+    // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too. Keep
+    // programs that an operator told migrations not to wait for, so that this still holds if they come back.
     const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;
     if (!gone || (isKept && excess <= 0)) continue;
     sql.rows('delete from __quorate_schema_member where id = ?1 and ns = ?2', id, namespace);

@@ -19,9 +19,9 @@ const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
 const OPTIONS = { mayLoseRows: [], before: [], after: [], stallMs: 0 };
 
 /**
- * Runs repeatable SQL (triggers, views and the like) if that SQL or the schema has changed: a rebuilt table may have
- * lost its triggers. The history does not record this, so older code keeps running. After schema drift, only changed
- * SQL is refused. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of `SchemaTransaction`.
+ * Runs repeatable SQL (triggers, views and the like) if it or the schema has changed: a rebuilt table may have lost its
+ * triggers. This is no new schema version, so older code keeps running. If the schema was changed outside of
+ * migrations, only unchanged SQL may run. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of a migration.
  */
 export function repeat(
   sql: SchemaSql,
@@ -59,7 +59,7 @@ export function repeat(
   const turn = { store, program, entry, request, clock, startedMs: clock.wallMs() };
   const transaction = new SchemaTransaction(turn, schemaScript(text));
   try {
-    // SQL that has run before may rely on earlier releases, which read unknown double-quoted names as strings.
+    // SQL that has run before may rely on double-quoted strings, which earlier releases allowed, so allow them for it.
     transaction.run(isSameText ? 'names-and-texts' : 'names');
     transaction.check();
   } catch (error) {
@@ -69,7 +69,7 @@ export function repeat(
     throw new QuorateError('DRIFT_DETECTED', `${DRIFTED} (${error.message})`);
   }
   store.putControl(REPEATABLE, made());
-  // Changes outside of migrations must be accepted by an operator.
+  // Record the new schema as expected, unless it was changed outside of migrations: only an operator may accept that.
   if (!isDrifted) store.acceptSchema();
   SchemaStore.touch(sql);
   return { outcome: 'applied' };

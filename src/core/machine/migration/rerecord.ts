@@ -9,8 +9,8 @@ import type { SchemaStore } from './store.ts';
 
 /**
  * Replaces the checksum of an applied migration whose SQL was edited afterwards (`value` = NAME=CHECKSUM), and
- * recomputes the later chain hashes. Programs with the old SQL are refused from then on, so none may be running.
- * Returns a description for the audit log.
+ * recomputes the hash chain over the later migrations. Programs with the old SQL are refused from then on, so none may
+ * be running. Returns a description for the audit log.
  */
 export function rerecord(store: SchemaStore, value: string, presence: Presence): string {
   const at = value.lastIndexOf('=');
@@ -29,7 +29,7 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   const { participants, programs } = store.situation();
   const isRefused = (program: Program | undefined): boolean => {
     if (program === undefined || checksum === applied.checksum) return false;
-    // A program that has squashed its older migrations knows only their chain hash, which would change.
+    // A program that has merged its old migrations into one knows only their combined hash, which would change.
     const isSquashed = applied.version > 0 && applied.version <= program.base;
     return isSquashed || program.contract(name) === applied.checksum;
   };
@@ -54,7 +54,7 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   return `${name}: ${applied.checksum} to ${checksum}`;
 }
 
-/** Recomputes the chain hashes of versions `from` to `to`, and returns the last one. */
+/** Recomputes the hash chain over the migrations numbered `from` to `to`, and returns its last hash. */
 function relink(store: SchemaStore, from: number, to: number, checksum: string): string {
   let before = store.chainBefore(from);
   if (before === undefined) throw unlinked(from);
@@ -62,7 +62,7 @@ function relink(store: SchemaStore, from: number, to: number, checksum: string):
   for (let version = from; version <= to; version++) {
     const row = store.at(version);
     if (row === undefined) throw unlinked(from);
-    // The chain hash of a version that came from a snapshot cannot be recomputed from its checksum.
+    // A row that stands for several merged migrations has a hash that cannot be recomputed from its checksum.
     if (chainOf(before, row) !== row.chain) throw unlinked(version);
     const own = version === from ? checksum : row.checksum;
     before = row.chain;

@@ -46,7 +46,7 @@ export function countAllRows(
   };
 }
 
-/** Returns undefined for a virtual table that cannot be counted. */
+/** Counts the rows of a table. Returns undefined for a virtual table that cannot be counted. */
 export function countRows(sql: SchemaSql, { name, virtual }: UserTable): number | undefined {
   try {
     return sql.count(`select count(*) from main.${quoteIdentifier(name)}`);

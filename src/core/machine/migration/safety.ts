@@ -10,13 +10,13 @@ import { queryRows } from './query.ts';
 import { countAllRows, mayDelete, namesRemoval, userTables } from './row-counts.ts';
 import type { SchemaSql } from './sql.ts';
 
-/** How much of a failed check an error message shows: number of rows, and characters per row. */
+/** How much of a failed check query's result the error message shows: number of rows, and characters per row. */
 const EVIDENCE_ROWS = 5;
 const EVIDENCE_CHARACTERS = 200;
 
 /**
- * Records the state that a migration must not damage unnoticed (MI7). `script` undefined = a code migration, which may
- * do anything. Call the returned function afterwards: it throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or DANGLING_OBJECT.
+ * Records row counts, foreign key violations and broken views before a migration (MI7); no `script` = a migration in
+ * code. Call the returned function afterwards: it throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or DANGLING_OBJECT.
  */
 export function watchSafety(
   sql: SchemaSql,
@@ -42,7 +42,7 @@ export function watchSafety(
   };
 }
 
-/** Runs checks, each of which must return no row, or 0. Throws PRECHECK_FAILED or POSTCHECK_FAILED. */
+/** Runs a migration's check queries, which must return no row, or 0. Throws PRECHECK_FAILED or POSTCHECK_FAILED. */
 export function runChecks(
   sql: SchemaSql,
   checks: readonly Check[],
@@ -69,7 +69,7 @@ function evidence(rows: readonly Value[][]): string {
 interface Violation {
   readonly table: string;
   readonly parent: string;
-  /** Row ids; '?' in a table without them. */
+  /** Rowids of the rows that violate the foreign key; '?' for each row of a WITHOUT ROWID table. */
   readonly rows: string[];
 }
 

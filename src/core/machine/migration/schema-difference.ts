@@ -7,13 +7,13 @@ export type SchemaShape = ReadonlyMap<string, SchemaObject>;
 
 interface SchemaObject {
   readonly label: string;
-  /** Normalised definition: equal texts mean equal objects. */
+  /** The object's CREATE statement in a normalised form, so that two objects are equal if these strings are. */
   readonly meaning: string;
   /** For tables only: type and constraints of each column. */
   readonly columns: ReadonlyMap<string, string>;
 }
 
-/** Returns the schema that a connection sees now, without tables of the engine and of SQLite itself. */
+/** Returns the schema that a connection sees now, without the internal tables of Quorate and of SQLite. */
 export function schemaShape(sql: SchemaSql): SchemaShape {
   const objects = new Map<string, SchemaObject>();
   const rows = sql.texts`select type, name, tbl_name, sql from sqlite_schema where sql is not null`;

@@ -6,7 +6,7 @@ import type { SchemaSql } from './sql.ts';
 /** Effects of a statement, as its compilation shows them. */
 interface Meaning {
   readonly columns: readonly string[];
-  /** How often the text itself reads each `table.column`. Views and triggers do not count. */
+  /** How often the statement refers to each `table.column` for reading, not counting views and triggers. */
   readonly reads: ReadonlyMap<string, number>;
   /** Each `table.column` that the statement sets by UPDATE. */
   readonly sets: ReadonlySet<string>;
@@ -20,19 +20,19 @@ type Rules = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** Rules of the schema for statements that write rows. All names are in lower case. */
 interface Tables {
-  /** Columns: 'free', 'not null', or 'required' = NOT NULL without a default. */
+  /** Per column: 'free' = nullable, 'not null' = NOT NULL but filled by SQLite, 'required' = a value must be given. */
   readonly columns: Rules;
   /** Lists of columns that are unique together. */
   readonly keys: Rules;
   /** Tables whose foreign keys refer to this table, with their ON DELETE action. */
   readonly children: Rules;
-  /** Names in the triggers of the table. */
+  /** For each table, all words in the SQL of its triggers. */
   readonly triggers: Rules;
 }
 
 /**
- * Compiles statements before a schema change and records their meaning, without running them. `names`: the words of the
- * change, in lower case; undefined = it may affect any table. Call the returned function after the change, on the same
+ * Compiles statements before a schema change and records what they read and write. `names`: the words in the change's
+ * SQL, in lower case; undefined = it may affect any table. Call the returned function after the change, on the same
  * connection: it returns each statement that now fails or does something else, with the reason.
  */
 export function watchStatements(
@@ -69,7 +69,7 @@ export function watchStatements(
   };
 }
 
-/** Returns the tables that a change concerns, and the views that show them, in lower case. */
+/** Returns the tables that a schema change names, and the views that depend on them, in lower case. */
 function touchedBy(sql: SchemaSql, names: ReadonlySet<string>): ReadonlySet<string> {
   const touched = new Set<string>();
   const views = new Map<string, string>();
@@ -93,14 +93,14 @@ function mentions(statement: string, names: ReadonlySet<string>): boolean {
   return false;
 }
 
-/** Returns the error of SQLite if the statement does not compile. */
+/** Compiles a statement to find what it reads and writes. Returns SQLite's message if it does not compile. */
 function meaningOf(connection: Connection, statement: string): Meaning | string {
   const reads = new Map<string, number>();
   const sets = new Set<string>();
   const inserts = new Set<string>();
   const deletes = new Set<string>();
   const { privileged } = connection;
-  // A privileged statement bypasses the cache and is compiled each time, so the authorizer sees it.
+  // Privileged mode bypasses the statement cache, so the statement is really compiled and the authorizer sees it.
   connection.privileged = true;
   connection.onAccess = ({ action, first = '', second = '', source }: AuthorizerQuestion): void => {
     if (source !== undefined) return;
@@ -139,7 +139,7 @@ function otherRows(before: Meaning, after: Meaning): string | undefined {
   return isSame ? undefined : 'it returns its columns in another order';
 }
 
-/** Reports a name that now resolves to a new column: in a subquery, a table's own columns hide outer ones. */
+/** Reports a column name that a schema change has redirected, as when a new column in a subquery hides an outer one. */
 function newReading(
   statement: string,
   before: Meaning,
@@ -152,7 +152,7 @@ function newReading(
     const known = columns.get(table);
     if (before.reads.has(read) || known === undefined || known.has(column)) continue;
     const isSelected = (name: string): boolean => name.toLowerCase() === column;
-    // `select *` reads a new column once for each time that it returns the column. Those reads are harmless.
+    // Do not count the reads that come from `select *` returning the new column, since they change no other result.
     const returned =
       after.columns.filter(isSelected).length - before.columns.filter(isSelected).length;
     words ??= wordsIn(statement);
@@ -211,7 +211,7 @@ function refusedRow(
   return undefined;
 }
 
-/** Returns how the statement removes rows or values that it did not touch before the change. */
+/** Describes rows or values that the statement destroys under the new schema but left alone under the old one. */
 function lostRows(
   statement: string,
   { inserts, deletes }: Meaning,
@@ -225,7 +225,7 @@ function lostRows(
       if (known === undefined) continue;
       for (const column of after.columns.get(table)?.keys() ?? []) {
         if (known.has(column) || target.columns?.has(column) !== false) continue;
-        // A trigger mentions the new column, so assume that the trigger fills it.
+        // REPLACE would empty the new column. If a trigger mentions that column, assume that the trigger fills it.
         if (after.triggers.get(table)?.has(column) === true) continue;
         return `it replaces whole rows, and so empties ${table}.${column}`;
       }

@@ -8,7 +8,7 @@ import { countHeldData } from './held-data.ts';
 import { forgetJob } from './job.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
-/** The cluster's members and the running programs. A migration that any other of them has seen is never undone. */
+/** The cluster's members and running programs. Undo is refused if there is a second member or a running program. */
 export interface Others {
   readonly members: Presence['members'];
   isHeard(id: string): boolean;

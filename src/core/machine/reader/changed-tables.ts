@@ -4,9 +4,9 @@ import { difference, type Pin } from '../../pages/index.ts';
 import type { ReadableStore } from '../store-directory.ts';
 import { PageTrees } from './page-trees.ts';
 
-/** A database is no longer tracked after this many ms without a request, since tracking pins old pages. */
+/** Tracking of a database's changed tables stops after this many ms without a query, as it keeps old pages alive. */
 const IDLE_MS = 30_000;
-/** Name under which schema changes are reported. They are detected by the schema cookie, as page 1 changes often. */
+/** Table name under which schema changes are reported. They are detected by SQLite's schema cookie. */
 const SCHEMA = 'sqlite_schema';
 
 /**
@@ -22,22 +22,22 @@ export class ChangedTables {
     this.#clock = clock;
   }
 
-  /** See `ConnectionHooks.changes`. */
+  /** Answers `quorate_changes()`: the tables changed after log index `after`, as JSON; undefined = no answer now. */
   look(store: ReadableStore, version: number, after: number, tables: string): string | undefined {
     const pin = store.pinPublished();
-    // If a newer version was published after the statement began, `tables` may not match that version.
+    // Give no answer if the database changed since the statement began: its list `tables` may then be outdated.
     const isTooNew = pin.version.change !== version;
     const before = this.#watched.get(store);
     try {
       if (isTooNew) return undefined;
       const watched = before ?? new Watched(store, pin, tables);
       watched.advance(pin, tables);
-      // The comparison is valid only if neither pin was revoked meanwhile: revoked pages may have been overwritten.
+      // Use the result only if both compared versions are still pinned, or their pages may have been overwritten.
       if (watched.pin.usable && pin.usable) return this.#keep(store, watched, pin, after);
       this.#forget(store);
       return undefined;
     } catch (error) {
-      // The tracked state is only partly updated, so discard it.
+      // The error left this database's change tracking half updated, so discard it.
       this.#forget(store);
       if (!pin.usable || before?.pin.usable === false) return undefined;
       throw error;
@@ -70,14 +70,14 @@ export class ChangedTables {
 
 /** Tracks which tables of one database have changed since the first request for that database's changes. */
 class Watched {
-  /** The version at the last request. */
+  /** The database version at the last query for changes, kept to be compared with the next one. */
   pin: Pin;
   timer: Timer | undefined;
   readonly #store: ReadableStore;
-  /** Log index at the first request. Earlier changes are unknown. */
+  /** Log index at which tracking of this database began. Earlier changes are unknown. */
   readonly #began: number;
   readonly #trees: PageTrees;
-  /** Names and root pages as JSON, and the roots by name. */
+  /** The tables with their root pages: as the JSON that was last received, and parsed into a map by table name. */
   #tables: string;
   #roots: ReadonlyMap<string, readonly number[]>;
   /** For each table, the log index of the version in which its latest change was detected. */
@@ -94,7 +94,7 @@ class Watched {
     this.#trees.update(undefined, pin.version, [], new Set([...this.#roots.values()].flat()));
   }
 
-  /** Returns the tables that have changed after a log index, or all if that is unknown. */
+  /** Returns the tables that changed after log index `after`, or all tables if tracking began later than that. */
   since(after: number): readonly string[] {
     if (after < this.#began) return [...this.#roots.keys()].filter(isTold);
     return [...this.#changed].filter(([, index]) => index > after).map(([name]) => name);
@@ -154,7 +154,7 @@ function isTable(value: unknown): value is readonly [name: string, root: number]
   return typeof name === 'string' && Number.isSafeInteger(root) && root > 0;
 }
 
-/** Whether changes of this table are reported. Tables of the engine, of locks and of SQLite itself are not. */
+/** Whether changes of this table are reported. Those of Quorate's and SQLite's internal tables are not. */
 function isTold(name: string): boolean {
   return name === SCHEMA || !isInternalName(name);
 }

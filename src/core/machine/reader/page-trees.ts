@@ -17,10 +17,7 @@ type Memory = PageSource['memory'];
 export class PageTrees {
   readonly #memory: Memory;
   #roots: ReadonlySet<number> = new Set();
-  /**
-   * The parent of each page, with the OVERFLOW flag if the page is an overflow page. A root has its own number, and a
-   * free page has 0.
-   */
+  /** Each page's parent, plus the OVERFLOW flag for an overflow page. A root is its own parent; 0 = a free page. */
   #above = new Uint32Array(0);
   #usableBytes = PAGE_SIZE_BYTES;
 
@@ -29,9 +26,8 @@ export class PageTrees {
   }
 
   /**
-   * `before` is the version of the last update; undefined for the first one. `changed` lists the pages that differ, and
-   * `trees` the root of each tree.
-   * Throws SQLITE_CORRUPT; the trees are then unusable.
+   * Updates the map from pages to B-trees, from version `before` (undefined at first) to `next`. `changed` lists the
+   * pages that differ, and `trees` the root pages. Throws SQLITE_CORRUPT, after which the map is unusable.
    */
   update(
     before: Version | undefined,
@@ -77,17 +73,14 @@ export class PageTrees {
     return loose;
   }
 
-  /**
-   * Records the parent of every page that a page of a tree now refers to. Pages that no longer have a parent remain in
-   * `loose`.
-   */
+  /** Records the new parent of each page that a changed page refers to, and removes it from the orphans (`loose`). */
   #attach(
     next: Version,
     known: readonly number[],
     loose: Set<number>,
     roots: ReadonlySet<number>,
   ): void {
-    // Changed pages below a detached page wait: they are read only if that page gets a new parent.
+    // Postpone changed pages whose ancestor has lost its parent. They are read only if it gets a new one.
     const tops = new Map<number, number>();
     const waiting = new Map<number, number[]>();
     const ready: number[] = [];

@@ -6,7 +6,7 @@ import type { Job } from '../statement/job.ts';
 import { SqlSession } from '../statement/session.ts';
 import type { PooledConnection } from './pool.ts';
 
-/** A session on a reader. It can only read. */
+/** A client session that is served by a reader, and so can only run queries. */
 export class ReaderSession extends SqlSession {
   pooled: PooledConnection | undefined;
   current: ReaderJob | undefined;
@@ -31,7 +31,7 @@ export class ReaderSession extends SqlSession {
     this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, SQLITE.ABORT));
   }
 
-  /** Call this when the session waits for its client. */
+  /** Restarts the transaction's idle timer. Call this whenever the session begins to wait for its client. */
   idle(): void {
     if (this.inTransaction) this.idleTimer?.set(this.idleMs);
   }

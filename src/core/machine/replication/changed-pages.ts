@@ -1,17 +1,17 @@
 import { type ChangedPages, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import type { MachineState } from '../writer/state.ts';
 
-/** Number of pages in one message from the machine. They may belong to many small databases. */
+/** Maximum number of pages in one message for a snapshot or checkpoint. They may belong to many small databases. */
 const PIECE_PAGES = 256;
 
-/** The next batch of pages to be written to a file. */
+/** A batch of database pages that is being collected for a snapshot or the page file. */
 export class Piece {
   readonly changes: ChangedPages[] = [];
   readonly #images: Uint8Array;
-  /** Number of pages for which there is space. */
+  /** Number of pages that still fit into this batch. */
   left = PIECE_PAGES;
 
-  /** `memory` = the buffer of an earlier batch. Allocating one per batch would keep the process large for long. */
+  /** `memory` = an earlier batch's buffer to reuse. A new one per batch would inflate the process's memory use. */
   constructor(memory = new ArrayBuffer(PIECE_PAGES * PAGE_SIZE_BYTES)) {
     this.#images = new Uint8Array(memory);
   }

@@ -21,9 +21,9 @@ export class ClusterState {
   #restorer: SnapshotRestorer | undefined;
   #announcedIndex: LogIndex | undefined;
   #announcedFull = false;
-  /** Databases that were created (true) or deleted (false) since the last report. */
+  /** Databases that were created (true) or deleted (false) since the rest of the node was last notified. */
   #listed = new Map<string, boolean>();
-  /** ID of the pending `drain` request; undefined once it is answered. */
+  /** ID of the request to finish open work before a leadership transfer; undefined once it is answered. */
   #drain: number | undefined;
   #drainTimer: Timer | undefined;
 
@@ -36,13 +36,13 @@ export class ClusterState {
     for (const { store } of this.#state.databases.values()) {
       assert(!store.speculative, 'an epoch begins with speculation');
     }
-    // Any partly committed transaction is left from an earlier epoch of this leader, and will not be completed.
+    // Drop any multi-entry transaction left half committed by this node's earlier leadership, as it cannot complete.
     // Followers drop it when the next leader's first entry, or the next large transaction, arrives.
     this.#state.dropUnfinished();
     this.#state.epoch = epoch;
   }
 
-  /** Drops everything that is not published (M2, M3, M12). An epoch other than the current one is ignored (M18, E3). */
+  /** Ends leadership period `epoch`, if current (M18, E3), and drops all uncommitted changes (M2, M3, M12). */
   endEpoch(epoch: number): void {
     const state = this.#state;
     if (state.epoch !== epoch) return;
@@ -54,7 +54,7 @@ export class ClusterState {
     for (const database of state.databases.values()) {
       database.forgetConnections();
       const [first] = database.inFlight;
-      // Keep the committed part of the oldest seal: other nodes may still commit the rest of its entries.
+      // If changes span several log entries, keep the committed ones: the next leader may still commit the rest.
       if (first?.seal !== undefined) database.store.gatherSealed(first.seal, first.committedPages);
       database.endEpoch();
       database.store.revert();
@@ -139,13 +139,13 @@ export class ClusterState {
   }
 
   /**
-   * Applies a committed command that this node did not produce in the current epoch (fsm.md §4). Throws QuorateError if
-   * the command cannot be decoded or does not fit the database; the node must then stop (M2).
+   * Applies a committed command from another leader, or from this node's earlier leadership (fsm.md §4). Throws
+   * QuorateError if the command cannot be decoded or does not fit the database; the node must then stop (M2).
    */
   apply({ index, command: bytes }: DecisionOf<'apply'>): void {
     assert(this.#state.epoch === undefined, 'a command is applied while this node executes');
     const command = decodeCommand(bytes);
-    // OPEN, UNDO and CHECKPOINT come from old leaders and do not change pages.
+    // Ignore the OPEN, UNDO and CHECKPOINT commands, which old dqlite versions write and which change no pages.
     if (command.kind === 'frames') this.#applyPages(index, command);
     this.#advanceTo(index);
   }
@@ -223,7 +223,7 @@ export class ClusterState {
     this.#restorer = new SnapshotRestorer(this.#state, message);
   }
 
-  /** Returns the current restorer if it has this id; undefined = the message is about an earlier restore. */
+  /** Returns the snapshot restore in progress if it has this id; undefined = the id is that of an earlier restore. */
   restorer(id: number): SnapshotRestorer | undefined {
     return this.#restorer?.id === id ? this.#restorer : undefined;
   }
@@ -268,9 +268,9 @@ export class ClusterState {
 }
 
 /**
- * Counts the pages by which a database grew that are missing from an entry (M10). SQLite writes all new pages to its
- * WAL, even those freed again before COMMIT, except the lock-byte page. A leader that splits a transaction into several
- * entries is not a C node, and leaves out no pages.
+ * Counts the new pages of a grown database that a log entry fails to include (M10). SQLite writes all new pages to its
+ * WAL, even those freed again before COMMIT, except the lock-byte page. Transactions of several entries are not
+ * checked: only Quorate leaders write them, and they leave out no pages.
  */
 function missingPages({ before, pageNumbers }: FramesCommand, from: number, to: number): number {
   if (to <= from || before > 0) return 0;
