@@ -2,7 +2,7 @@ import type { Port, ReadPlace } from '../../common/base/index.ts';
 import { SharedPageReader, SlotMemory } from '../pages/index.ts';
 import type { DirectoryMessage, ReadableStore, ReaderDirectory } from './store-directory.ts';
 
-/** The databases of a machine in another thread, over shared memory (S7). */
+/** Gives a reader thread access to the SQL thread's databases, through shared memory (S7). */
 export class SharedDirectory implements ReaderDirectory {
   readonly #port: Port<never, DirectoryMessage>;
   readonly #memory = new SlotMemory();
@@ -12,7 +12,7 @@ export class SharedDirectory implements ReaderDirectory {
   constructor(port: Port<never, DirectoryMessage>, readPlace?: ReadPlace) {
     this.#port = port;
     if (readPlace !== undefined) this.#memory.readPlace = readPlace;
-    // A version may use a slab of memory that is announced by a message still waiting in the port.
+    // If a page lies in an unknown block of shared memory, read the pending messages: one of them delivers that block.
     this.#memory.onMissingPart = () => port.drain();
     port.onMessage((message) => this.#take(message));
   }
@@ -26,7 +26,7 @@ export class SharedDirectory implements ReaderDirectory {
 
   find(name: string): ReadableStore | undefined {
     const known = this.#stores.get(name);
-    // A store is closed only after its replacement was announced, so draining the port finds the new one.
+    // A database is closed only after its replacement was announced, so pending messages will bring the new one.
     if (known !== undefined && !known.closed) return known;
     this.#port.drain();
     return this.#stores.get(name);

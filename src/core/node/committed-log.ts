@@ -7,9 +7,9 @@ import type { Replica } from './replica.ts';
 /** Size limit of a `LogPiece`, in bytes of entry data. A single entry may be larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-/** Minimum time between two `LogMark`s, in ms. This is the precision of a point-in-time restore. */
+/** Minimum time in ms between two records of the commit index. This is the precision of a point-in-time restore. */
 const APART_MS = 1_000;
-/** Maximum number of `LogMark`s kept: enough for an hour of continuous writes. */
+/** Maximum number of (commit index, time) records kept: enough for an hour of continuous writes. */
 const MARKS_MAX = 3_600;
 
 /** States that all entries up to index `last` were committed by `time`. */
@@ -24,7 +24,7 @@ export class LogMarks {
 
   note(last: number, time: number): void {
     if (last === this.#marks.at(-1)?.last) return;
-    // Keep marks `APART_MS` apart: until that time has passed, a new mark replaces the newest one.
+    // Keep the records `APART_MS` apart: until that time has passed, a new record replaces the newest one.
     const before = this.#marks.at(-2);
     if (before !== undefined && Math.abs(time - before.time) < APART_MS) this.#marks.pop();
     this.#marks.push({ last, time });

@@ -12,7 +12,7 @@ export interface NodeContext {
   readonly limits: Limits;
   /** A logger that limits how often the same message is repeated. */
   readonly notice: Notice;
-  /** The counters of the status, except for those that the log keeps. */
+  /** The counters shown in the node's status, except for disk syncs and written entries, which the log counts. */
   readonly counters: Record<
     Exclude<keyof NodeStatus['counters'], 'syncs' | 'entriesWritten'>,
     number

@@ -22,10 +22,10 @@ const FOUNDING_INDEX = 1;
 export interface DirectoryFacts {
   /** True if the directory has entries, a snapshot, or at least a term. */
   readonly hasLog: boolean;
-  /** True if the directory has entries or a snapshot. A vote request can leave a member with a term but neither. */
+  /** True if the directory has log entries or a snapshot. A term stored after a vote request does not count. */
   readonly hasEntries: boolean;
   readonly members: readonly Member[];
-  /** True if the members never changed since the cluster was founded, so a founding node has always been alone. */
+  /** True if the members never changed since the cluster was founded, which means that it has only its founder. */
   readonly isFounding: boolean;
   readonly isRestored: boolean;
 }

@@ -8,8 +8,9 @@ import {
 import { openLog } from '../log/index.ts';
 
 /**
- * Lower bound for the log indexes of a restored cluster. Its first index is the time of the restore in ms since 1970,
- * and so above all indexes of earlier clusters. No log grows this far: 10,000 entries a second would take five years.
+ * Lower bound for the log indexes of a cluster restored from a backup. Its first index is the restore time in ms since
+ * 1970, and so above all indexes of earlier clusters. An ordinary log never gets this far: at 10,000 entries a second,
+ * that would take five years.
  */
 export const FIRST_RESTORED_INDEX = Date.UTC(2020);
 

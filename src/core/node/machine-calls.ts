@@ -13,7 +13,7 @@ type Question = Extract<ToMachine, { readonly id: number }>;
 type Reply = Extract<FromMachine, { readonly id: number }>;
 type ReplyOf<K> = Extract<Reply, { readonly kind: K }>;
 
-/** A pinned state of all databases, or of one. The caller must read all its pages or call `releaseCut`. */
+/** A committed version of one or all databases, kept for reading. Read all its pages or call `releaseCut`. */
 export type Cut = ReplyOf<'cut'>;
 
 /** Request-response calls to the SQL thread. */
@@ -25,7 +25,7 @@ export class MachineCalls {
   /** Messages from the SQL thread, other than replies, that are buffered until `attach` is called. */
   readonly #early: FromMachine[] = [];
 
-  /** Receives messages from the port until `attach`. */
+  /** Starts listening to the SQL thread. Replies are handled at once, and other messages wait for `attach`. */
   constructor(port: Port<ToMachine, FromMachine>) {
     this.#port = port;
     port.onMessage((message) => {
@@ -45,7 +45,7 @@ export class MachineCalls {
     this.#waiting.take(reply.id)?.resolve(reply);
   }
 
-  /** All unanswered questions fail with NODE_STOPPED. */
+  /** Fails all pending and future calls to the SQL thread with NODE_STOPPED. */
   close(): void {
     this.#fail(new QuorateError('NODE_STOPPED', 'the node is stopping', { retryable: true }));
   }
@@ -86,20 +86,20 @@ export class MachineCalls {
     return (await this.ask('statistics', question)).statistics;
   }
 
-  /** Pins all databases. The caller passes an id from `nextId`, so it can cancel; the reply then says `missing`. */
+  /** Holds the committed version of all databases for reading. `releaseCut` with the same id cancels the call. */
   cut(id: number): Promise<Cut> {
     return this.ask('cut', { kind: 'cut', id });
   }
 
-  /** Releases a pinned state. If the page file now holds all of that state, `stored` lists where its new pages are. */
+  /** Releases the database versions held by `cut`. After a checkpoint, `stored` says where their pages were written. */
   releaseCut(id: number, stored?: readonly StoredPages[]): void {
     this.post({ kind: 'release-cut', id, stored });
   }
 
   /**
-   * Returns the next batch of pages, reusing the memory of the batch `last`; empty = no more pages. `read-cut` reads
-   * all pages of a cut (a pinned state), `read-changes` those that the page file lacks, `restore-surplus` restored
-   * pages that do not fit in memory. Throws SNAPSHOT_TOO_OLD if the pages could not be kept any longer.
+   * Fetches the next batch of pages from the SQL thread, reusing the memory of `last`; empty = no more. `read-cut`
+   * reads all pages of a snapshot, `read-changes` those that the page file lacks, and `restore-surplus` restored pages
+   * that do not fit in memory. Throws SNAPSHOT_TOO_OLD if the pages could not be kept any longer.
    */
   async nextPages(
     kind: 'read-cut' | 'read-changes' | 'restore-surplus',

@@ -28,7 +28,7 @@ export class OutcomeQuery {
     else answer(this.fate);
   }
 
-  /** Records the term of the entry committed at `index`. The result is provisional (see `OutcomeTracker.commit`). */
+  /** Records the term of the entry committed at `index`. Provisional until an entry of the current term commits. */
   see(term: Term): void {
     const fate: Fate = term === this.term ? { state: 'published', index: this.index } : DROPPED;
     assert(
@@ -38,7 +38,7 @@ export class OutcomeQuery {
     this.#seen = fate;
   }
 
-  /** Settles the query with the outcome that `see` recorded, which is now reliable. False if there is none. */
+  /** Settles the query with its provisional outcome, which has become certain. Returns false if there is none. */
   trust(): boolean {
     if (this.#seen === undefined) return false;
     this.settle(this.#seen);
@@ -66,9 +66,9 @@ export class OutcomeTracker {
   }
 
   /**
-   * An entry was committed while this node was in `currentTerm`. An outcome counts only after an entry of the
-   * committing leader's own term is committed at or above it: leaders without a barrier (dqlite 1.11) count entries of
-   * older terms as committed although they may still be lost (M18, N3).
+   * Handles an entry committed while this node is in `currentTerm`. The outcome of a write is final only once an entry
+   * of the current term is committed at or after it. The reason is that dqlite 1.11 leaders report entries of older
+   * terms as committed although they may still be lost (M18, N3).
    */
   commit(index: LogIndex, term: Term, currentTerm: Term): void {
     if (this.#watches.length === 0) return;

@@ -14,7 +14,7 @@ const TRANSFER_GRACE_MS = 100;
 
 const RETRYABLE = { retryable: true };
 
-/** Codes and texts of client-protocol.md §10.3. */
+/** Errors of membership changes and leadership transfers, with the codes and texts of client-protocol.md §10.3. */
 const ERRORS: Readonly<Record<ChangeError, RequestFailure>> = {
   'not-leader': failure('NOT_LEADER', 'server is not the leader', RETRYABLE),
   'leadership-lost': failure('LEADERSHIP_LOST', 'server has lost leadership', {
@@ -52,7 +52,7 @@ interface ChangingNode extends NodeContext {
   readonly leaderHint: LeaderHint | undefined;
 }
 
-/** Membership changes and transfers of leadership, as promises that wait for the core's answer. */
+/** Membership changes and transfers of leadership, as promises that settle when the Raft core reports the result. */
 export class PendingChanges {
   readonly #node: ChangingNode;
   readonly #pending = new IdTable<{ resolve(): void; reject(error: QuorateError): void }>();
@@ -69,7 +69,7 @@ export class PendingChanges {
     return this.#run((tag) => this.#node.consensus.step({ kind: 'change', change, tag }));
   }
 
-  /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = the core chooses one (S1). */
+  /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = Raft chooses a voter (S1). */
   async transfer(target: NodeId): Promise<void> {
     if (!this.#node.isLeader) throw changeError('not-leader', this.#node.leader?.address);
     if (this.#isHandingOver) throw changeError('cannot-change', undefined);
@@ -83,20 +83,20 @@ export class PendingChanges {
     const { calls, consensus, epochs } = this.#node;
     const id = calls.nextId();
     const isDrained = epochs.led;
-    // After the drain, no transaction is open and all changes are proposed. None begins until `resume` is sent.
+    // Have the SQL thread end all transactions and propose their changes. It begins no new one until `resume`.
     if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs: TRANSFER_GRACE_MS });
     this.isTransferring = true;
     try {
       await this.#run((tag) => consensus.step({ kind: 'transfer', target, tag }));
     } finally {
       this.isTransferring = false;
-      // Listeners were told of no leader during the transfer. After a failed one, only this event corrects that.
+      // Announce the leader again: during the transfer listeners were told there is none, and it may have failed.
       this.#node.emit({ kind: 'leader', leader: this.#node.leaderHint });
       if (isDrained) calls.post({ kind: 'resume', id });
     }
   }
 
-  /** Calls `begin` with a new tag. Resolves or rejects when `finish` is called with the same tag. */
+  /** Starts a Raft operation under a new id, the tag. The promise settles when `finish` reports that tag's result. */
   #run(begin: (tag: number) => void): Promise<void> {
     return new Promise((resolve, reject) => begin(this.#pending.add({ resolve, reject })));
   }

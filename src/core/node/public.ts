@@ -17,7 +17,7 @@ export interface LeaderHint {
 
 /** Facts that the application reports to its node. They are only shown in the status. */
 export interface ProgramReport {
-  /** Undefined if the node makes no backups. */
+  /** The state of this node's backups; undefined if it makes none. */
   readonly backup?: BackupReport | undefined;
   /** Readiness of the databases whose schema the program declares; undefined = it declares none. */
   readonly readiness?: Readiness | undefined;
@@ -40,7 +40,7 @@ export interface NodeStatus extends ProgramReport {
   readonly quarantined: boolean;
   /** True if the disk is full. The node stores no writes until there is space. */
   readonly diskFull: boolean;
-  /** Counters since start. */
+  /** Event counts since this node started. */
   readonly counters: {
     readonly entriesProposed: number;
     readonly transactionsProposed: number;
@@ -59,7 +59,7 @@ export interface NodeStatus extends ProgramReport {
   readonly followers: readonly {
     readonly id: NodeId;
     readonly match: LogIndex;
-    /** 'probe', 'pipeline' or 'snapshot'. 'silent' = not heard for an election timeout; spares are always silent. */
+    /** Replication state: 'probe', 'pipeline', 'snapshot', or 'silent' (a spare, or quiet for an election timeout). */
     readonly state: string;
     readonly lag: number;
   }[];

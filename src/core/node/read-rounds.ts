@@ -4,11 +4,11 @@ import type { NodeContext } from './context.ts';
 /** Receives a read index, which covers every write acknowledged before it was requested; undefined = failed. */
 export type IndexAsker = (index: LogIndex | undefined) => void;
 
-/** Maximum number of rounds at the same time. Further reads wait and share the next one. */
+/** Maximum number of concurrent heartbeat rounds that confirm leadership. Further reads wait and share the next one. */
 const ROUNDS = 2;
 /**
- * Time after which a second round may overlap the first, in ms. With nearby peers the first has ended by then, and
- * reads are batched for the next. With distant peers, no read waits for a whole round before its own starts.
+ * Time in ms after which a second heartbeat round for reads may overlap the first. With nearby peers the first has
+ * ended by then, so reads are batched. With distant peers, no read waits for a whole round before its own starts.
  */
 const APART_MS = 1;
 
@@ -29,7 +29,7 @@ export class ReadRounds {
     this.#gather(1);
   }
 
-  /** The round is over. `index` undefined = leadership was not confirmed. */
+  /** Answers the reads of a finished heartbeat round. `index` is undefined if leadership was not confirmed. */
   ended(tag: number, index: LogIndex | undefined): void {
     const askers = this.#running.take(tag) ?? [];
     // Clients answered now usually read again at once. Wait a little, so that those reads join the next round.
@@ -37,7 +37,7 @@ export class ReadRounds {
     for (const asker of askers) asker(index);
   }
 
-  /** Starts a round after this number of turns of the event loop, which may bring more reads for the same round. */
+  /** Starts a heartbeat round after `times` turns of the event loop, so that more reads can arrive and share it. */
   #gather(times: number): void {
     if (this.#isGathering) return;
     this.#isGathering = true;

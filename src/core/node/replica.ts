@@ -13,7 +13,7 @@ interface Waiter {
   run: (() => void) | undefined;
 }
 
-/** Callbacks that wait until the applied index reaches a given value (AGE). */
+/** Callbacks that wait until the replica has applied the log up to a given index (AGE). */
 export class IndexWaiters {
   /** Waiters sorted by index; those with the same index are in order of arrival. */
   readonly #waiters: Waiter[] = [];
@@ -57,7 +57,7 @@ export class IndexWaiters {
 /** Tracks how old a replica's data is, from the commit indexes in the leader's messages and their times. */
 class Freshness {
   #freshAt = Number.NEGATIVE_INFINITY;
-  /** The oldest reported commit index that was not yet applied when last checked, and its time. */
+  /** The oldest commit index from the leader that this replica had not applied when last checked, and its time. */
   #pending: { readonly commit: LogIndex; readonly at: number } | undefined;
 
   /** Records that everything committed by the time `at` is at or below the index `commit`. */
@@ -89,9 +89,9 @@ export class Replica {
   readonly outcomes = new OutcomeTracker();
   readonly applyQueue: ApplyQueue;
   readonly applied: IndexWaiters;
-  /** Age of the data, also counting the commit indexes that the leader sends unasked. */
+  /** Estimate of the data's age from all the leader's messages, including heartbeats, which may have been delayed. */
   readonly #freshness = new Freshness();
-  /** Age of the data, counting only the leader's answers to this node, and this node's own read rounds. */
+  /** Proven age of the data, from the leader's read-index replies or this node's own confirmations of leadership. */
   readonly #proof = new Freshness();
   readonly #node: ApplyingNode;
   /** Highest commit index that a leader has sent. */
@@ -107,7 +107,7 @@ export class Replica {
     this.#node = node;
   }
 
-  /** Handles a committed entry. `published` = this leader made the entry, so its pages need no applying. */
+  /** Handles a committed entry. `published` = this leader made the entry, so the database already has its pages. */
   commit(index: LogIndex, entry: Entry, published: boolean): void {
     this.outcomes.commit(index, entry.term, this.#node.raft.term);
     this.applyQueue.push(index, entry, published);
@@ -138,7 +138,7 @@ export class Replica {
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     if (committed - index < BEHIND) return;
     const { work } = this.#node.options.recorder;
-    // The total of the progress report is fixed now. If it grew with later commits, it would never be reached.
+    // Report progress towards the current commit index. A target that grew with later commits would never be reached.
     this.#catchUp ??= work.begin('applying the log', 'entries', committed - index);
   }
 
@@ -150,8 +150,8 @@ export class Replica {
   }
 
   /**
-   * `ageMs` is Infinity before the first contact with a leader. A leader's own data counts as fresh only through read
-   * rounds, so it ages like a follower's when the leader is partitioned.
+   * Returns how far this replica is behind. `ageMs` is Infinity before the first contact with a leader. A leader's own
+   * data counts as fresh only when a majority confirms its leadership, so it ages during a partition.
    */
   staleness(): Staleness {
     const applied = this.applied.index;
@@ -160,7 +160,7 @@ export class Replica {
     return { applied, ageMs, lag: Math.max(0, committed - applied) };
   }
 
-  /** Maximum age of the data in ms, from answers to this node only. Unrequested messages may have been long delayed. */
+  /** Maximum age of the data in ms, judged by read-index replies only, as heartbeats may have been long delayed. */
   provenAgeMs(): number {
     return this.#node.options.clock.now() - this.#proof.at(this.applied.index);
   }

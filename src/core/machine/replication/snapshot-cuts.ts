@@ -4,7 +4,7 @@ import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { Piece, postChanges } from './changed-pages.ts';
 
-/** Number of pages whose memory is released in one step, before other work may run. */
+/** Number of pages whose memory is freed at a time after a checkpoint. Other work may run between these steps. */
 const GIVEN_UP_PAGES = 4096;
 
 interface Part {
@@ -23,13 +23,13 @@ interface Cut {
 }
 
 /**
- * Manages cuts (S6). A cut pins the published versions of all databases at one applied index. Taking a cut copies
- * nothing and blocks nobody; its pages are copied only as it is read.
+ * Manages cuts: the committed versions of all databases at one applied index, kept readable for a snapshot (S6). Taking
+ * a cut copies nothing and blocks nobody. Its pages are copied only as it is read.
  */
 export class SnapshotCuts {
   readonly #state: MachineParts;
   readonly #cuts = new Map<number, Cut>();
-  /** IDs of snapshot requests that wait for a partly committed transaction, or for `#giveUp` to finish. */
+  /** IDs of snapshot requests that wait until a multi-entry transaction, or a checkpoint's cleanup, is complete. */
   readonly #waiting = new Set<number>();
   #isGivingUp = false;
 
@@ -38,8 +38,8 @@ export class SnapshotCuts {
   }
 
   /**
-   * Pins one database, or all of them for a snapshot (fsm.md §5). A snapshot waits until no transaction is partly
-   * committed.
+   * Keeps the committed version of one database readable, or of all databases for a snapshot (fsm.md §5). A snapshot
+   * waits while only some of the log entries of a large transaction are committed.
    */
   begin(id: number, name: string | undefined): void {
     if (name === undefined) this.#waiting.add(id);
@@ -49,7 +49,7 @@ export class SnapshotCuts {
     }
   }
 
-  /** Takes the snapshots that were waiting, if that is possible now (M18). */
+  /** Takes the requested snapshots, unless a multi-entry transaction or a checkpoint's cleanup is under way (M18). */
   takeWaiting(): void {
     if (this.#waiting.size === 0) return;
     if (this.#state.unfinished !== undefined || this.#isGivingUp) return;
@@ -59,7 +59,7 @@ export class SnapshotCuts {
     }
   }
 
-  /** Pins the databases and answers the request. A database that never had a page is left out (M10). */
+  /** Holds the databases' committed versions for snapshot `id`, and posts their sizes. Skips empty databases (M10). */
   #take(id: number, all: Iterable<MachineDatabase>, retainedPlaces = new Int32Array()): void {
     assert(!this.#cuts.has(id), () => `cut ${id} exists already`);
     const parts: Part[] = [];
@@ -109,8 +109,8 @@ export class SnapshotCuts {
   }
 
   /**
-   * Tells the databases where their pages are in the page file. If memory is short, also frees the memory of these
-   * pages, to leave room for newer ones. Works in steps, so that other work can run in between.
+   * After a checkpoint, tells each database where its pages were written in the page file. If memory is short, also
+   * frees the memory of these pages for newer ones. Works in steps, so that other work can run in between.
    */
   #giveUp(cut: Cut, parts: ReadonlyMap<string, Part>, stored: Iterator<StoredPages>): void {
     const { arena } = this.#state;
@@ -124,9 +124,9 @@ export class SnapshotCuts {
       }
       const { database, pin } = must(parts.get(pages.database), 'pages of no database');
       count += pages.numbers.length;
-      // The database may have been deleted.
+      // Skip a database that was deleted while the checkpoint was being written.
       if (database.store.closed) continue;
-      // The pin may have been revoked (S5).
+      // Free the pages only if the snapshot's version is still readable: it may have been dropped to save memory (S5).
       database.store.settle(pages, pin.usable && arena.isScarce ? pin.version : undefined);
     }
     this.#state.after(0, () => this.#giveUp(cut, parts, stored));

@@ -19,15 +19,15 @@ interface Built {
   readonly store: PageStore;
   /** Size of the database, known when all of it has arrived. */
   pages: number;
-  /** Pages that arrived and are not in the page file. */
+  /** Numbers of the pages restored from the snapshot that are only in memory, not yet in the page file. */
   readonly loaded: number[];
   /** True if some pages of this database were already moved to the page file. */
   isStored: boolean;
 }
 
 /**
- * Builds the databases of a snapshot, or those of the page file, beside the old ones while their content arrives (S14).
- * Nothing is replaced before the last byte has been checked.
+ * Rebuilds the databases from a snapshot or from the page file, while the old databases stay in place (S14). Nothing is
+ * replaced before the last byte has been checked.
  */
 export class SnapshotRestorer {
   readonly #state: MachineState;
@@ -51,7 +51,7 @@ export class SnapshotRestorer {
       database: (name) => this.#begin(name),
       page: (number, image) => {
         const built = must(this.#current, 'a page of no database');
-        // The WAL in a C node's snapshot repeats some pages.
+        // List each page only once: a snapshot from C dqlite may contain a page again in its WAL part.
         if (!built.store.isInSlot(number)) built.loaded.push(number);
         built.store.loadPage(number, image, 0);
       },
@@ -73,7 +73,7 @@ export class SnapshotRestorer {
       if (piece.left === 0) break;
       if (loaded.length === 0) continue;
       const pageOne = store.headPage(1);
-      // In a C node's snapshot, page 1 may arrive later, with the WAL.
+      // Wait for page 1, which has the database size. In a snapshot from C dqlite it may come late, in the WAL part.
       if (pageOne === undefined) break;
       const pages = headerPages(pageOne);
       const numbers = loaded.splice(0, piece.left).filter((number) => number <= pages);
@@ -97,7 +97,7 @@ export class SnapshotRestorer {
     try {
       action();
     } catch (error) {
-      // Any error in the page file is recoverable, because the snapshot can be used instead.
+      // No error is fatal when restoring from the page file, because the node can fall back to its snapshot file.
       if (!(error instanceof QuorateError || this.#placed !== undefined)) throw error;
       this.#error = messageOf(error);
     }
@@ -105,7 +105,7 @@ export class SnapshotRestorer {
 
   #begin(name: string): Built {
     const replaced = this.#state.databases.get(name)?.store;
-    // The new store continues the old one's change numbers, so that no cache mistakes new pages for old ones (M3).
+    // Continue the replaced database's version numbers, so that no page cache mistakes new pages for old ones (M3).
     const store = new PageStore(this.#state.arena, replaced?.change ?? 0);
     const built = { name, store, pages: 0, loaded: [], isStored: false };
     this.#built.set(name, built);
@@ -118,7 +118,7 @@ export class SnapshotRestorer {
     const pageOne = store.headPage(1);
     const stated = pageOne === undefined ? 0 : headerPages(pageOne);
     if (pageOne === undefined || stated === 0) {
-      // The database was deleted, but not yet removed, when the snapshot was taken (fsm.md §9).
+      // Size 0 marks a deleted database that the snapshot's author still listed. Do not restore it (fsm.md §9).
       this.#built.delete(name);
       store.close();
       return;

@@ -20,7 +20,7 @@ import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts'
 import type { Described, RowFormat, RowMode, Submit } from '../messages.ts';
 import { GUESSED_LENGTH_MAX } from './placement.ts';
 
-/** Iterates over the statements of a request, whatever its kind of work. */
+/** Iterates over the SQL statements of a request, which may be a single statement, a script or a batch. */
 export interface WorkCursor {
   /** Number of the current statement, from 0. Failures of batches and scripts contain it. */
   readonly index: number;
@@ -34,7 +34,7 @@ export interface WorkCursor {
   advance(): void;
 }
 
-/** Statements of a script. A request with one statement is a script of which only the first one runs. */
+/** Iterates over the statements of an SQL script. Also serves single-statement requests, and then stops after one. */
 export class TextCursor implements WorkCursor {
   readonly rows: RowMode;
   readonly #isScript: boolean;
@@ -61,7 +61,7 @@ export class TextCursor implements WorkCursor {
   prepare(connection: Connection): Statement | undefined {
     const { sql = '' } = this;
     const quotes = quotesOf(this.#format);
-    // Only whole texts are kept in the statement cache.
+    // The statement cache is keyed by a request's complete SQL, so later statements of a script bypass the cache.
     this.#statement =
       this.#text === undefined
         ? connection.prepare(sql, quotes)
@@ -89,7 +89,7 @@ export class TextCursor implements WorkCursor {
     for (let i = 0; i < taken; i++) bindValue(statement, i + 1, values[from + i]);
     this.#takenNow = taken;
     if (!refuses || taken === values.length) return;
-    // Too many parameters. Plain dqlite clients get the vague message of C dqlite 1.18, and ours get a clear one.
+    // Too many parameters. dqlite clients get the vague message of C dqlite 1.18, Quorate clients a clear one.
     if (this.#format === 'dqlite') throw parameterError('leader exec failed', SQLITE.IOERR);
     throw tooManyParameters(values.length, statement);
   }
@@ -104,7 +104,7 @@ export class TextCursor implements WorkCursor {
     this.#text ??= utf8(sql);
     this.#offset = statement.tail;
     this.#taken += this.#takenNow;
-    // `slice` shares memory, so long scripts take linear time. A short rest may become a cache key, so it is copied.
+    // Slice the remaining SQL to avoid quadratic copying. Copy it if short, as it may then be kept as a cache key.
     this.sql =
       this.#text.length - this.#offset <= GUESSED_LENGTH_MAX
         ? fromUtf8(this.#text.subarray(this.#offset))
@@ -151,7 +151,7 @@ export class BatchCursor implements WorkCursor {
     for (const [i, value] of values.entries()) bindValue(statement, i + 1, value);
   }
 
-  /** Parameters of all remaining statements with the current text. */
+  /** The encoded parameters of the batch's next statements, as far as they repeat the current statement's SQL. */
   get rest(): { readonly bytes: Uint8Array; readonly offset: number; readonly count: number } {
     const count = this.#runs[this.#run].count - this.#inRun;
     return { bytes: this.#parameters.bytes, offset: this.#start, count };
@@ -161,7 +161,7 @@ export class BatchCursor implements WorkCursor {
     this.pass(1, this.#parameters.offset);
   }
 
-  /** Skips `count` executed statements with the current text. Parameters of the next one start at `offset`. */
+  /** Moves past `count` executed statements with the same SQL. The next statement's parameters start at `offset`. */
   pass(count: number, offset: number): void {
     this.#start = offset;
     this.index += count;

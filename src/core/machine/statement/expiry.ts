@@ -1,9 +1,8 @@
 import type { Deadlines, Limited } from '../../../common/base/index.ts';
 
 /**
- * A time limit of a session's transaction. It can also be polled, because no timer fires while a statement holds the
- * thread. It has no platform timer of its own: it is reset with each statement, and resetting a timer would cost as
- * much as a short statement.
+ * A time limit of a transaction, which can also be polled, because no timer fires while a statement blocks the thread.
+ * All limits share one timer: they change with each statement, and resetting a timer costs as much as a short query.
  */
 export class Expiry implements Limited {
   deadline = Number.POSITIVE_INFINITY;

@@ -1,7 +1,7 @@
 import { failure, limitNamed, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
 
-/** dqlite's own result codes, which errors carry for plain clients like those of `SQLITE` (client-protocol.md §10). */
+/** Result codes that dqlite adds to SQLite's. dqlite clients receive them in errors (client-protocol.md §10). */
 export const DQLITE = { NOT_LEADER: 10250, LEADERSHIP_LOST: 10506 } as const;
 
 /** Returns an error that `failureOf` turns back into this failure. */
@@ -31,12 +31,12 @@ export function readOnly(
   });
 }
 
-/** Whether the shared connection refused to compile a statement that would change the connection's state (M11). */
+/** Whether a statement was refused because it would change the state of a connection that sessions share (M11). */
 export function needsOwnConnection(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'SESSION_STATE';
 }
 
-/** The failure of a transaction whose pinned version was revoked to free memory (S5). */
+/** The failure of a transaction whose old database version was discarded to free memory (S5). */
 export const TOO_OLD: RequestFailure = failure(
   'SNAPSHOT_TOO_OLD',
   'others needed the memory of the old data that it read',
@@ -96,7 +96,7 @@ export const madeRoom = (limitMs: number): RequestFailure =>
     { rawCode: SQLITE.INTERRUPT },
   );
 
-/** End of the message for a transaction that exceeded its total time limit. */
+/** Last words of the error message for a transaction that exceeded its total time limit. */
 export const TOO_LONG = `took too long (${limitNamed('transactionTotalMs')})`;
 
 export const TRANSACTION_TOO_LONG: RequestFailure = failure(

@@ -17,15 +17,15 @@ import { rowsNotExpected } from './run.ts';
 import type { SqlSession } from './session.ts';
 
 /**
- * Time in ms after which a long statement is first suspended, so that other requests can run. It resumes only when they
- * have ended, so they get the same time: a request that needs more is stopped, and retried later with twice as much. A
- * typical short statement must finish within this time, even on a busy computer.
+ * Time in ms after which a long statement is first suspended, so that other requests can run. It is also the time limit
+ * for each of those requests, since the long statement waits for them: a slower one is stopped, and later retried with
+ * twice the limit. A typical short statement must finish within this time, even on a busy computer.
  */
 const FIRST_TURN_MS = 200;
 /**
- * Bounds in ms for a long statement's time slice, which is as long as its last suspension. The upper bound also limits
- * a suspension: no further request starts after that time. The lower bound keeps the cost of checking for waiting
- * requests small, and is how long a short statement may have to wait.
+ * Minimum and maximum time in ms for which a long statement runs between two suspensions. Within these bounds, it runs
+ * as long as it was last suspended. The minimum keeps the cost of checking for waiting requests small, but may delay a
+ * short statement that long. The maximum also limits a suspension: no further request starts after that time.
  */
 const TURN_MS = 2;
 const TURN_MS_MAX = 200;
@@ -33,28 +33,24 @@ const TURN_MS_MAX = 200;
 const SUSPENDED_MAX = 8;
 
 /**
- * Budget for all requests that share one SQLite transaction: calls of the progress hook (one per thousand operations),
- * and pages read.
+ * Work limits for one group commit, in calls of SQLite's progress hook (one per 1,000 operations) and in pages read.
  */
 const SHARED_PROGRESS_MAX = 10;
 const SHARED_PAGES_MAX = 256;
 
 export interface GuardOptions {
   readonly clock: Clock;
-  /** Handles messages that have arrived. */
+  /** Handles the messages that other threads have sent while a statement is running. */
   readonly drain: () => void;
-  /** Maximum time in ms for which one call may hold the thread; 0 = no limit, the default. */
+  /** Maximum time in ms for which one call into SQLite may block the thread; 0 = no limit, the default. */
   readonly statementMs?: number | undefined;
-  /**
-   * Messages that arrived during an earlier statement and are not handled yet. A message that ends a request may be
-   * among them, queued behind the request itself.
-   */
+  /** Messages that are not handled yet. Searched before a statement starts, in case one cancels its request. */
   readonly deferred: readonly SessionMessage[];
   /** Serves requests that need none of the databases of the running and suspended statements. */
   readonly serveOthers: () => void;
   /** Time limit in ms for statements without a limit of their own. */
   readonly unlimitedMs: number;
-  /** True if `unlimitedMs` applies only to a statement that keeps a suspended statement waiting. */
+  /** True if a statement may exceed the default time limit `unlimitedMs` while no suspended statement waits for it. */
   readonly mayOutlast: boolean;
 }
 
@@ -82,15 +78,15 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   /** Run time in ms of the current statement up to its last suspension, and the time at which it resumed. */
   #ranMs = 0;
   #wentOn = 0;
-  /** Total running time in ms of statements that cannot be preempted, not counting their suspensions. */
+  /** Total run time in ms of the long statements that are never aborted in favour of others, minus suspensions. */
   #steadyMs = 0;
-  /** True if the epoch has ended while statements were running. */
+  /** True if this node lost the right to write (as after a loss of leadership) while statements were running. */
   #epochEnded = false;
-  /** The request for which SQLite has been called. */
+  /** The request whose SQL is being compiled or executed right now. */
   running: Job | undefined;
   /**
-   * Budget used so far by the requests that share a transaction (`GroupCommit`). It is limited because all of them wait
-   * for the transaction to end. SQLite interrupts the statement that exceeds the limits.
+   * Work done so far by the writes of a group commit, which share one transaction. SQLite interrupts the statement that
+   * takes this work over its limit, because all writes of the group wait for the transaction to end.
    */
   #shared: { progress: number; pages: number } | undefined;
   /** Code with which commits are refused now; 0 = they are accepted. */
@@ -98,8 +94,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   /** Time at which every statement must have ended, because leadership is handed over (S1). */
   graceEnd = Number.POSITIVE_INFINITY;
   /**
-   * True from a commit that changed pages until `takeChanged`. No log entry may be made in that time, or the commit's
-   * answer would wait for the wrong entry. SQLite calls the progress hook even at the very end of a COMMIT.
+   * True from a commit that changed pages until its answer has noted which log entry to wait for. No entry may be
+   * created in between, or the answer would note the wrong one. The progress hook can run even that late in a COMMIT.
    */
   hasUnansweredCommit = false;
   readonly hooks: ConnectionHooks = {
@@ -154,7 +150,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return this.underWay(({ session }) => session.id === sessionId) !== undefined;
   }
 
-  /** Applies a message to the running and suspended requests. Returns true if the message is fully handled. */
+  /** Applies an interrupt, close or flow-control message to running and suspended requests. True = fully handled. */
   heeds(message: ToMachine | ToReader): boolean {
     if (message.kind === 'close-session') {
       this.underWay(({ session }) => session.id === message.session)?.end('closed');
@@ -191,7 +187,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     }
   }
 
-  /** Call this before a call of SQLite. The caller resets `running` afterwards. */
+  /** Marks a request as running, just before SQLite is called for it. The caller must reset `running` afterwards. */
   #enter(request: Job): void {
     assert(this.running === undefined, 'SQL inside SQL');
     this.running = request;
@@ -217,10 +213,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     });
   }
 
-  /**
-   * Runs the current statement of a request to its end, and keeps its rows. Releases the statement. Returns its error,
-   * if any.
-   */
+  /** Runs a request's current statement to its end, buffers its rows and resets it. Returns its error, if any. */
   runToEnd(request: Job<S>, connection: Connection, statement: Statement): unknown {
     const { cursor, session, submit } = request;
     const { format } = submit;
@@ -249,11 +242,11 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       return error;
     } finally {
       this.running = undefined;
-      // Releasing an unfinished statement would commit its changes, so commits are refused here.
+      // Resetting an unfinished statement would autocommit its changes, so make the commit hook fail during the reset.
       this.refusal = SQLITE.IOERR;
       statement.release();
       this.refusal = 0;
-      // SQLite counts the changes that a failed statement leaves behind only when the statement is released.
+      // Count the rows that a failed statement has left changed. SQLite reports them only after the statement's reset.
       if (failedAtWork && request.stop !== 'preempted') {
         request.isPartlyDone = connection.countFailure();
       }
@@ -261,8 +254,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * Runs several requests that share a transaction, and so wait for each other. `hasRoom` allows another request while
-   * half of the budget is left, which is far more than a short statement needs.
+   * Runs the writes of a group commit under one limit on SQLite operations and page reads, since all wait for the same
+   * COMMIT. `hasRoom` admits another write while half of that limit is left, far more than a short statement needs.
    */
   runTogether<T>(action: (hasRoom: () => boolean) => T): T {
     const shared = { progress: 0, pages: 0 };
@@ -337,7 +330,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       since: preemption?.since ?? this.#since,
       steadyMs: this.#steadyMs,
     };
-    // A script continues with the stopped statement, since those before it are committed.
+    // Restart the request from its beginning, except for a script, whose earlier statements are already committed.
     if (request.submit.work.action !== 'script') request.rewind();
     this.#preempted.push(request);
     return true;
@@ -357,9 +350,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /**
-   * Whether a preempted request may restart now. With no statement suspended, it may. Otherwise the innermost suspended
-   * statement must first have run as long as the retry may take, so that both get an equal share. If that statement can
-   * itself be preempted, the request keeps waiting, since it would only delay the statements suspended before.
+   * Whether a request that was aborted in favour of a suspended statement may restart now. True if nothing is
+   * suspended. Otherwise the innermost suspended statement must first have run as long as the retry may take, for
+   * fairness. If that statement may itself be aborted, the request keeps waiting, so as not to delay the outer ones.
    */
   #mayRepeat(request: Job): boolean {
     const beside = this.#suspended.at(-1);
@@ -368,7 +361,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return this.#steadyMs - (request.preemption?.steadyMs ?? 0) >= tryMs(request);
   }
 
-  /** Whether a request is safe from preemption: it cannot be restarted, or it was the first to be suspended. */
+  /** Whether a request is never aborted in favour of others: it cannot be restarted, or is the outermost suspended. */
   #isSteady(request: Job): boolean {
     return !request.isRepeatable || this.#suspended[0] === request;
   }
@@ -395,9 +388,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /** Suspends the statement and serves other requests. */
   #giveWay(request: Job, now: number): void {
-    // With `statementMs` set, statements are short and need not be suspended.
+    // Do not suspend if statements have a hard time limit (`statementMs`), which keeps them short anyway.
     if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
-    // The answer to a commit must record the number of its seal before other requests can make a seal.
+    // Do not suspend right after a commit: its answer must note which log entry to wait for before others create one.
     if (this.hasUnansweredCommit) return;
     const { refusal } = this;
     const since = this.#since;
@@ -423,7 +416,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 }
 
-/** Returns how long a request's next attempt may take while other statements are suspended for it, in ms. */
+/** Returns how long a request's next attempt may keep suspended statements waiting, in ms. Doubles with each retry. */
 function tryMs({ preemption }: Job): number {
   return FIRST_TURN_MS * 2 ** (preemption?.times ?? 0);
 }

@@ -3,8 +3,8 @@ import { guess } from './placement.ts';
 
 /**
  * Pragmas that tune SQLite but never change its answers or the stored data. Programs send them once at startup, and
- * lose nothing if the next call runs without them. secure_delete is among them: it clears unused parts of pages, but
- * the log keeps the old pages anyway.
+ * lose nothing if later requests run on a connection without them. secure_delete is among them: it clears unused parts
+ * of pages, but the Raft log keeps the old pages anyway.
  */
 const TUNING: ReadonlySet<string> = new Set(
   (
@@ -14,8 +14,8 @@ const TUNING: ReadonlySet<string> = new Set(
 );
 
 /**
- * Whether a statement sets connection state that the program's next statement would not see. Pragmas are tried on
- * `connection`, which must not be used afterwards. A pragma that sets the current value loses nothing.
+ * Whether a statement sets connection state, which is lost if the connection lasts for only one request. A pragma is
+ * tried on `connection`, which must not be used afterwards. Setting a pragma to its current value loses nothing.
  */
 export function losesState(connection: Connection, sql: string): boolean {
   const { pragma } = guess(sql);
@@ -35,7 +35,7 @@ export function losesState(connection: Connection, sql: string): boolean {
 
 /** Returns the value of a pragma; undefined = SQLite does not know it. */
 function setting(connection: Connection, pragma: string): unknown {
-  // This pragma cannot be read, so its effect is tested.
+  // `case_sensitive_like` cannot be read back, so test how LIKE behaves instead.
   const sql = pragma === 'case_sensitive_like' ? "SELECT 'a' NOT LIKE 'A'" : `PRAGMA "${pragma}"`;
   const statement = connection.prepare(sql);
   try {

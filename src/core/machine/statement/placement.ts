@@ -9,15 +9,13 @@ import {
 import { pragmaMakesState } from '../../engine/index.ts';
 
 /**
- * Which connection a statement of a session outside a transaction needs (M11).
- *
- * - `reader`: may run on a reader if SQLite says that it only reads;
- * - `shared`: the writer connection of the database;
- * - `begin`: opens a transaction, so it needs a session connection until the transaction ends;
+ * Which connection a statement of a session outside a transaction needs (M11). All threads classify statements alike,
+ * so a statement that one thread passes on is accepted by the other.
+ * - `reader`: may run on a reader thread if SQLite says that it only reads;
+ * - `shared`: the connection that all autocommit writes to the database share;
+ * - `begin`: opens a transaction, so the session needs its own connection until the transaction ends;
  * - `end`: COMMIT, END, ROLLBACK or RELEASE;
- * - `state`: changes the connection (temporary objects, pragmas, ATTACH), so it needs a permanent session connection.
- *
- * Readers and the machine use the same function, so a statement that one of them redirects is accepted by the other.
+ * - `state`: changes the connection (temporary objects, pragmas, ATTACH), so the session needs its own for good.
  */
 export type Placement = 'reader' | 'shared' | 'begin' | 'end' | 'state';
 
@@ -46,7 +44,7 @@ const LONGEST_HEAD = 8;
 /** What the text of a statement suggests about it. */
 export interface Guess {
   readonly placement: Placement;
-  /** INSERT, UPDATE, DELETE or REPLACE, if it writes at all. Only these set the row counters. */
+  /** True if the statement starts with INSERT, UPDATE, DELETE, REPLACE or WITH. Only such writes set `changes()`. */
   readonly isDml: boolean;
   /** INSERT or REPLACE. Only these set the last row id. */
   readonly isInsert: boolean;
@@ -59,7 +57,7 @@ export interface Guess {
   readonly isCommit: boolean;
   /** ROLLBACK of the whole transaction, not ROLLBACK TO. */
   readonly isRollback: boolean;
-  /** How the text controls a transaction; undefined = it does anything else, or more. */
+  /** Set if the SQL is nothing but a BEGIN, COMMIT or ROLLBACK, and says which; undefined for any other SQL. */
   readonly control: 'begin' | 'begin immediate' | 'commit' | 'rollback' | undefined;
   /** Name of a pragma of the main database or of the connection, in lower case; undefined for all other statements. */
   readonly pragma: string | undefined;
@@ -86,7 +84,7 @@ const GUESSES_MAX = 1024;
 /** Guesses for SQL longer than this are not cached. */
 export const GUESSED_LENGTH_MAX = 2048;
 
-/** Classifies a statement by its first words. A wrong guess causes a redirect or a refusal, but never damages data. */
+/** Classifies a statement by its first words. If that is wrong, it is rerouted or refused, but no data is damaged. */
 export function guess(sql: string): Guess {
   const known = guesses.get(sql);
   if (known !== undefined) return known;

@@ -42,8 +42,8 @@ export interface LoopOptions extends EngineOptions {
 }
 
 /**
- * Base class of the machine and of readers. Both work in turns, each started by a message or a timer, and track each
- * request from its arrival to its last answer. The node sends a session's next request only after that answer.
+ * Base class of the request loops of the SQL thread and the reader threads. A loop wakes on a message or a timer, and
+ * tracks each request from its arrival to its last answer. A session's next request arrives only after that answer.
  */
 export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | undefined }> {
   abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
@@ -52,7 +52,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   readonly limits: Limits;
   /** The SQLite instance. Replaced when its memory has grown too large. */
   engine: Engine;
-  /** Timer that replaces the engine. Set while the engine uses more memory than most work needs. */
+  /** Timer that replaces the SQLite instance to free its memory. Set while it uses more than most work needs. */
   #renewal: Timer | undefined;
   readonly guard: SqlGuard<S>;
   /** Time limits of transactions. */
@@ -90,13 +90,13 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     });
   }
 
-  /** Works until nothing more is possible. */
+  /** Handles pending messages and runs requests until all of them have ended or must wait. */
   protected abstract settle(): void;
   /** Receives messages while a statement runs. */
   protected abstract poll(): void;
   /** Serves other requests while a statement is suspended. Also checks time limits, since timers cannot fire. */
   protected abstract serveOthers(): void;
-  /** Forgets all connections, since the engine is about to be replaced. False = a session still needs one. */
+  /** Drops all connections before the SQLite instance is replaced. Returns false if a session still needs one. */
   protected abstract releaseEngine(): boolean;
   protected abstract newSession(id: number): S;
   /** Rolls back the transaction of a session, and takes its connection away. */
@@ -105,7 +105,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected abstract advance(job: Job<S>): boolean;
   /** Ends a request with a failure, even if it is waiting or its client has not read all rows; returns false. */
   abstract fail(job: Job<S>, reason: RequestFailure): boolean;
-  /** Returns the committed state on which an answer is based if the request has not recorded any state. */
+  /** Returns the committed database version to report in the answer of a request that has recorded no version. */
   abstract observedPublished(session: S): Observed;
 
   /** Runs `action`, and then all work that has become possible. Every message and timer enters through here. */
@@ -201,7 +201,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     if (message.kind === 'submit') this.run(this.accept(message));
     else if (message.kind === 'close-session') this.#closeSession(message.session);
     else {
-      // The request is not running: `SqlGuard.heeds` has already handled these messages for running requests.
+      // The message is for a waiting request: `SqlGuard.heeds` has already handled those for running requests.
       const job = this.jobs.get(message.request);
       if (job === undefined) return;
       if (message.kind === 'credit') this.credit(job, message.batches);
@@ -215,7 +215,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     assert(this.jobs.get(request) === undefined, () => `request ${request} is known already`);
     const session = this.sessions.get(id) ?? this.newSession(id);
     assert(session.current === undefined, 'a session has one request at a time');
-    // Session 0 is not stored: each request without a session gets a temporary session of its own.
+    // Id 0 means that the request has no session. It gets a temporary one, which is not stored.
     if (id !== 0) this.sessions.set(id, session);
     const job = new Job(submit, session, this.clock.now());
     this.jobs.set(request, job);
@@ -224,7 +224,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     return job;
   }
 
-  /** Called when the client has read row batches. Lets the query produce that many more. */
+  /** Back-pressure: the client has read `batches` batches of rows, so the query may produce as many new ones. */
   protected credit(job: Job<S>, batches: number): void {
     job.credits += batches;
     if (job.stream === undefined) return;

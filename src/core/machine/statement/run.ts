@@ -3,7 +3,7 @@ import { ExtensionRowsWriter, RowSetWriter, type RowsWriter } from '../../../com
 import { COLUMN_TYPE, type Statement } from '../../engine/index.ts';
 import type { RowFormat, RowMode } from '../messages.ts';
 
-/** A query that makes SQLite pin a version and read its schema. Run as the first statement of a transaction. */
+/** A trivial query, run first in a transaction, that makes SQLite start its read snapshot and load the schema. */
 export const LOOK = 'SELECT 1 FROM sqlite_schema LIMIT 1';
 
 export function rowsWriter(format: RowFormat): RowsWriter {
@@ -11,8 +11,8 @@ export function rowsWriter(format: RowFormat): RowsWriter {
 }
 
 /**
- * An empty row set in Quorate's format. In a batch it stands for a statement without result columns, since the client
- * counts statements by end markers. Its memory is not shared, and is never written to.
+ * An empty row set in Quorate's format, sent for each statement of a batch that has no result columns, because the
+ * client matches row sets to statements by position. Its memory is not shared, and is never written to.
  */
 export const COLUMNLESS_ROWS = emptyRowSet();
 
@@ -31,7 +31,7 @@ export class StatementRun {
   readonly #format: RowFormat;
   readonly #mode: RowMode;
   readonly #inBatch: boolean;
-  /** Created for the first batch, since most writing statements have none. */
+  /** The row encoder. Created for the first batch of rows, since most writing statements return no rows. */
   #writer: RowsWriter | undefined;
   #columns = 0;
   /** True if the statement has finished, and its last batch, if any, was returned. */

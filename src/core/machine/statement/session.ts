@@ -3,13 +3,13 @@ import { freshCounters } from '../../engine/index.ts';
 import type { Observed, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from './expiry.ts';
 
-/** A client's connection, on the SQL thread or a reader. Session 0 exists only for the duration of one request. */
+/** A client's session on the SQL thread or a reader thread. Id 0 marks a temporary session for a single request. */
 export abstract class SqlSession {
   readonly id: number;
   readonly counters = freshCounters();
   /** True if an explicit transaction is open. */
   inTransaction = false;
-  /** Version that the open transaction has pinned; undefined until its first statement that reads the database. */
+  /** The database version that the open transaction reads; undefined until its first statement that reads data. */
   base: Observed | undefined;
   /** Time on the clock at which the open transaction must end. */
   transactionDeadline = Number.POSITIVE_INFINITY;

@@ -2,7 +2,7 @@ import { LIMITS, type Limits, limitNamed, PAGE_SIZE_BYTES } from '../../../commo
 import { newerSyntax, ROW_LOG, vectorFunction } from '../../../common/sql/index.ts';
 import type { MemberProgram } from '../messages.ts';
 
-/** Maximum number of unsealed pages if the cluster has C nodes, which keep their whole log in memory (M13). */
+/** Limit on changed pages awaiting a log entry if there are C dqlite nodes, which keep their log in memory (M13). */
 const UNSEALED_PAGES_WITH_C = 64;
 
 /**
@@ -11,7 +11,7 @@ const UNSEALED_PAGES_WITH_C = 64;
  */
 export class Members {
   readonly #limits: Limits;
-  /** Undefined until the node has reported the members. */
+  /** The cluster's members and the software that each runs; undefined until the consensus thread has reported them. */
   all: readonly MemberProgram[] | undefined;
 
   constructor(limits: Limits) {
@@ -35,7 +35,7 @@ export class Members {
     return this.all?.filter(isMeant).map(({ address }) => address) ?? [];
   }
 
-  /** Whether old members lower the transaction size limit. A configured `transactionBytes` always applies instead. */
+  /** Whether members with old software lower the transaction size limit. They never lower a configured limit. */
   get #isHeldBack(): boolean {
     return this.#limits.transactionBytes === LIMITS.transactionBytes && this.#old.length > 0;
   }
@@ -59,17 +59,17 @@ export class Members {
     return this.all?.every(({ make }) => make === 'quorate') !== false;
   }
 
-  /** Number of changed pages in head above which no transaction begins. */
+  /** Back-pressure: no transaction begins while more changed pages than this wait to be put into a log entry. */
   get unsealedPages(): number {
     const { unsealedPages } = this.#limits;
     return this.allQuorate ? unsealedPages : Math.min(unsealedPages, UNSEALED_PAGES_WITH_C);
   }
 
-  /** Returns how many pages each entry may hold for a seal of `pages` pages. */
+  /** Returns the maximum number of pages per log entry, for a set of changes with `pages` pages. */
   entryPagesOf(pages: number): number {
     const { entryPages, unsealedPages } = this.#limits;
-    // Old members need one entry per seal. A seal above their limits was committed here just before such a member
-    // joined. That seal is split into entries anyway, and consensus then refuses them.
+    // Members with old software need a set of changes as one log entry. A set too large for that was written just
+    // before such a member joined. It is split into entries anyway, and the consensus thread then refuses them.
     const isTooLarge = pages > this.transactionBytes / PAGE_SIZE_BYTES + unsealedPages;
     return this.#old.length === 0 || isTooLarge ? entryPages : pages;
   }

@@ -90,7 +90,7 @@ export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: Sch
   }
 }
 
-/** Applies a migration that is a text. */
+/** Applies a migration that is written as an SQL script. */
 export function migrate(work: SchemaWork, request: SchemaRequest<'migrate'>): object {
   const script = schemaScript(request.sql);
   const applied = noteAttempt(work, request, sqlChecksum(request.sql));
@@ -102,7 +102,7 @@ export function migrate(work: SchemaWork, request: SchemaRequest<'migrate'>): ob
   });
 }
 
-/** Runs one batch of a backfill. Its attempt is recorded only if it fails. */
+/** Runs one batch of a backfill. Unlike other migrations, it is recorded as an attempt only if it fails. */
 export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object {
   return writeWithin(work, stallLimit(request), (sql) => {
     const turn = turnOf(work, sql, request, backfillChecksum(request.batch));
@@ -154,7 +154,7 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
     turn.store.reopen();
-    // This error remains in the record if the program or the leader disappears.
+    // Store this error in advance. It stays as the attempt's result if the program or the leader dies midway.
     const error = `it did not finish, because ${who(request.by, request.release)}, which had requested it, or the leader stopped`;
     turn.store.job(turn.entry).attempt(error);
     return undefined;
@@ -195,8 +195,8 @@ function turnOf(
 }
 
 /**
- * Checks again, in the migration's own transaction, after `noteAttempt` has counted this attempt. The migration fails
- * with BreaksOlderCode if it breaks a recent statement of older code.
+ * Checks again that the migration may run, now in its own transaction and with this attempt already counted. Also makes
+ * it fail with BreaksOlderCode if it breaks a statement that an older release of the program sent recently.
  */
 function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | undefined {
   const turn = turnOf(work, sql, request, '', ATTEMPTS_MAX + 1);
@@ -210,7 +210,7 @@ function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | u
   return { ...turn, older: { statements: work.participants.sentStatements(ids), tell } };
 }
 
-/** Returns participants that do not know the migration but may keep running while it is applied. */
+/** Returns the program instances that do not know the migration but may keep running while it is applied. */
 function olderCode({ participants }: SchemaWork, { store, entry }: Turn): readonly Participant[] {
   if (hasBarrier(entry)) return [];
   const situation = store.situation();
@@ -252,8 +252,8 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
 }
 
 /**
- * Records a failure in a transaction of its own. After BreaksOlderCode no attempt follows until that code is gone.
- * `countsNow`: the attempt was not recorded when it began.
+ * Records a failed migration in a separate transaction. If it would break an older release of the program, it is not
+ * retried until that release has stopped. `countsNow` = the attempt was not counted when it began.
  */
 export function noteFailure(
   work: SchemaWork,

@@ -29,12 +29,12 @@ import { SchemaParticipants } from './schema-participants.ts';
 import type { SessionJob } from './session.ts';
 
 type Single = Exclude<SchemaRequest, { readonly op: 'end' | 'presence' | 'statements' }>;
-/** Requests that change the record of one namespace in a short transaction. */
+/** Requests that change the stored migration state of one namespace (a set of migrations) in a short transaction. */
 type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | 'tried' | 'undo'>;
 
 /**
- * Runs requests about schema migrations on the leader, each in its own write transaction. A migration is sealed alone,
- * so that one log entry contains exactly one migration and its record (MI6, MI8).
+ * Runs requests about schema migrations on the leader, each in its own write transaction. A migration never shares a
+ * log entry with other writes: the entry holds exactly that migration and the record that it ran (MI6, MI8).
  */
 export class MigrationExecutor {
   readonly #state: MachineParts;
@@ -54,7 +54,7 @@ export class MigrationExecutor {
       this.#participants = new SchemaParticipants(this.#state);
     }
     if (request.op === 'end') return this.#end(job, database, request.run);
-    // `presence` and `statements` are answered from memory, so they need not wait in the write queue.
+    // Queries for the running programs and their statements are answered from memory, bypassing the write queue.
     if (request.op === 'presence') return this.#tell(job, this.#participants.report());
     if (request.op === 'statements') {
       return this.#tell(job, { statements: this.#participants.sentStatements() });
@@ -64,7 +64,7 @@ export class MigrationExecutor {
       throw new QuorateError('SCHEMA_BAD_REQUEST', why);
     }
     if (!this.#state.queue.admit(database, job, true)) return false;
-    // Seals earlier changes first, so that the migration gets its own entry.
+    // Put earlier changes into log entries first, so that the migration gets an entry of its own.
     this.#state.sealer.sealAll();
     return this.#single(job, database, request);
   }
@@ -165,7 +165,7 @@ function perform(work: SchemaWork, request: Single): object {
       participants.hear(request.by);
       return migrate(work, request);
     case 'batch':
-      // Count the batch as a sign of life, because a program does not re-register while it runs a backfill.
+      // Count the batch as a sign of life: a program pauses its periodic reports to the leader during a backfill.
       participants.hear(request.by);
       return batch(work, request);
     case 'begin':
@@ -180,7 +180,7 @@ function perform(work: SchemaWork, request: Single): object {
 type Registration = Pick<SchemaRequest<'register'>, 'participant' | 'manifests'> &
   Partial<SchemaRequest<'register'>>;
 
-/** Registers a participant and stores the statements that it reports. With `pretend`, nothing is stored. */
+/** Registers a running program, with its migrations and its recent SQL. With `pretend`, nothing is stored. */
 function answerRegistration(
   { state, participants }: SchemaWork,
   sql: SchemaSql,

@@ -5,7 +5,7 @@ import type { SessionJob } from './session.ts';
 import type { MachineState } from './state.ts';
 import type { Transactions } from './transactions.ts';
 
-/** The machine's state together with the components that its other components call. */
+/** The SQL thread's shared state, plus the components that the rest of the state machine calls. */
 export interface MachineParts extends MachineState {
   readonly queue: WriteQueue;
   readonly transactions: Transactions;

@@ -8,32 +8,32 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { MachineState } from './state.ts';
 
-/** Time in ms within which running programs register again and report their statements to a new leader. */
+/** Time in ms that a new leader allows running programs to contact it and report the SQL that they use. */
 const TELLING_MS = 8_000;
 
-/** Maximum number of statements that are kept per release, and of releases. */
+/** Limits on what the leader remembers: SQL statements per release of an application, and number of releases. */
 const STATEMENTS_MAX = 1000;
 const RELEASES_MAX = 16;
 
 interface Release {
   readonly name: string;
   readonly declaration: string;
-  /** For each statement, who sent it last and when. The first entry is the oldest. */
+  /** For each SQL statement, the program instance that ran it last and when. The first entry is the oldest. */
   readonly statements: Map<string, { readonly by: string; readonly at: number }>;
 }
 
 /**
- * Tracks the migration participants that have contacted this leader, and the statements that their releases have sent
- * recently. Kept only in memory: the next leader learns it anew, as running programs register again every few seconds.
+ * Tracks the running programs that take part in migrations, and the SQL that each release of them has used recently.
+ * Kept only in the leader's memory: a new leader learns it anew, as programs report to it every few seconds.
  */
 export class SchemaParticipants {
   readonly #state: MachineState;
-  /** Time of the last contact with each participant in this epoch. */
+  /** Time at which each running program last contacted this leader. */
   readonly #heard = new Map<string, number>();
   readonly #releases = new Map<string, Release>();
-  /** For each participant that has reported all its statements to this leader, its release. */
+  /** The application release of each running program that has reported all its SQL statements to this leader. */
   readonly #told = new Map<string, Release>();
-  /** A new instance is made for each epoch, so that nothing from an earlier one is trusted. */
+  /** The period of leadership that this object belongs to. It is replaced in the next, as its data may be stale. */
   readonly epoch: number | undefined;
   #since: number;
 
@@ -43,7 +43,7 @@ export class SchemaParticipants {
     this.#since = state.clock.now();
   }
 
-  /** Returns which participants are alive, for decisions that must wait for them. */
+  /** Returns which of the application's instances are alive, since some migrations must wait for them. */
   presence(): Presence {
     const { members, clock } = this.#state;
     return presenceOf(members.all, clock.wallMs(), (id) => this.#silentMs(id));
@@ -52,13 +52,13 @@ export class SchemaParticipants {
   hear(id: string): void {
     const most = this.#state.limits.schemaClients;
     if (this.#heard.size >= most) {
-      // The list is full. Drop participants whose lease has expired: they count as silent without an entry too.
+      // Too many programs are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
       for (const each of this.#heard.keys()) {
         if (this.#silentMs(each) > LIMITS.schemaLeaseMs) this.#heard.delete(each);
       }
     }
     if (this.#heard.size >= most) {
-      // Still full: start over. All participants then count as just seen, so that no migration can run too early.
+      // Still too many programs: forget them all. Each then counts as just seen, so no migration can run too early.
       this.#heard.clear();
       this.#since = this.#state.clock.now();
     }
@@ -69,7 +69,7 @@ export class SchemaParticipants {
     return this.#state.clock.now() - (this.#heard.get(id) ?? this.#since);
   }
 
-  /** Returns the answer to a client's `presence` request. */
+  /** Answers a `presence` request: the cluster's members, and how long ago each program contacted this leader. */
   report(): object {
     const { clock, members } = this.#state;
     const now = clock.now();
@@ -81,12 +81,12 @@ export class SchemaParticipants {
     };
   }
 
-  /** Whether a participant has contacted this leader in this epoch, less than `silentMs` ago. */
+  /** Whether a program has contacted this node during its current leadership, less than `silentMs` ago. */
   wasHeard(id: string, silentMs: number): boolean {
     return this.#heard.has(id) && this.#silentMs(id) < silentMs;
   }
 
-  /** Stores a registration's statements (undefined from old releases). False = the participant must resend all. */
+  /** Stores the SQL that a program reports, if any. False = it sent only an update, and must send its full list. */
   tell(
     { id, release: name }: ParticipantClaim,
     declaration: string,
@@ -95,7 +95,7 @@ export class SchemaParticipants {
     const now = this.#state.clock.now();
     const key = `${declaration} ${name}`;
     const release = this.#releases.get(key) ?? { name, declaration, statements: new Map() };
-    // Moves the release to the end, so that the oldest one is always the first.
+    // Reinsert the release at the end of the map, so that the least recently reported one is evicted first.
     this.#releases.delete(key);
     this.#releases.set(key, release);
     if (this.#releases.size > RELEASES_MAX) this.#forgetOldest();
@@ -125,12 +125,12 @@ export class SchemaParticipants {
     this.#told.delete(id);
   }
 
-  /** Whether this leader is new and the participant has not yet reported its statements. */
+  /** Whether this leader is new and still waits for program `id` to report the SQL statements that it uses. */
   isYetToTell(id: string): boolean {
     return !this.#told.has(id) && this.#state.clock.now() - this.#since < TELLING_MS;
   }
 
-  /** Returns the recent statements of these participants' releases, or of all. */
+  /** Returns the SQL recently used by the releases that the programs `ids` run; without `ids`, by all releases. */
   sentStatements(ids?: readonly string[]): readonly SentStatement[] {
     const { members } = this.presence();
     const now = this.#state.clock.now();

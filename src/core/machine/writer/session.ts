@@ -11,20 +11,20 @@ import type { MachineDatabase } from './database.ts';
 /** A transaction that the server ended (M12). */
 export interface Aborted {
   readonly failure: RequestFailure;
-  /** True if SQLite ended the transaction, as it would on a C node. A plain client's ROLLBACK then finds none. */
+  /** True if SQLite itself rolled back. A dqlite client's ROLLBACK then fails with "no transaction", as on C dqlite. */
   readonly bySqlite: boolean;
 }
 
-/** The turn to write, while it is lent to a transaction on another thread or kept there for the next transaction. */
+/** A database's write lock, while another thread has borrowed it for a transaction or keeps it for the next one. */
 export interface LentTurn {
-  /** Serial number of this loan of the turn to write (see `Turn`). */
+  /** Serial number that identifies this loan of the write lock to another thread (see `Turn`). */
   readonly number: number;
   readonly store: PageStore;
-  /** Pin of the version that was lent with the turn. */
+  /** Keeps the database version readable on which the thread that borrowed the write lock works. */
   readonly pin: Pin;
   /** True if another writer is waiting for the transaction to end. */
   isWanted: boolean;
-  /** `Turn.activity` when it was last read. */
+  /** Last seen activity count of the thread that borrowed the write lock. No change means that the thread is idle. */
   activity: number;
 }
 
@@ -36,7 +36,7 @@ export class WriterSession extends SqlSession {
   database: MachineDatabase | undefined;
   /** The open transaction began on another thread and has no connection here yet (`Submit.begun`). */
   begun: Begun | undefined;
-  /** Set while the open transaction runs on another thread with the turn to write. */
+  /** Set while the session has borrowed the write lock, to run its transaction on another thread. */
   lent: LentTurn | undefined;
   aborted: Aborted | undefined;
   /** True if the open transaction deletes the database when it commits. */
@@ -45,7 +45,7 @@ export class WriterSession extends SqlSession {
   keysOffInVain = false;
   /** Tables that the transaction dropped with foreign keys off. They are checked for dangling references at COMMIT. */
   readonly droppedAlone = new Set<string>();
-  /** The migration in code whose statements this session sends. */
+  /** Set while the session runs a migration that is written as a function rather than as an SQL script. */
   migration: SchemaTransaction | undefined;
   /** The running or waiting request. */
   current: SessionJob | undefined;
@@ -71,14 +71,14 @@ export class WriterSession extends SqlSession {
     return this.ownConnection;
   }
 
-  /** Gives the session connection back, unless the session still needs its transaction or settings. */
+  /** Returns the session's connection to the pool, unless it has an open transaction or settings. */
   leaveUnneededConnection(): void {
     const { ownConnection } = this;
     if (ownConnection === undefined || this.inTransaction || ownConnection.hasSessionState) return;
     this.leaveSessionConnection();
   }
 
-  /** Gives the session connection back. The connection is closed if it has state that no other session may see. */
+  /** Returns the session's connection to the pool, or closes it if it has state that no other session may see. */
   leaveSessionConnection(): void {
     const { ownConnection, database } = this;
     this.ownConnection = undefined;
@@ -97,7 +97,7 @@ export class WriterSession extends SqlSession {
     return firstKeyword(sql) === 'RELEASE' && lastWord(sql) === this.#savepoint;
   }
 
-  /** Call this at the end of a transaction or batch. */
+  /** Resets the tracking of `PRAGMA foreign_keys = OFF`. Call this at the end of a transaction or batch. */
   forgetKeys(): void {
     this.keysOffInVain = false;
     this.droppedAlone.clear();

@@ -9,7 +9,7 @@ import {
 import { loadStarts } from '../../log/index.ts';
 import { probePeer } from './probe.ts';
 
-/** Time limit for asking the member's listed address, in ms. A running node answers well within this time. */
+/** Time limit in ms for checking whether a node still runs at this member's old address. Ample for a live node. */
 const ASK_MS = 2_000;
 
 /**

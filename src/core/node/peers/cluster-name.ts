@@ -37,12 +37,12 @@ export class ClusterName {
     return this.name !== '' && other !== '' && other !== this.name;
   }
 
-  /** Whether the node with a member's id has said that it is in another cluster. */
+  /** Whether the node that claims to be member `id` has reported a cluster name different from this node's. */
   isForeign(id: NodeId): boolean {
     return this.differs(this.#node.otherMembers.last(id)?.who?.cluster ?? '');
   }
 
-  /** Called when a barrier with this content was committed. */
+  /** Called when a barrier (a new leader's first entry) is committed. Adopts the cluster name in it, if any. */
   committed(barrier: Uint8Array): void {
     if (barrier.length === NAMED_BYTES) this.learn(hexadecimal(barrier.subarray(PLAIN_BYTES)));
   }
@@ -59,8 +59,8 @@ export class ClusterName {
     if (this.name !== '') return;
     const { otherMembers, members } = this.#node;
     const answer = await otherMembers.ask(leader.address);
-    // A joining node accepts a silent leader, which may be a C node. No second cluster name can result: this node has
-    // no old answers from members, and creates a name only after all members have reported that they have none.
+    // A joining node goes on if the leader does not answer, as it may be C dqlite. It cannot create a second cluster
+    // name that way, because it creates one only after every member has freshly reported having none.
     const mayBeSilent = members.length === 0 || otherMembers.isC(leader.id);
     if (answer.kind === 'unreachable' || (answer.kind === 'silent' && !mayBeSilent)) {
       throw new Error('the leader does not tell the name of the cluster');

@@ -50,7 +50,7 @@ export class PeerDialler {
   ): Promise<{ readonly found: NodeId | undefined; readonly connection: Connection }> {
     const { timers, oldCopyCheck, otherMembers, cluster } = this.#node;
     const asked = askedAt(this.#node, address);
-    // A node that does not answer soon counts as a C node, unless it has answered earlier.
+    // Wait only briefly, since old C dqlite nodes never answer. A peer that has answered before gets the full time.
     const answerMs = this.greeted.has(id) ? asked.answerMs : timers.heartbeatMs;
     const { answer, connection } = await greet({ ...asked, answerMs }, oldCopyCheck.question);
     const isOlder = otherMembers.met(address, answer);

@@ -25,7 +25,7 @@ const AMNESIA =
 
 /** Maximum streams per peer: the usual one, one for a snapshot, and stale ones left over from network failures. */
 const STREAMS_PER_PEER = 4;
-/** Maximum total number of streams from non-members, such as a leader that this node does not know yet. */
+/** Maximum number of incoming Raft connections from non-members, such as a leader that this node does not know yet. */
 const NON_MEMBERS = 32;
 const ARRIVING_PER_TIMEOUT = 4;
 /** Snapshot data is collected into chunks of this size. Sockets deliver less, and large disk writes are faster. */
@@ -146,13 +146,13 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     return !cluster.isForeign(id) && (raft.knows(id, address) || transport.mayBeAt(id, address));
   }
 
-  /** Checks whether to accept a non-member. A refused sender is disconnected after one election timeout. */
+  /** Asks an unknown sender whether its cluster lists this node. If not, disconnects after one election timeout. */
   async #ask(): Promise<void> {
     const { raft, options, timers, consensus } = this.#node;
     const role = await askRole(this.#node, this.from);
     if (role === 'none') {
       this.#warn();
-      // Close the stream later. The sender will reconnect and be checked again.
+      // Delay closing the connection, because the refused sender will then reconnect and be checked again.
       options.clock.after(timers.electionTimeoutMs, () => this.destroy());
     } else if (role === undefined) this.destroy();
     else {
@@ -184,7 +184,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   }
 
   #warn(): void {
-    // A node that waits to join gets messages meant for the previous member at its address. The sender is not at fault.
+    // Do not warn while waiting to join: messages may still arrive for an earlier member at this node's address.
     if (!this.#node.isMember(this.#node.options.id)) return;
     this.#node.notice.say(NOT_HEARD, { peer: this.from.id, address: this.from.address });
   }
@@ -216,7 +216,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     const { consensus, transport, snapshots } = this.#node;
     const { from } = this;
     if (message.type === 'install-snapshot') {
-      // The core must say at once whether it wants the payload, which is already arriving.
+      // Raft must decide synchronously whether to accept the snapshot, because its data is already arriving.
       assert(!consensus.busy, 'a snapshot is offered inside a step');
       consensus.step({ kind: 'install-offered', from, message });
       this.#receiver = snapshots.takeReceiver();
@@ -230,8 +230,8 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   /** Updates the replica's staleness from the leader's commit index. */
   #heardCommit(message: AppendEntries): void {
     const { raft, replica } = this.#node;
-    // A leader that does not know this node's log caps the commit index in its message at the message's last entry. The
-    // real commit index may be higher, so ignore such a message.
+    // Ignore a commit index equal to the message's last entry. A leader that does not know this node's log yet caps the
+    // index at that entry, so the real commit index may be higher.
     const { previousIndex, entries, commit } = message;
     if (entries.length > 0 && commit === previousIndex + entries.length) return;
     if (raft.leader === this.from.id && message.term === raft.term) {
@@ -244,7 +244,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     this.#node.pulse();
   }
 
-  /** A C leader may never append in its term. Its commit index is then up to date once it covers its whole log. */
+  /** Whether the sender is a C dqlite leader that has appended nothing in its term and has committed its whole log. */
   #isIdleC({ term, previousIndex, entries, commit }: AppendEntries): boolean {
     const { raft, otherMembers } = this.#node;
     const hasAppended = entries.length > 0 || raft.log.termOf(raft.log.lastIndex) === term;
@@ -278,7 +278,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     }
   }
 
-  /** Writes a snapshot chunk and pauses reading until it is taken, or after the last one until the install ends. */
+  /** Writes a snapshot chunk. Pauses the connection until it is written or, for the last, until all is installed. */
   async #handOn(
     { content, isInstalled }: SnapshotReceiver,
     memory: Uint8Array<ArrayBuffer>,

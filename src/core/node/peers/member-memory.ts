@@ -4,8 +4,8 @@ import { type KnownNode, storeMembers } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 
 /**
- * Facts about other members that survive a restart of this node: their abilities, starts and acknowledgements. These
- * reveal a member that runs on an old copy of its directory. The file is written in the background (M19).
+ * What this node stores on disk about each other member: supported features, number of starts, and last acknowledged
+ * entry. These reveal a member that runs on an old copy of its directory. Written in the background (M19).
  */
 export class MemberMemory {
   readonly #node: NodeContext;
@@ -24,7 +24,7 @@ export class MemberMemory {
     return this.#remembered.get(id);
   }
 
-  /** Records a member's start and abilities. Ignores a start count below the known one, which shows an old copy. */
+  /** Records a member's number of starts and its features. Ignores a lower number, which indicates an old directory. */
   found({ id, start, abilities }: Pick<WhoAnswer, 'id' | 'start' | 'abilities'>): void {
     if (start === undefined) return;
     const known = this.#remembered.get(id);
@@ -33,13 +33,13 @@ export class MemberMemory {
     } else {
       const isNewer = start.starts > known.start.starts;
       if (start.starts < known.start.starts || (!isNewer && abilities === known.abilities)) return;
-      // With equal start counts, keep the known record: the new one may come from an old copy of the directory.
+      // Replace the record of the member's last start only by a later one: an equal count may be from an old copy.
       this.#remembered.set(id, { ...known, start: isNewer ? start : known.start, abilities });
     }
     this.#write(true);
   }
 
-  /** Clears the abilities of a silent member, which may now run C dqlite. Keeps its start and acknowledgements. */
+  /** Forgets which features a member supports. Called when it stops answering, as it may now run C dqlite. */
   doubt(id: NodeId): void {
     const known = this.#remembered.get(id);
     if (known === undefined || known.abilities === 0n) return;
@@ -47,7 +47,7 @@ export class MemberMemory {
     this.#write(true);
   }
 
-  /** Called when a C node has taken over a member's directory. C nodes do not count their starts. */
+  /** Drops the record of a member that now runs C dqlite, which does not count how often it was started. */
   forget(id: NodeId): void {
     if (this.#remembered.delete(id)) this.#write(true);
   }

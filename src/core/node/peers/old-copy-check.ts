@@ -11,9 +11,9 @@ import { FIRST_RESTORED_INDEX } from '../founded-directory.ts';
 import type { DiallingNode } from './dialler.ts';
 import type { OwnStarts } from './own-starts.ts';
 
-/** While its directory is suspect, a node queries the others and logs whom it waits for at this interval, in ms. */
+/** Interval in ms at which a node whose data directory may be outdated queries the members and logs who is missing. */
 const ASK_MS = 1_000;
-/** Size limit of `#askers`: more than any cluster has members. */
+/** Maximum number of nodes remembered as having asked for this node's identity. More than any cluster has members. */
 const ASKERS = 1_000;
 
 const JOIN_ANEW =
@@ -31,9 +31,9 @@ interface CheckedNode extends DiallingNode {
 }
 
 /**
- * Detects that this node runs on an old copy of its directory, using the starts and acknowledgements that other members
- * remember of it. If they remember more than the directory holds, the node is "in doubt": it stays quarantined until
- * all others have reported their term and log (M19).
+ * Detects that this node runs on an old copy of its data directory: other members remember more restarts or
+ * acknowledged entries of it than the directory shows. The node is then "in doubt" and quarantined: it neither votes
+ * nor acknowledges until all others have reported their term and log (M19).
  */
 export class OldCopyCheck {
   readonly #node: CheckedNode;
@@ -41,16 +41,16 @@ export class OldCopyCheck {
   /** For each member, the mark (a random id chosen at startup) of its current process, if known. */
   readonly #marks = new Map<NodeId, bigint>();
   /**
-   * Nodes that have sent a Who request to this process, each with the random id of its own start. A request proves that
-   * its sender reaches this process and not a clone. This node's log may be too old to list the senders as members.
+   * Nodes that have asked this process for its identity, each with the random id that the asker chose at startup. This
+   * proves that they reach this process and not a clone. Non-members count too, as this node's log may be outdated.
    */
   readonly #askers = new Map<NodeId, bigint | undefined>();
-  /** Answers of restarted members. Each is recorded only after that member was sent our record of its last start. */
+  /** Reports of members that restarted, held back until each has been told what this node remembers about it. */
   readonly #untold = new Map<NodeId, WhoAnswer>();
   #isInDoubt = false;
   /** Answers from other nodes since this node began to suspect that its directory is old. */
   readonly #answers = new Map<NodeId, WhoAnswer>();
-  /** Log message about a new cluster in which a member continues without this node; undefined = there is none. */
+  /** The error to log if a member has founded a new cluster without this node; undefined = that has not happened. */
   #leftOutside: string | undefined;
   #settling = false;
   #timer: Timer | undefined;
@@ -71,7 +71,7 @@ export class OldCopyCheck {
     if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#enterDoubt();
   }
 
-  /** Whether node `id` has sent Who to this process. The answer lets `id` detect an old copy of this node later. */
+  /** Whether node `id` has asked for this process's identity, which lets it detect an old copy of this node later. */
   wasAskedBy(id: NodeId): boolean {
     return this.#askers.has(id);
   }
@@ -133,7 +133,7 @@ export class OldCopyCheck {
     );
     const { members } = answer.configuration;
     const isOutside = members.length > 0 && members.every((member) => member.id !== id);
-    // A starting node may not know the name of its own cluster.
+    // Also compare the configuration indexes, because a starting node may not know its own cluster's name yet.
     const isLater = cluster.differs(answer.cluster) || answer.configurationIndex > index;
     const isRecovered = answer.lastIndex >= FIRST_RESTORED_INDEX && isLater;
     if (!wasMember || !isOutside || !isRecovered || hasFollowed || stopping) return false;
@@ -174,7 +174,7 @@ export class OldCopyCheck {
     consensus.step({ kind: 'restarted', peer: id });
   }
 
-  /** Records a member's new start, but only after the member got our old record, to check its directory against. */
+  /** Records that a member restarted, but only after sending it the previous record, to check its directory against. */
   #remember(answer: WhoAnswer): void {
     const { id, start } = answer;
     if (this.#askers.get(id) !== start?.mark) {
@@ -207,7 +207,7 @@ export class OldCopyCheck {
     const { options, notice } = this.#node;
     const { id, address, logger } = options;
     this.#answers.set(witness.id, witness);
-    // A sole voter is not quarantined, since no other node can lead. It may overwrite entries that non-voters hold.
+    // A sole voter carries on despite its old directory, as no other node can lead. Non-voters may lose entries.
     if (this.#others.every(({ role }) => role !== 'voter')) {
       this.#answers.clear();
       notice.say(
@@ -237,7 +237,7 @@ export class OldCopyCheck {
     this.#answers.set(witness.id, witness);
   }
 
-  /** Queries all other members now and at intervals, until the quarantine for an old directory ends. */
+  /** Queries all other members now and at intervals, until this node with its outdated directory may vote again. */
   #enterDoubt(): void {
     this.#isInDoubt = true;
     this.#askAll();
@@ -253,14 +253,14 @@ export class OldCopyCheck {
     return this.#others.filter(({ id }) => !this.#answers.has(id) || !this.#askers.has(id));
   }
 
-  /** The address listed for this node, if it runs at another one. It may then be a clone of the node running there. */
+  /** This node's address in the member list, if it differs from the actual one. This node may then be a clone. */
   get #otherAddress(): string | undefined {
     const { id, address } = this.#node.options;
     const own = this.#members.find((member) => member.id === id);
     return own === undefined || sameAddress(own.address, address) ? undefined : own.address;
   }
 
-  /** Logs why the quarantine lasts. */
+  /** Logs why this node may still neither vote nor acknowledge entries, such as which members it waits for. */
   #sayMissing(): void {
     const { options, raft, notice } = this.#node;
     const { id } = options;
@@ -268,7 +268,7 @@ export class OldCopyCheck {
       notice.say(this.#leftOutside, { id }, 'error');
       return;
     }
-    // A removed member has nothing to wait for. Its removal is reported elsewhere.
+    // Log nothing if this node was removed from the cluster, because its removal is reported elsewhere.
     if (!this.#members.some((member) => member.id === id)) return;
     const names = this.#missing.map(({ address }) => address);
     const listed = this.#otherAddress;
@@ -279,12 +279,12 @@ export class OldCopyCheck {
     notice.say(raft.isOnlyVoter ? ALONE : text, { id });
   }
 
-  /** Ends the quarantine once all others have answered, passing Raft their highest term and the newest voter's log. */
+  /** Lets this node vote again once all members have answered. Tells Raft the highest term and newest log reported. */
   #settle(): void {
     const others = this.#others;
     const { options, raft, consensus } = this.#node;
     const { id, logger } = options;
-    // A sole voter stays quarantined: entries it committed alone may conflict with other members' of the same term.
+    // Never readmit a sole voter: entries that it committed alone may conflict with others' entries of the same term.
     if (this.#settling || raft.isOnlyVoter || this.#missing.length > 0) return;
     if (this.#otherAddress !== undefined) return;
     const told = others.flatMap((member) => this.#answers.get(member.id) ?? []);
@@ -305,7 +305,7 @@ export class OldCopyCheck {
       this.#timer?.cancel();
       logger('info', 'all members have reported their logs: this node takes part again', { id });
       consensus.step({ kind: 'readmit', debt });
-      // `OwnStarts.settle` has recorded a new start of this node, so tell the other members about it.
+      // Readmission counts as a restart of this node, so contact all members to let them update their records of it.
       this.#askers.clear();
       this.#askAll();
     });

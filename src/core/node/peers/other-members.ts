@@ -16,16 +16,16 @@ const PATIENCE_WITH_C_MS = 1500;
 /** A known member is asked who it is again after this time, since it may run different software by then. */
 const ASK_AGAIN_MS = 60_000;
 const LONGEST_PAUSE_MS = 10_000;
-/** A node that left this many questions unanswered is probably an old C node. */
+/** A node that left this many requests for its identity unanswered is probably an old version of C dqlite. */
 const SILENCES_OF_C = 3;
 
 interface KnownMember {
   /** 'silent' = accepts connections but never answers, like C nodes before 1.12. It is treated as a C node. */
   readonly make: MemberProgram['make'];
   readonly abilities: bigint;
-  /** The member's last complete answer to this process. */
+  /** The member's latest full report of its identity and Raft state; undefined = none since this node started. */
   readonly who: WhoAnswer | undefined;
-  /** True if the member need not be asked again soon. */
+  /** True if it is certain which software the member runs, so that it need not be asked again soon. */
   readonly isCertain: boolean;
   readonly silences: number;
 }
@@ -50,8 +50,8 @@ interface OtherMember {
 }
 
 /**
- * Tracks which software the other members run, by asking them who they are. A starting node asks each member until that
- * member has asked back, and twice before its first vote, since others may have started at the same time. Later, a
+ * Tracks which software the other members run, by asking for their identity. A starting node repeats this until each
+ * member has asked it in return, and asks twice before its first vote, since others may be starting too. Later, a
  * leader asks the members that it does not know, and a follower asks its leader. The remaining members are asked
  * occasionally, in case this node becomes leader while one of them is down.
  */
@@ -147,14 +147,14 @@ export class OtherMembers {
     return answer;
   }
 
-  /** Like `ask`, but in the background, and only if no question to this address is in progress. */
+  /** Asks the node at `address` for its identity in the background, unless such a request is already in progress. */
   look(address: string): void {
     if (!this.#node.stopping && !this.#underWay.has(address)) void this.ask(address);
   }
 
   /**
-   * Records the answer that opened a connection to `address`. Returns true if the member has restarted with fewer
-   * abilities, so that it may be unable to read the queued messages.
+   * Records how the node at `address` identified itself on a new connection. Returns true if it has restarted with
+   * fewer features than before, so that it may be unable to read the messages queued for it.
    */
   met(address: string, answer: PeerAnswer): boolean {
     const before = this.#at(address)?.known;
@@ -162,7 +162,7 @@ export class OtherMembers {
     if (answer.kind !== 'silent') this.#heard(address, answer);
     const after = this.#at(address)?.known.abilities ?? 0n;
     const isLess = before !== undefined && (before.abilities & after) !== before.abilities;
-    // Ask again if abilities seem lost: the answer may have been incomplete, or an old C node may run there now.
+    // Ask again if the member seems to have lost features: its answer may be incomplete, or it may now be C dqlite.
     const isNewlySilent = answer.kind === 'silent' && before?.make === 'quorate';
     if (isLess || (isNewlySilent && before.silences === 0)) this.look(address);
     return isLess;
@@ -214,7 +214,7 @@ export class OtherMembers {
     if (answer.kind === 'quorate' && answer.who) this.#node.answered(answer.who, address);
   }
 
-  /** Schedules the next Who request. A silent Quorate node may only hang, so it gets time before counting as C. */
+  /** Schedules the next identity request. A silent Quorate node may just hang, so is not taken for C dqlite yet. */
   #plan(other: OtherMember): void {
     const { options, timers, oldCopyCheck } = this.#node;
     const { isCertain, make, silences } = other.known;
@@ -257,8 +257,8 @@ export class OtherMembers {
 }
 
 /**
- * Builds a member's record from `abilities` stored before this node restarted. 0 = the member later stopped answering,
- * or the value was stored by an older release that did not recognise C nodes.
+ * Builds a member's record from the feature flags stored before this node restarted. With no flags its software is
+ * unknown: it had stopped answering, or the flags were stored by a release that did not recognise C dqlite.
  */
 function rememberedMember(abilities: bigint): KnownMember {
   const make = abilities === 0n ? 'unknown' : 'quorate';
@@ -276,7 +276,7 @@ function afterAnswer(before: KnownMember, id: NodeId, answer: PeerAnswer): Known
     const abilities = who?.abilities ?? 0n;
     return { make: answer.kind, abilities, who, isCertain: true, silences: 0 };
   }
-  // Only an answer can distinguish a C node from a node that is slow or hangs.
+  // Despite silence, a known C dqlite node keeps its record. So does a Quorate node the first time: it may be slow.
   if (make === 'c') return before;
   if (make === 'quorate' && silences === 0) return { ...before, isCertain: false, silences: 1 };
   return { ...rememberedMember(0n), make: 'silent', silences: silences + 1 };

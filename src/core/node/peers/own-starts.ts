@@ -8,7 +8,7 @@ type StartingNode = Pick<NodeContext['options'], 'disk' | 'id' | 'random'>;
 
 const NO_DEBT = { term: 0, lastTerm: 0, lastIndex: 0 } as Debt;
 
-/** This node's start history. A directory cannot tell that it is an old copy, so others' records are checked too. */
+/** This node's stored history of starts. Comparing it with peers' records reveals an old copy of the directory. */
 export class OwnStarts {
   readonly #node: StartingNode;
   #history: StartHistory;
@@ -24,8 +24,8 @@ export class OwnStarts {
   }
 
   /**
-   * Records this start. A directory copied from another member lacks this node's votes and acknowledgements, so it is
-   * marked as contradicted by that member. `isAlone` = the directory knows no other voter. Throws DISK_FAILED.
+   * Records on disk that this node has started. Marks a directory copied from another member as outdated, since it
+   * lacks this node's votes and acknowledgements, unless there is no other voter (`isAlone`). Throws DISK_FAILED.
    */
   static async begin(node: StartingNode, isAlone: boolean): Promise<OwnStarts> {
     const { disk, id, random } = node;
@@ -61,7 +61,7 @@ export class OwnStarts {
     return this.#history.debt;
   }
 
-  /** Returns why another member's memory contradicts this directory; undefined = it does not (M19). */
+  /** Returns why a member's record of this node shows this directory to be outdated; undefined = it does not (M19). */
   contradiction({ start, acknowledged }: Remembered, lastIndex: LogIndex): string | undefined {
     const { birth, starts, marks, forgiven } = this.#history;
     // The record is of another directory with the same node id, so it says nothing about this directory.
@@ -86,8 +86,8 @@ export class OwnStarts {
   }
 
   /**
-   * Records a start of this node, with a higher number than any start that its peers remember. The new start
-   * supersedes the peers' records. Returns false if the disk is full.
+   * Clears the suspicion that this directory is outdated, by recording a new start of this node with a higher number
+   * than any that its peers remember. Returns false if the disk is full.
    */
   async settle(told: readonly Remembered[], debt: Debt): Promise<boolean> {
     const { birth, starts, forgiven } = this.#history;

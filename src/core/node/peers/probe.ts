@@ -82,8 +82,8 @@ export async function askNode<T>(
 }
 
 /**
- * Answer to Hello and Who. 'quorate' without `who`: a release without that question. 'c': the failure that C returns
- * for unknown requests. 'silent': C before 1.12, or a node that hangs.
+ * A peer's answer to a request for its identity. 'quorate' without `who` is an older Quorate release. 'c' is C dqlite,
+ * which rejected the unknown request. 'silent' is C dqlite before 1.12, or a node that hangs.
  */
 export type PeerAnswer =
   | {
@@ -94,7 +94,7 @@ export type PeerAnswer =
     }
   | { readonly kind: 'c' | 'silent' | 'unreachable' };
 
-/** Asks a node who it is, on a connection for further use. Rejects if the node cannot be reached. */
+/** Asks a node who it is, and leaves the connection open for the caller. Rejects if the node cannot be reached. */
 export async function greet(
   asked: Asked,
   question: WhoQuestion,

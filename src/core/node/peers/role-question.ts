@@ -12,10 +12,10 @@ export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'n
   const { otherMembers, cluster, raft, options } = node;
   const answer = await otherMembers.ask(whom.address);
   if (answer.kind === 'unreachable') return undefined;
-  // C nodes and older releases do not answer Who, but they can list their members.
+  // C dqlite and older releases do not answer identity requests, so ask them for their member list instead.
   if (answer.kind !== 'quorate' || answer.who === undefined) {
     const members = await askMembers(askedAt(node, whom.address));
-    // A C node does not send its id. If another node has its address now, only the list of members shows that.
+    // C dqlite does not send its id, so use the member list to check that the address still belongs to that peer.
     return isTaken(members, whom) ? 'none' : roleAmong(members, options);
   }
   const { who } = answer;
@@ -40,7 +40,7 @@ async function askMembers(asked: Asked): Promise<readonly Member[]> {
   }
 }
 
-/** Finds the role of `own`. Returns undefined for an empty list: no leader has contacted the list's sender yet. */
+/** Finds this node's role in a peer's member list; undefined = empty list, as no leader has reached that peer yet. */
 function roleAmong(members: readonly Member[], own: Peer): Role | 'none' | undefined {
   if (members.length === 0) return undefined;
   if (isTaken(members, own)) return 'none';

@@ -24,7 +24,7 @@ const BUFFER_BYTES = 16 * 1024 * 1024;
 const BUFFER_MESSAGES = 4096;
 /** Messages up to this size, such as votes, are sent even into a full buffer. A stuck connection gets replaced. */
 const SHORT_BYTES = 1024;
-/** A smaller backlog is sent faster than a new connection could be opened, so `shed` keeps the connection. */
+/** A deposed leader drops a connection with this many unsent bytes. Sending fewer is faster than reconnecting. */
 const BACKLOG_BYTES = 1024 * 1024;
 /** Number of messages without any sign of life before a connection may count as dead. */
 const SILENT_MESSAGES = 3;
@@ -46,7 +46,7 @@ export interface SendingNode extends DiallingNode {
 export class Transport {
   readonly dialler: PeerDialler;
   readonly #node: SendingNode;
-  /** Peers in the order in which they were first needed. */
+  /** The outgoing connection of each peer, oldest first, so that the oldest non-members can be dropped. */
   readonly peers = new Map<NodeId, Peer>();
   /** The leader that is being probed to see whether its process has ended. */
   #suspect: NodeId | undefined;
@@ -59,7 +59,7 @@ export class Transport {
   /** Sends the messages of the consensus core, except those that their receivers cannot read. */
   send(envelopes: readonly Envelope[]): void {
     for (const envelope of envelopes) {
-      // The node may stop during this loop, when it learns that a member accepts nothing.
+      // Check each time, because reporting a peer as unreachable in this loop can lead to the node being stopped.
       if (this.#node.stopping) return;
       const { to, address, message } = envelope;
       if (!isReadable(this.#node, envelope)) continue;
@@ -93,7 +93,7 @@ export class Transport {
     return named === undefined || sameAddress(named, address);
   }
 
-  /** Closes connections to former members, except the leader, which a snapshot that it sent may not list yet. */
+  /** Closes connections to non-members. Keeps the leader's, since the members in its snapshot may not include it. */
   configured(): void {
     const { leader } = this.#node;
     for (const [id, peer] of this.peers) {
@@ -146,7 +146,7 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
     ({ type, data }) => type === 'command' && isPartOfTransaction(data),
   );
   if (last < 0) return true;
-  // Fall back to a snapshot only once the member's software is known: most members can read these entries.
+  // Send a snapshot instead, but only once the member's software is known: it may turn out to read these entries.
   if (otherMembers.isKnown(to)) snapshots.replaceEntries(logIndex(previousIndex + 1 + last));
   // Report the member as unreachable, so that Raft retries later.
   consensus.step({ kind: 'unreachable', peer: to });

@@ -2,14 +2,14 @@ import { assert, IdTable, type LogIndex, logIndex } from '../../../common/base/i
 import type { Answer } from '../../machine/index.ts';
 import type { LiveSeal, Loss, SealTracker } from './seal-tracker.ts';
 
-/** Size counted for an answer in addition to its rows. */
+/** Bytes of overhead counted for each held answer, in addition to its rows, against the memory limit. */
 const ANSWER_BYTES = 256;
 
 export function hasWritten({ observed }: Answer): boolean {
   return observed.kind === 'speculative' && observed.wrote;
 }
 
-/** A request with answers that wait to be sent. The gate calls its methods. */
+/** A request whose answers are held back by `Gate` until the data that they saw is committed. */
 export abstract class GatedRequest {
   arrivalIndex: LogIndex = logIndex(0);
   readonly answers: Answer[] = [];
@@ -26,23 +26,23 @@ export abstract class GatedRequest {
   /** Asks the request to prove that this node still led after its arrival, and then to call `Gate.confirm`. */
   abstract wantsConfirmation(): void;
   /**
-   * Final call: all answers have arrived, but the version that they saw was not committed in time. `written` is the
-   * outcome of the last answer that wrote; undefined = none wrote, and the request may be retried.
+   * Called when a request has ended, but leadership was lost or unconfirmed before its answers could be sent. `written`
+   * is the outcome of its last write; undefined = it wrote nothing, and may be retried.
    */
   abstract lost(answers: readonly Answer[], written: Loss | undefined): void;
 }
 
 /**
- * The output gate (M5). Holds each answer until the version that it saw is published and this node is known to have led
- * after the request arrived. A request's answers stay in order. Pure: the state depends only on the calls.
+ * The output gate (M5). Holds each answer until the data that it saw is committed and this node is known to have led
+ * after the request arrived. A request's answers stay in order. The class does no I/O and uses no clock.
  */
 export class Gate {
   readonly #seals: SealTracker;
   readonly #limitBytes: number;
   readonly #onFull: (full: boolean) => void;
-  /** Requests whose next answer waits for a seal of the current epoch, by database and sequence. */
+  /** Requests whose next answer waits for page changes to commit, by database and the changes' sequence number. */
   readonly #waiting = new Map<string, IdTable<GatedRequest[]>>();
-  /** Requests whose next answer saw published data, and only waits for leadership to be confirmed. */
+  /** Requests whose next answer saw only committed data, and just waits for leadership to be confirmed. */
   readonly #unconfirmed = new Set<GatedRequest>();
   /** Size of all held answers. Only this class changes it. */
   bytes = 0;
@@ -62,7 +62,7 @@ export class Gate {
     if (held.answers.length === 1 || held.isLost) this.#advance(held);
   }
 
-  /** A read round that started after the request's arrival has confirmed leadership. */
+  /** Called when a heartbeat round begun after the request's arrival has confirmed that this node still leads. */
   confirm(held: GatedRequest): void {
     held.prove();
     if (this.#unconfirmed.delete(held)) this.#advance(held);
@@ -88,7 +88,7 @@ export class Gate {
     for (const held of waiting) this.#advance(held);
   }
 
-  /** Releases or fails every waiting answer, because the leader's epoch has ended. Call `SealTracker.end` first. */
+  /** Releases or fails all held answers after lost leadership or a refused proposal. Call after `SealTracker.end`. */
   endEpoch(): void {
     const waiting = [...this.#waiting.values()].flatMap((table) => table.values().flat());
     this.#waiting.clear();
@@ -119,8 +119,8 @@ export class Gate {
         return;
       }
       if (verdict.state !== 'published') break;
-      // A write is confirmed by its own entry. Any committed entry of this leadership that was appended after the
-      // request's arrival also confirms it.
+      // A commit proves that this node still led after the request arrived, if the entry is the request's own write or
+      // was appended by this leader after that arrival.
       if (hasWritten(answer) || this.#committed > held.arrivalIndex) held.prove();
       if (!held.confirmed) {
         this.#unconfirmed.add(held);
@@ -151,7 +151,7 @@ export class Gate {
     else waiting.push(held);
   }
 
-  /** Reports a lost request once its last answer is here. The SQL thread always answers, even after an epoch ends. */
+  /** Reports a loss of leadership to a request after its last answer, which the SQL thread sends in any case. */
   #lose(held: GatedRequest): void {
     if (held.answers.at(-1)?.end === undefined) return;
     const answers = held.answers.slice();

@@ -37,7 +37,7 @@ export const TRANSACTION_GIVEN_UP = failure(
   REPEATABLE,
 );
 
-/** Nothing was executed, because the session's transaction and settings were lost before. */
+/** The request was not executed, because its session had already lost its transaction and settings. */
 export const SESSION_ENDED = failure(
   'TX_ABORTED',
   'the stream has ended, since this node lost its leadership or could not answer in time: open another',
@@ -55,7 +55,7 @@ export const INTERRUPTED = failure('SQLITE_INTERRUPT', 'interrupted', {
   extendedCode: 'SQLITE_INTERRUPT',
 });
 
-/** Safe to retry, since the write had no effect (S10). */
+/** The leader's disk is full. Safe to retry, since the write had no effect (S10). */
 export const DISK_FULL = failure(
   'DISK_FULL',
   'the disk of the leader is full: free space there, or enlarge its volume',
@@ -70,10 +70,10 @@ export const TOO_MANY_WAITING = failure(
 
 export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', { retryable: true });
 
-/** Both the SQL thread and the reader declined the statement. That is a bug, so it is not tried again. */
+/** The SQL thread and a reader thread each redirected the statement to the other. That is a bug, so no retry. */
 export const UNDECIDABLE = failure('INTERNAL', 'no thread accepted the statement');
 
-/** The deadline passed before anything was written for the caller. */
+/** The failure of a request whose deadline passed before it had written anything, so that it may be retried. */
 export function timedOut(message: string): RequestFailure {
   return failure('TIMEOUT', message, { retryable: true });
 }

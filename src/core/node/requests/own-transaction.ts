@@ -15,7 +15,7 @@ import type { ShortReads } from './short-reads.ts';
 const READING: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
 const WRITING: SessionState = { ...READING, transaction: 'write' };
 
-/** Result of a statement: its answer, a step to take first (see `ForkAnswer`), or how the transaction ends. */
+/** A statement's answer, or the next step: move to the SQL thread, borrow the write lock, or end the transaction. */
 type OwnAnswer =
   | { readonly rows: readonly Uint8Array[]; readonly end: RequestEnd }
   | 'move'
@@ -36,7 +36,7 @@ export class OwnTransaction {
   /** The database version that the transaction's answers have seen. */
   observed: Observed | undefined;
 
-  /** `epoch` is the one in which the transaction begins. */
+  /** `epoch` is the number of the period of leadership in which the transaction begins. */
   constructor(forks: Pick<Forks, 'read' | 'write'>, shortReads: ShortReads, epoch: number) {
     this.#forks = forks;
     this.#shortReads = shortReads;
