@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call } from './call.ts';
 
-/** The result of `useAnswer`, which repeats its API call whenever `question` or `again` changes. */
+/** The latest result or error of an API call made by the `useAnswer` hook. An error keeps the previous `value`. */
 export interface Answer<T> {
   readonly value: T | undefined;
   readonly failure: string | undefined;
@@ -26,7 +26,7 @@ export function useAnswer<T>(name: string, question: object, again = 0): Answer<
   return answer;
 }
 
-/** Returns a number that grows at this interval, and renders the component again each time. */
+/** React hook that returns a counter which grows every `everyMs` ms, and re-renders the component each time. */
 export function useTicks(everyMs: number): number {
   const [ticks, setTicks] = useState(0);
   useEffect(() => {

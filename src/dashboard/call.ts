@@ -1,8 +1,8 @@
 import type { Refusal } from './public.ts';
 
-/** Key of the token in sessionStorage, which survives a reload of the tab and is invisible to other pages. */
+/** sessionStorage key of the API access token. That storage survives a reload, and other tabs cannot read it. */
 const TOKEN = 'quorate-token';
-/** Default timeout of a call, since a node answers quickly or not at all. The node limits SQL queries itself. */
+/** Default timeout of an API call, since a node answers quickly or never. The node itself times out SQL queries. */
 const ANSWER_MS = 12_000;
 
 /** An API call failed: the node returned an error or did not answer. */
@@ -16,7 +16,7 @@ export class CallError extends Error {
   }
 }
 
-/** Calls the node that has served this page. Throws CallError, and the reason of `signal`. */
+/** Calls the API of the node that served this page. Throws CallError, or the abort reason if `signal` fires. */
 export async function call<T>(name: string, question: object, signal?: AbortSignal): Promise<T> {
   const token = sessionStorage.getItem(TOKEN);
   let response: Response;

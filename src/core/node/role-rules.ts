@@ -55,7 +55,7 @@ export function adjustRoles(
   return change('spare', lostStandBys);
 }
 
-/** Returns the members to which a leaving one can give its role (roles-and-app.md §3.3). */
+/** Returns the members that can take over the role of a member that is shutting down (roles-and-app.md §3.3). */
 export function handoverRole(
   members: readonly MemberState[],
   self: NodeId,
@@ -70,7 +70,7 @@ export function handoverRole(
   return change(me.role, byPreference(candidates, domains(same)));
 }
 
-/** Rule 3: a failure domain without a voter gets one if another domain has two. */
+/** Spreads the voters over failure domains: a domain without a voter gets one if another domain has two. */
 function spreadVoters(
   members: readonly MemberState[],
   voters: readonly MemberState[],
@@ -88,7 +88,7 @@ function domains(members: readonly MemberState[]): Set<bigint> {
   return new Set(members.map((member) => member.failureDomain));
 }
 
-/** Members in failure domains outside `used` come first, then those with a lower weight; otherwise the order stays. */
+/** Sorts candidates for promotion: those whose failure domain is not in `used` first, then by ascending weight. */
 function byPreference(members: readonly MemberState[], used: ReadonlySet<bigint>): MemberState[] {
   return members.toSorted((a, b) => {
     const domain = Number(used.has(a.failureDomain)) - Number(used.has(b.failureDomain));
@@ -96,7 +96,7 @@ function byPreference(members: readonly MemberState[], used: ReadonlySet<bigint>
   });
 }
 
-/** Members of the largest failure domain come first, within it those of the highest weight (roles-and-app.md §3.5). */
+/** Sorts candidates for demotion: most crowded failure domain first, then highest weight (roles-and-app.md §3.5). */
 function byCrowding(members: readonly MemberState[]): MemberState[] {
   const size = ({ failureDomain }: MemberState): number =>
     members.filter((member) => member.failureDomain === failureDomain).length;

@@ -45,14 +45,14 @@ export function nodeStatus(
   };
 }
 
-/** Followers that were not heard since `heardSince` count as silent. */
+/** Returns each follower's replication state and lag. One that has not answered since `heardSince` is 'silent'. */
 export function followersOf(
   { log, followers }: Pick<Raft, 'log' | 'followers'>,
   heardSince: number,
 ): NodeStatus['followers'] {
   return followers.map(({ id, match, state, heardAt }) => {
     const isHeard = heardAt !== undefined && heardAt >= heardSince;
-    // Entries that the log no longer has are sent as a snapshot, so they do not count.
+    // The lag leaves out entries that were compacted away, because the follower gets those as a snapshot.
     const lag = log.lastIndex - Math.max(match, log.firstIndex - 1);
     return { id, match, state: isHeard ? state : 'silent', lag };
   });

@@ -13,8 +13,8 @@ export interface PageChunk {
 }
 
 /**
- * Reads databases from the first page to the last: the snapshot once, changed pages from the log. Throws LOG_DAMAGED,
- * DISK_FAILED, DiskError.
+ * Yields all pages of each wanted database in order: from the snapshot, or from the log where that has a newer version.
+ * Throws LOG_DAMAGED, DISK_FAILED, DiskError.
  */
 export async function* databaseImages(
   picture: DirectoryPicture,
@@ -44,7 +44,7 @@ export async function* databaseImages(
   }
 }
 
-/** Replaces the images in a chunk by newer ones, where there are any. */
+/** Overwrites the pages of a chunk, which came from the snapshot, with their newer versions from the log, if any. */
 async function readChanged(
   picture: DirectoryPicture,
   { files }: Replay,
@@ -70,8 +70,8 @@ async function readChanged(
 }
 
 /**
- * Yields the first `snapshotPages` page images of each database, in batches. `databases` must be in the snapshot's
- * order. Pages in the snapshot's WAL part are skipped, since `Replay` already holds them.
+ * Yields the pages that the snapshot holds for each of `databases`, in batches. `databases` must be in the snapshot's
+ * order. A snapshot from C dqlite may also hold WAL pages, which are skipped because `Replay` already has them.
  */
 async function* snapshotImages(
   picture: DirectoryPicture,

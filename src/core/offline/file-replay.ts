@@ -25,7 +25,7 @@ export class FileReplay {
   readonly #disk: Disk;
   readonly #isLeftOut: (name: string) => boolean;
   readonly #databases = new Map<string, Replayed>();
-  /** Databases that the backup lacks because the log deletes them later. */
+  /** Databases that were deleted before the backup could copy them. Their entries are skipped up to the deletion. */
   readonly #untilDeleted = new Set<string>();
   readonly #parts = new TransactionParts();
   #waiting: DiskFile | undefined;
@@ -47,12 +47,12 @@ export class FileReplay {
     this.#databases.set(name, { fileName, file, pages });
   }
 
-  /** The backup lacks this database, which was deleted meanwhile, so its entries before the deletion are skipped. */
+  /** Skips a database's log entries up to its deletion. For a database that was deleted before it was backed up. */
   skipUntilDeleted(name: string): void {
     this.#untilDeleted.add(name);
   }
 
-  /** Throws DecodeError, DiskError. */
+  /** Applies a run of committed log entries to the database files. Throws DecodeError, DiskError. */
   async apply({ entries }: Pick<LogRun, 'entries'>): Promise<void> {
     for (const { type, data } of entries) {
       if (type === 'barrier') {
@@ -110,7 +110,7 @@ export class FileReplay {
     return database;
   }
 
-  /** A number is a position in the `WAITING` file, in pages. */
+  /** Returns a page's bytes. `place` is either those bytes, or the page's position in the `WAITING` file. */
   async #read(place: PagePlace): Promise<Uint8Array> {
     if (typeof place !== 'number') return place;
     const bytes = new Uint8Array(PAGE_SIZE_BYTES);

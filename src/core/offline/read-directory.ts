@@ -37,8 +37,8 @@ export async function readDirectory(
 }
 
 /**
- * Returns the last entry that a majority certainly had. The stored commit index lags, but a snapshot holds only
- * committed entries, a membership change proves the previous one committed (CFG), and a sole voter commits alone.
+ * Returns the highest index known to be committed. The stored commit index may lag, so this also uses that snapshots
+ * hold only committed entries, a configuration proves the previous one committed (CFG), and a sole voter commits alone.
  */
 function lastCommitted(
   id: NodeId | undefined,

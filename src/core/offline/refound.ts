@@ -50,7 +50,7 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
       const info = {
         index,
         term: newTerm,
-        // This makes the configuration newer than any that the former members know (M20).
+        // Give the new configuration the newest index, so it supersedes any that the former members know (M20).
         configurationIndex: index,
         configuration: { members: [{ ...member, role: 'voter' }] },
       } as const;

@@ -18,10 +18,10 @@ export interface WrittenPage {
   readonly place: PagePlace;
 }
 
-/** A place in the log is a segment's index in `Replay.files` times this factor, plus a smaller byte offset. */
+/** A page's position in the log is one number: its file's index in `Replay.files` × this factor + its byte offset. */
 export const FILE_FACTOR = 2 ** 33;
 
-/** A database as snapshot and log define it: its size and where each changed page is. Log pages stay on disk. */
+/** A database found in a data directory: its size, and where the log holds pages that are newer than the snapshot. */
 export class StoredDatabase {
   readonly name: string;
   pages = 0;
@@ -76,7 +76,7 @@ export class TransactionParts {
   }
 }
 
-/** Finds the databases of a directory and the places of their pages, as the state machine would (fsm.md §4, §5). */
+/** Replays a data directory's snapshot and log to find its databases and where each page is stored (fsm.md §4, §5). */
 export class Replay implements SnapshotSink {
   /** Names of the segment files that were read, in order. */
   readonly files: string[] = [];
@@ -90,7 +90,7 @@ export class Replay implements SnapshotSink {
   /** Index of the last entry that is reflected in `databases`. */
   applied = 0;
   readonly #parts = new TransactionParts();
-  /** True if the log conflicts with the snapshot and is ignored: an interrupted installation left it behind (S14). */
+  /** True if the log is ignored: it conflicts with the snapshot, whose installation was interrupted (S14). */
   #isReplaced = false;
 
   constructor(end: number = Number.POSITIVE_INFINITY) {

@@ -21,7 +21,7 @@ import { type DirectoryContent, readDirectory } from './read-directory.ts';
 export interface DirectoryOwner {
   readonly id: NodeId;
   readonly address: string;
-  /** Whether the node is not a member yet, or is a spare, which has no log either. */
+  /** True if the node is expected to have no log, because it has not joined yet or is a spare. */
   readonly isWaiting: boolean;
 }
 
@@ -35,7 +35,7 @@ export interface DirectoryReport {
   /** Name of the cluster, 32 hexadecimal digits; '' = unknown. */
   readonly cluster: string;
   readonly term: number;
-  /** 0n = no vote. */
+  /** The node that this one voted for in `term`; 0n = none. */
   readonly vote: NodeId;
   /** The log's first index, last index and last term. For a damaged log, they describe the readable part. */
   readonly firstIndex: number;
@@ -43,7 +43,7 @@ export interface DirectoryReport {
   readonly lastTerm: number;
   /** Highest log index that is known to be committed. */
   readonly committed: number;
-  /** Last entry in the page file, if a node would start from that file; 0 = it would load the snapshot. */
+  /** Log index up to which the page file is current; 0 = a starting node would load the snapshot instead. */
   readonly checkpointIndex: number;
   readonly segments: readonly ExaminedFile[];
   readonly snapshots: readonly ExaminedFile[];

@@ -11,7 +11,7 @@ type LogReport = Pick<
 export interface Survivor extends LogReport {
   /** How the operator named this survivor on the command line, for use in messages. */
   readonly name: string;
-  /** undefined = the directory is on another computer. */
+  /** Path of the member's data directory; undefined = it is on another computer. */
   readonly dir: string | undefined;
   readonly id: NodeId | undefined;
 }

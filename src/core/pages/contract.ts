@@ -1,50 +1,50 @@
 import type { WriteSet } from './write-set.ts';
 
 /**
- * An immutable state of a database: a tree of pages (DESIGN.md). `generation` orders versions for reclaiming memory.
- * `change` is the key of SQLite's caches (M4). Neither number is ever reused.
+ * An immutable state of a database: a tree of pages (DESIGN.md). `generation` orders versions so that unused pages can
+ * be freed. `change` tells SQLite whether its caches are still valid (M4). Neither number is ever reused.
  */
 export interface Version {
   readonly generation: number;
-  /** Slot of the root of the page table; 0 = there are no pages. */
+  /** Number of the memory slot that holds the root node of the page table; 0 = the database has no pages. */
   readonly root: number;
   /** Size of the database in pages. */
   readonly pages: number;
-  /** Number of the commit, apply, revert or restore that created this version. SQLite sees it modulo 2^32. */
+  /** Counter that grows with each commit, applied entry, revert or restore. SQLite sees it modulo 2^32. */
   readonly change: number;
   /** Schema number in page 1, which SQLite changes with the schema; 0 = there are no pages. */
   readonly schema: number;
-  /** Log index at which the version was published or applied. An unpublished version has the index of its base. */
+  /** Log index at which this version was committed. An uncommitted version has the index of the one it builds on. */
   readonly index: number;
 }
 
 /**
- * Keeps one version readable. A pin of head (the newest version) follows its holder's own commits as long as nobody
- * else commits. Otherwise `version` never changes. Call `release` exactly once for each pin.
+ * A handle that keeps one database version readable. If it is on the newest version, it advances with its holder's own
+ * commits until someone else commits. Otherwise `version` never changes. Call `release` exactly once for each pin.
  */
 export interface Pin {
   readonly version: Version;
   /** False if the store revoked the pin to free memory (S5). The holder must then release it without reading. */
   readonly usable: boolean;
-  /** True if the holder has the write slot (the exclusive right to write). A revert revokes the write slot. */
+  /** True if the pin's holder has the exclusive right to write. It loses that when uncommitted versions are dropped. */
   readonly writes: boolean;
 }
 
-/** Finds and reads pages. An entry is the page table's value that locates a page; 0 = the page is absent. */
+/** Finds and reads pages. `find` returns an `entry`, a number that says where a page is stored; 0 = no such page. */
 export interface PageMemory {
   find(root: number, pageNumber: number): number;
   /** The 4,096 bytes of a page. */
   page(entry: number): Uint8Array;
   /** Copies a page. `isOnce` = it will not be needed again soon, as when a whole database is copied. */
   copy(entry: number, target: Uint8Array, offset: number, isOnce?: boolean): void;
-  /** Returns a page of the tree with this root; undefined = it is absent. */
+  /** Returns a page from the version whose page table starts at `root`; undefined = there is no such page. */
   pageIn(root: number, pageNumber: number): Uint8Array | undefined;
 }
 
 /** Read access to the versions of one database, from the store's own thread or another one. */
 export interface PageSource {
   readonly memory: PageMemory;
-  /** The newest committed version. Without a pin, only its numbers may be used. */
+  /** The newest committed version. Its fields may always be read, but its pages only after `pinPublished`. */
   readonly published: Version;
   /** Pins the newest committed version. Throws SQLITE_BUSY if the store is closed, or too many threads hold pins. */
   pinPublished(): Pin;
@@ -61,14 +61,14 @@ export interface WritableSource extends PageSource {
   readonly head: Version;
   /** Pages that the running write transaction has written. */
   readonly writeSet: WriteSet;
-  /** True while a write transaction holds the write slot. */
+  /** True while a write transaction is running. */
   readonly hasWriter: boolean;
   pinHead(): Pin;
-  /** Gives a pin's holder the write slot. 'busy' = it is taken; 'stale' = head has changed (SQLITE_BUSY_SNAPSHOT). */
+  /** Takes the write lock for `pin`. 'busy' = already locked; 'stale' = `pin` is outdated (SQLITE_BUSY_SNAPSHOT). */
   beginWrite(pin: Pin): 'ok' | 'busy' | 'stale';
-  /** Releases the write slot and drops uncommitted pages. */
+  /** Releases the write lock and drops uncommitted pages. */
   endWrite(pin: Pin): void;
-  /** Moves the write set into head and advances the writer's pin to head. Returns whether any page changed. */
+  /** Makes the written pages part of the newest version, and moves `pin` to it. Returns whether any page changed. */
   commit(pin: Pin): boolean;
 }
 
@@ -81,21 +81,21 @@ export interface PageUpdate {
 }
 
 /**
- * The pages changed since the previous seal, which become one log entry. The caller copies their images into a buffer
- * of its own, so the entry needs no pin (M14).
+ * A batch of page changes that becomes one log entry: all pages changed since the previous batch. The caller copies the
+ * pages into its own buffer, so the entry does not keep a database version alive (M14).
  */
 export interface Seal {
   readonly version: Version;
   /** The changed pages, ascending; at least one. Never the lock-byte page; always page 1 if the size changed (M10). */
   readonly pageNumbers: Int32Array;
-  /** Copies a changed page to the start of `target`. Invalid after a revert, or once a newer version is published. */
+  /** Copies a changed page into `target`. Invalid once these changes are reverted or a newer version is committed. */
   copyPage(pageNumber: number, target: Uint8Array): void;
 }
 
-/** Data from which another thread creates a `SharedPageReader`. Structured-clonable. */
+/** What another thread needs to read a page store through a `SharedPageReader`. Can be sent with `postMessage`. */
 export interface SharedStore {
-  /** Holds the published versions and the pin tables of several stores. */
+  /** Shared memory with the state of several page stores: each one's committed version, and the versions being read. */
   readonly buffer: SharedArrayBuffer;
-  /** Number of this store in the buffer. */
+  /** Position of this page store among those that share `buffer`. */
   readonly number: number;
 }

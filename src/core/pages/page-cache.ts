@@ -15,7 +15,7 @@ interface Part {
   readonly pages: Uint8Array<SharedArrayBuffer>;
   /** Sequence lock of each frame: odd while the frame is being filled. Each fill increases it. */
   readonly sequences: Int32Array<SharedArrayBuffer>;
-  /** Place in the page file of the frame's content; 0 = empty. */
+  /** For each cache frame, the position in the page file of the page that it holds; 0 = the frame is empty. */
   readonly places: Int32Array<SharedArrayBuffer>;
   /** 1 = the frame was read since it was last considered for eviction. */
   readonly used: Uint8Array<SharedArrayBuffer>;
@@ -49,7 +49,6 @@ export class PageCache {
   readonly #parts: readonly Part[];
   readonly #sets: number;
 
-  /** `buffers` come from `createPageCache`. */
   constructor(buffers: readonly SharedArrayBuffer[]) {
     let frames = 0;
     this.#parts = buffers.map((buffer) => {
@@ -67,7 +66,7 @@ export class PageCache {
     this.#sets = frames / WAYS;
   }
 
-  /** Copies the page at a place of the page file; false = it is not in the cache. */
+  /** Copies the cached page for position `place` of the page file into `target`. Returns false on a cache miss. */
   read(place: number, target: Uint8Array, offset: number): boolean {
     const set = place % this.#sets;
     const part = this.#parts[Math.floor(set / PART_SETS)];
@@ -142,8 +141,8 @@ export class PageCache {
 }
 
 /**
- * Returns the page of a frame. The first frames of all sets are stored first, then the second ones, and so on. This
- * keeps a partly filled cache contiguous, which matters because frames are not aligned with the system's memory pages.
+ * Returns the bytes of a cache frame. Memory is ordered by way: frame 0 of every cache set, then frame 1, and so on. A
+ * partly filled cache thus stays contiguous, and touches fewer OS memory pages, with which frames are not aligned.
  */
 function pageOf({ pages, places }: Part, frame: number): Uint8Array<SharedArrayBuffer> {
   const sets = places.length / WAYS;

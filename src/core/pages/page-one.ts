@@ -43,8 +43,8 @@ export function pageOneProblem(image: Uint8Array, pages: number): string | undef
 }
 
 /**
- * Returns why a write set cannot become part of its database; undefined = it can (M10, M17). `final` is false before
- * SQLite has truncated a shrinking database.
+ * Checks the size and page 1 that a transaction would commit, and returns the problem; undefined = none (M10, M17).
+ * Pass `final` = false if SQLite may still truncate the database.
  */
 export function writeProblem(
   { writeSet, memory, head }: WritableSource,
@@ -61,8 +61,8 @@ export function writeProblem(
 }
 
 /**
- * Returns the size of a database of `before` pages after a replicated command (fsm.md §4.1). The size comes from the
- * last page 1 in the command, where 0 means one page marked as deleted. Without page 1 the size stays the same.
+ * Returns a database's size in pages after a replicated command (fsm.md §4.1). The last copy of page 1 in the command
+ * states the size, where 0 means deleted (one page remains). If the command has no page 1, the size stays `before`.
  */
 export function sizeAfterUpdate(
   update: PageUpdate,
@@ -76,7 +76,7 @@ export function sizeAfterUpdate(
   return { pages: before, deleted: false };
 }
 
-/** Throws if page 1 of a command does not fit the resulting database, unless it marks it deleted (M10, fsm.md §9). */
+/** Throws if a replicated page 1 is invalid for a database of `pages` pages. Deletions are exempt (M10, fsm.md §9). */
 export function checkPageOne(images: Uint8Array, offset: number, pages: number): void {
   const image = images.subarray(offset, offset + PAGE_SIZE_BYTES);
   const problem = headerPages(image) === 0 ? undefined : pageOneProblem(image, pages);

@@ -20,40 +20,37 @@ import {
   STORED,
 } from './slot-memory.ts';
 
-/** Content of a freed slot if poisoning is on. No valid page or table node looks like this. */
+/** Byte that overwrites a freed memory slot if the `poison` option is on. No valid page or table node is all 0xdb. */
 const POISON = 0xdb;
-/** The generation that is recorded for a slot while it is free. */
+/** Marks a memory slot as free in the table that otherwise holds the generation in which each slot was written. */
 const FREE = -1;
-/** Maximum number of slots: 1 TiB of pages. */
+/** Maximum number of memory slots. Each holds one 4 KiB page, so this is 1 TiB. */
 const SLOTS_MAX = 2 ** 28;
-/** Maximum cache size, because some systems count reserved memory as used. The system's file cache does the rest. */
+/** Size limit of the page cache, since some systems count reserved memory as used. The OS caches the other pages. */
 const CACHE_BYTES_MAX = 512 * 1024 * 1024;
-/** Maximum number of slots reserved for writes during a checkpoint. More would only lengthen the next checkpoint. */
+/** Limit on the page slots set aside for writes that arrive during a checkpoint. More would prolong the next one. */
 const SLOTS_KEPT_MAX = 16_384;
-/** Memory for the checksum and generation of each page in the page file. */
+/** Bytes of memory needed to track one page of the page file: its checksum and its generation number. */
 const PLACE_BYTES = 12;
 
 export interface SlotArenaOptions {
   /** Overwrite freed slots, so that a reader of freed memory fails at once. For tests and the simulator. */
   readonly poison?: boolean;
-  /**
-   * Memory for pages, in bytes. A third of it is a cache of pages from the page file. If undefined, all written pages
-   * stay in slots.
-   */
+  /** Memory for pages in bytes, of which a third caches the page file. Undefined = all written pages stay in memory. */
   readonly memoryBytes?: number;
 }
 
 /**
- * All page slots of a node, shared by its stores. One thread allocates and frees them. Slabs are never returned to the
- * system, so pages that do not fit into the configured memory go to a temporary file until the next checkpoint. `born`
- * is the generation of the owning store at which a page became part of a version.
+ * Allocates the 4 KiB slots that hold the pages of all databases of a node. One thread allocates and frees them. Memory
+ * is never returned to the OS, so pages beyond the configured amount go to a temporary file until the next checkpoint.
+ * `born` is the generation number of the first database version that contains a page.
  */
 export class SlotArena extends SlotMemory {
   /** Free slots in memory, and in the temporary file. */
   readonly #free: number[] = [];
   readonly #freeInFile: number[] = [];
   #slabsInFile = 0;
-  /** Maximum of `#usedInMemory` so far. Freed slots are reused before untouched ones. */
+  /** Peak number of memory slots in use. No others were ever touched, because freed slots are reused first. */
   #mostInMemory = 1;
   /** Opens the file for pages that do not fit into memory. Undefined = all slots are in memory. */
   temporaryFile: (() => TemporaryFile) | undefined;
@@ -61,17 +58,17 @@ export class SlotArena extends SlotMemory {
   readonly #poison: boolean;
   /** Number of slots that the configured memory has room for. */
   readonly #slotsMeant: number;
-  /** Target for the number of slots in use between checkpoints. The rest is reserved for writes during one. */
+  /** Target number of page slots in use between checkpoints. The other slots are for writes during a checkpoint. */
   readonly #slotsWanted: number;
-  /** Generation of each slot. */
+  /** For each memory slot, the generation number of the first database version that contains its page. */
   #born = new Generations();
-  /** Generation of each page in the page file, by its place there. */
+  /** For each position in the page file, the generation number of the first version that contains its page. */
   #storedBorn = new Generations();
   /** Slots that were in use when the running checkpoint began. Undefined = none is running. */
   #usedBefore: number | undefined;
-  /** Allocates the shared-memory state (published version, pins) of the stores that use this arena. */
+  /** Allocates the shared memory in which each page store records its committed version and its readers. */
   readonly sharedWords = new SharedWords();
-  /** Called with each new buffer before its content is published. It must be posted to all readers at once (S7). */
+  /** Called with each new shared buffer before it is used. Must send the buffer to all reader threads at once (S7). */
   onPart: ((part: MemoryPart) => void) | undefined;
 
   constructor(options: SlotArenaOptions = {}) {
@@ -86,11 +83,11 @@ export class SlotArena extends SlotMemory {
     }
     this.#slotsWanted = this.#slotsMeant - Math.min(this.#slotsMeant / 3, SLOTS_KEPT_MAX);
     this.#grow(this.#free);
-    // Slot 0 means "absent".
+    // Take slot 0 off the free list, because 0 in a page table means that the page is absent.
     this.#free.pop();
   }
 
-  /** Adds a slab: in memory, or in `file`. */
+  /** Adds a slab (a block of page slots) to the `free` list. The slots are in `file` if given, or else in memory. */
   #grow(free: number[], file?: SharedFile): void {
     const index = this.slabCount;
     if ((index + 1) * SLOTS_PER_SLAB > SLOTS_MAX) {
@@ -108,15 +105,15 @@ export class SlotArena extends SlotMemory {
   }
 
   /**
-   * Whether slots whose pages are also in the page file should be freed. A third of the slots is kept free for the
-   * changes made until the next checkpoint ends.
+   * Whether memory is short, so that pages which are also in the page file should be dropped from memory. The aim is to
+   * keep a third of the slots free for the writes that arrive until the next checkpoint ends.
    */
   get isScarce(): boolean {
     const known = (this.#storedBorn.table.length * PLACE_BYTES) / PAGE_SIZE_BYTES;
     return this.#slotsUsed + known > (this.#slotsWanted * 2) / 3 || this.#usedInFile > 0;
   }
 
-  /** Called when a checkpoint begins. Slots are freed once the checkpoint has ended. */
+  /** Records how many page slots are in use when a checkpoint begins. The checkpoint frees none until it ends. */
   beginCheckpoint(): void {
     this.#usedBefore = this.#slotsUsed;
   }
@@ -136,8 +133,8 @@ export class SlotArena extends SlotMemory {
   }
 
   /**
-   * Like `isFull`, but also counts slots that were in use before the checkpoint. Followers need this: no writer waits
-   * for a follower to apply entries, so each checkpoint would otherwise begin with more slots than the last.
+   * Whether a checkpoint is running and more slots are in use than configured. Followers use this instead of `isFull`:
+   * the leader's writers do not wait for them, so each checkpoint would otherwise begin with more slots than the last.
    */
   get isExceeded(): boolean {
     return this.#usedBefore !== undefined && this.#slotsUsed > this.#slotsMeant;
@@ -164,7 +161,7 @@ export class SlotArena extends SlotMemory {
     return slot;
   }
 
-  /** See `WriteMemory`. When memory is used up, pages go into the temporary file. Throws QuorateError SQLITE_NOMEM. */
+  /** Stores a page in a slot, or in the temporary file if memory is used up. Throws QuorateError SQLITE_NOMEM. */
   put(before: number, source: Uint8Array, offset: number, pageNumber: number): number {
     const image = source.subarray(offset, offset + PAGE_SIZE_BYTES);
     const isNew = before === ABSENT;
@@ -201,7 +198,7 @@ export class SlotArena extends SlotMemory {
     return this.#slabsInFile > 0 && this.slab(slot).file !== undefined;
   }
 
-  /** Returns the table entry for a page at this place of the page file. */
+  /** Registers a page that is stored at position `place` of the page file, and returns its page table entry. */
   allocateStored(place: number, checksum: number, born: number): number {
     while (this.checksumBuffers <= place / PLACES_PER_BUFFER) {
       const buffer = new SharedArrayBuffer(4 * PLACES_PER_BUFFER);
@@ -227,7 +224,7 @@ export class SlotArena extends SlotMemory {
     this.#free.push(entry);
   }
 
-  /** Generation that wrote this entry. A page that an older version may see is copied before it is changed (P1). */
+  /** Returns the generation in which a page was written. Pages of older generations are copied before a change (P1). */
   born(entry: number): number {
     return entry >= STORED ? this.#storedBorn.table[entry - STORED] : this.#born.table[entry];
   }
@@ -246,7 +243,7 @@ export class SlotArena extends SlotMemory {
 /** Initial length of a `Generations` table. It is small because the table counts against the memory for pages. */
 const GENERATIONS_MIN = 256;
 
-/** For each slot or place, the generation at which its page became part of a version. */
+/** Maps each memory slot, or each page file position, to the generation of the first version with its page. */
 class Generations {
   table = new Float64Array(GENERATIONS_MIN).fill(FREE);
 

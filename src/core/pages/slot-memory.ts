@@ -16,21 +16,21 @@ const SLAB_SHIFT = 13;
  */
 export const SLOTS_PER_SLAB = 2 ** SLAB_SHIFT;
 export const SLOT_MASK = SLOTS_PER_SLAB - 1;
-/** Number of words in a table node, which fills exactly one slot. */
+/** Number of 32-bit entries in one node of the page table. A node is exactly as large as a page. */
 export const NODE_WORDS = PAGE_SIZE_BYTES / 4;
 const NODE_SHIFT = 10;
 const NODE_MASK = NODE_WORDS - 1;
-/** Number of levels of nodes above the pages: root, branches, leaves. */
+/** Height of the page table, the tree that maps page numbers to pages: root, branches, leaves. */
 export const LEVELS = 3;
-/** Number of places of the page file whose checksums are in one buffer. */
+/** Number of checksums in one shared buffer. There is one checksum for each page in the page file. */
 export const PLACES_PER_BUFFER = 2 ** 16;
 
-/** Slot 0 is never used. As a table entry it means "absent", and as a page it reads as zeroes. */
+/** Page table entry for a page that does not exist. Memory slot 0 is never allocated, and reads as zeroes. */
 export const ABSENT = 0;
-/** A table entry below this number is a slot. Any other entry is `STORED` plus a place in the page file. */
+/** Page table entries below this value are memory slot numbers. Others are `STORED` + a position in the page file. */
 export const STORED = 2 ** 30;
 
-/** `SLOTS_PER_SLAB` slots, in memory or in a temporary file. */
+/** A block of `SLOTS_PER_SLAB` page-sized slots, in memory or in a temporary file. */
 interface Slab {
   readonly buffer: SharedArrayBuffer;
   /** The slab as 32-bit words: the content of its slots, or only their checksums if the slots are in `file`. */
@@ -59,7 +59,7 @@ export type MemoryPart =
  * shared buffers are read 3–4 times as slowly (S7).
  */
 export class SlotMemory {
-  /** All buffers that another thread needs. */
+  /** The shared buffers that another thread must receive in order to read these pages. */
   readonly parts: MemoryPart[] = [];
   readonly #slabs: Slab[] = [];
   /**
@@ -67,7 +67,7 @@ export class SlotMemory {
    * 3% to the memory use, in each thread.
    */
   readonly #pages: (Uint8Array<SharedArrayBuffer> | undefined)[] = [];
-  /** Checksums of the pages in the page file, by place. */
+  /** Checksums of the pages in the page file, indexed by their position in the file. */
   readonly #checksums: Uint32Array<SharedArrayBuffer>[] = [];
   #cache: PageCache | undefined;
   #isOnDisk = false;
@@ -95,7 +95,7 @@ export class SlotMemory {
     return this.#isOnDisk;
   }
 
-  /** Adds the next buffer of its kind. Ignores buffers that are already known. */
+  /** Makes a shared buffer available to this thread. Buffers of one kind must come in order; repeats are ignored. */
   add(part: MemoryPart): void {
     if (part.kind === 'cache') {
       this.parts.push(part);
@@ -110,7 +110,7 @@ export class SlotMemory {
     if (part.kind === 'checksums') this.#checksums.push(new Uint32Array(buffer));
     else {
       this.#slabs.push({ buffer, words: new Int32Array(buffer), file: part.file });
-      // Only slabs in memory need room in the list of cached page views.
+      // Extend the cache of page views to cover the new slots, unless they are in a file and so have no views.
       const slots = part.file === undefined ? this.#slabs.length * SLOTS_PER_SLAB : 0;
       while (this.#pages.length < slots) this.#pages.push(undefined);
     }
@@ -126,7 +126,7 @@ export class SlotMemory {
     return image;
   }
 
-  /** Like `page`, for an entry that is certainly a slot in memory. */
+  /** Returns the bytes of a slot without copying them. The slot must be in memory, not in the temporary file. */
   slotPage(slot: number): Uint8Array<SharedArrayBuffer> {
     const view = this.#pages[slot] ?? this.#view(slot);
     assert(view !== undefined, () => `slot ${slot} is in a file`);
@@ -168,7 +168,7 @@ export class SlotMemory {
     return must(this.#checksums[index], `place ${place}`)[place % PLACES_PER_BUFFER];
   }
 
-  /** Sets the checksum of a new page at a place. Only for the writing thread, before others can see the page. */
+  /** Sets the checksum of a new page in the page file. The writing thread calls this before others can see the page. */
   protected setStored(place: number, checksum: number): void {
     const index = Math.floor(place / PLACES_PER_BUFFER);
     this.#checksums[index][place % PLACES_PER_BUFFER] = checksum;
@@ -193,7 +193,7 @@ export class SlotMemory {
     return slab.words[((slot & SLOT_MASK) << NODE_SHIFT) | index];
   }
 
-  /** Sets a word in a node that others may be reading. They see the old value or the new one. */
+  /** Atomically sets an entry of a page table node that other threads may be reading. */
   replaceWord(slot: number, index: number, value: number): void {
     const { words } = this.#slabs[slot >>> SLAB_SHIFT];
     Atomics.store(words, ((slot & SLOT_MASK) << NODE_SHIFT) | index, value);
@@ -210,20 +210,20 @@ export class SlotMemory {
     return new Int32Array(page.buffer, page.byteOffset, NODE_WORDS);
   }
 
-  /** Returns a page of the tree with this root; undefined = it is absent. */
+  /** Returns a page from the version whose page table starts at `root`; undefined = there is no such page. */
   pageIn(root: number, pageNumber: number): Uint8Array | undefined {
     const entry = this.find(root, pageNumber);
     return entry === ABSENT ? undefined : this.page(entry);
   }
 
-  /** Returns the entry of a page in the tree with this root: its slot or place, or ABSENT. */
+  /** Looks up a page in the page table at `root`. Returns its memory slot, `STORED` + its file position, or ABSENT. */
   find(root: number, pageNumber: number): number {
     const position = pageNumber - 1;
     const leaf = this.leaf(root, position >>> NODE_SHIFT);
     return leaf === ABSENT ? ABSENT : this.word(leaf, position & NODE_MASK);
   }
 
-  /** Returns a leaf of the tree with this root. `number` counts from 0. */
+  /** Returns the slot of leaf node `number` (counted from 0) of the page table at `root`, or ABSENT. */
   leaf(root: number, number: number): number {
     if (root === ABSENT || number >= NODE_WORDS * NODE_WORDS) return ABSENT;
     const branch = this.word(root, number >>> NODE_SHIFT);

@@ -3,7 +3,7 @@ const INDEX_INTERIOR = 2;
 const TABLE_INTERIOR = 5;
 const INDEX_LEAF = 10;
 const TABLE_LEAF = 13;
-/** The tree on page 1 begins after the header of the database. */
+/** Size of the database header. On page 1, the b-tree page header comes after it. */
 const DATABASE_HEADER_BYTES = 100;
 /** Offset of the database header's field that gives the number of reserved bytes at the end of each page. */
 export const RESERVED_BYTES_AT = 20;
@@ -21,7 +21,7 @@ export class TreePage {
     this.isOfTable = kind === TABLE_INTERIOR || kind === TABLE_LEAF;
   }
 
-  /** Returns undefined if the image is not a page of a tree, or is damaged. */
+  /** Parses a b-tree page. Returns undefined if `image` is another kind of page, or is damaged. */
   static read(image: Uint8Array, number: number, usableBytes: number): TreePage | undefined {
     const view = new DataView(image.buffer, image.byteOffset, image.length);
     const header = number === 1 ? DATABASE_HEADER_BYTES : 0;
@@ -35,7 +35,7 @@ export class TreePage {
     if (!isLeaf) page.children.push(view.getUint32(header + 8));
     for (let i = 0; i < cells; i++) {
       const cell = view.getUint16(pointers + 2 * i);
-      // A cell needs at least 4 bytes, for a child pointer. A longer cell that is truncated gives no overflow page.
+      // Only the 4 bytes of a child pointer are checked here. `#addPayload` ignores a payload that runs off the page.
       if (cell + 4 > image.length) return undefined;
       if (!isLeaf) page.children.push(view.getUint32(cell));
       if (kind !== TABLE_INTERIOR) page.#addPayload(view, isLeaf ? cell : cell + 4, usableBytes);

@@ -20,11 +20,11 @@ export class Turn {
     this.#words = words;
   }
 
-  // — for the SQL thread —
+  // — called by the SQL thread, which grants the right to write —
 
   /**
-   * Lends the turn for a transaction that begins now, or perhaps later (`isIdle`). Returns the turn's number. `count`
-   * counts the turns of all databases, because a deleted database may be created again under the same name.
+   * Grants the right to write to a transaction that begins now, or later if `isIdle`. Returns the grant's number, made
+   * from `count`. That counter spans all databases, so a deleted and recreated database never repeats a number.
    */
   lend(count: number, isIdle: boolean): number {
     const word = (count << STATE_BITS) | (isIdle ? STATE.idle : STATE.busy);
@@ -37,7 +37,7 @@ export class Turn {
     Atomics.store(this.#words, TURN, this.#word() & ~STATE_MASK);
   }
 
-  /** Requests the right to write. 'waits' = marked as wanted; 'busy' = it was wanted before, or a commit is running. */
+  /** Asks for the right to write. 'waits' = the holder is told to yield; 'busy' = already told, or committing. */
   ask(): 'free' | 'waits' | 'busy' {
     for (;;) {
       const word = this.#word();
@@ -50,7 +50,7 @@ export class Turn {
     }
   }
 
-  /** Takes the turn back from a transaction. Returns false if the transaction is already committing. */
+  /** Takes the right to write back from a transaction. Returns false if the transaction is already committing. */
   revoke(): boolean {
     for (;;) {
       const word = this.#word();
@@ -64,7 +64,7 @@ export class Turn {
     return Atomics.load(this.#words, TURN_ACTIVITY);
   }
 
-  // — for the holder of the turn —
+  // — called by the transaction that holds the right to write —
 
   /** Begins a transaction with the right to write kept from an earlier one. Returns false if it was taken back. */
   resume(number: number): boolean {
@@ -72,13 +72,13 @@ export class Turn {
     return word === ((number << STATE_BITS) | STATE.idle) && this.#move(word, STATE.busy);
   }
 
-  /** Whether loan `number` of the right to write is still valid. If not, the lent version may have been freed. */
+  /** Whether grant `number` of the right to write is still valid. If not, its database version may have been freed. */
   holds(number: number): boolean {
     const word = this.#word();
     return word >>> STATE_BITS === number && (word & STATE_MASK) !== STATE.none;
   }
 
-  /** Keeps the right to write after a transaction without changes. Returns false if it is revoked or requested. */
+  /** Keeps the right to write after a transaction that changed nothing. False if revoked or wanted by another. */
   keep(number: number): boolean {
     const word = this.#word();
     return word === ((number << STATE_BITS) | STATE.busy) && this.#move(word, STATE.idle);

@@ -5,7 +5,7 @@ import type { PinTable } from './shared-words.ts';
 import type { SlotArena } from './slot-arena.ts';
 import { ABSENT, LEVELS, NODE_WORDS, type SlotMemory, STORED } from './slot-memory.ts';
 
-/** A version, with the data that the store needs to reclaim its slots. */
+/** A database version, with the bookkeeping that the page store needs in order to free its memory later. */
 export class VersionRecord implements Version {
   readonly generation: number;
   root: number;
@@ -13,16 +13,16 @@ export class VersionRecord implements Version {
   change: number;
   schema: number;
   index: number;
-  /** Reference count: one for each pin, and one while the version is published or waits to be committed. */
+  /** Reference count: one per pin, plus one while the version is being replicated or is the newest committed one. */
   references = 0;
-  /** True if the version was ever published. Other threads may then pin it without a reference. */
+  /** True once readers on other threads could see this version. They may use it without counting in `references`. */
   shared = false;
-  /** True if the version's pins were revoked (S5), and its memory is being freed. */
+  /** True if the store has cut off this version's readers in order to free its memory (S5). */
   killed = false;
   /**
-   * Page table entries that this version uses and no newer live version does. When this version dies, they move to the
-   * next older version that uses them, or are freed. A negative value is a slot whose page newer versions read from the
-   * page file.
+   * Page table entries that this version uses and no newer one does. When this version is removed, each entry passes to
+   * the next older version that uses it, or is freed. A negated entry is a page that newer versions still have, but
+   * read from the page file.
    */
   held: number[] = [];
 
@@ -43,7 +43,7 @@ export class VersionRecord implements Version {
   }
 }
 
-/** A pin on the store's own thread. */
+/** A handle that keeps a database version readable, for a user on the same thread as the page store. */
 export class LocalPin implements Pin {
   version: VersionRecord;
   usable = true;
@@ -56,11 +56,11 @@ export class LocalPin implements Pin {
 }
 
 /**
- * The frozen versions that somebody can still see, oldest first, and the slots that only they use.
+ * The immutable versions that are still in use, oldest first, and the memory slots that only they need.
  *
- * A slot that head has dropped was visible in the generations [born, now). It belongs to the newest live version in
- * that interval. When that version dies, the slot moves to the next older one in the interval, or is free. So
- * reclaiming takes one step for each slot and dying version, however long the oldest pin lives.
+ * When a page is overwritten, its old slot passes to the newest of these versions that contains it. When that version
+ * is removed, the slot passes to the next older one that contains it, or is freed. So reclaiming takes one step per
+ * slot and removed version, however long the oldest reader runs.
  */
 export class LiveVersions {
   readonly #arena: SlotArena;
@@ -72,7 +72,7 @@ export class LiveVersions {
     this.#pins = pins;
   }
 
-  /** Adds a frozen version, to which the caller holds a reference. */
+  /** Adds a version that has just become immutable. The caller must hold a reference to it. */
   add(version: VersionRecord): void {
     const last = this.list.at(-1);
     assert(last === undefined || last.generation < version.generation, 'versions out of order');
@@ -81,8 +81,8 @@ export class LiveVersions {
   }
 
   /**
-   * Frees a page table entry that the newest version has dropped, or keeps it for an older version that uses it. A
-   * negative value is an entry whose page is now read from the page file. Running readers may still use that entry.
+   * Frees a page that the newest version no longer uses, or hands it to an older version that does. `left` is its page
+   * table entry, negated if the page was not overwritten but has only moved to the page file.
    */
   supersede(left: number): void {
     const last = this.list.at(-1);
@@ -91,7 +91,7 @@ export class LiveVersions {
     else this.#arena.free(entry);
   }
 
-  /** Replaces old places in the page file by new ones, for pages that only these versions use. */
+  /** Updates the old versions' records of their pages after a checkpoint has moved those pages in the page file. */
   replaceHeld(moved: ReadonlyMap<number, number>): void {
     if (moved.size === 0) return;
     for (const version of this.list) {
@@ -99,7 +99,7 @@ export class LiveVersions {
     }
   }
 
-  /** Drops one reference. */
+  /** Drops one reference to a version, and frees the version if that was its last user. */
   release(version: VersionRecord): void {
     version.references--;
     assert(version.references >= 0, 'a version is released twice');
@@ -122,14 +122,14 @@ export class LiveVersions {
     version.held = [];
   }
 
-  /** Removes versions that were kept only for pins of other threads. */
+  /** Frees the versions that were kept only for readers on other threads, if those readers have finished. */
   collect(): void {
     for (const version of [...this.list]) if (version.references === 0) this.reap(version);
   }
 
   /**
-   * Called when head reverts to `published`: the slots of `published` are in use again, so they are removed from the
-   * `held` lists. They may be in its own list, or in that of a newer version frozen before the slot was dropped.
+   * Called when the database reverts to the committed version `published`. Its pages are current again, so they are
+   * taken off the lists of pages to be freed (`held`), both its own and those of the newer, discarded versions.
    */
   resurrect(published: VersionRecord): void {
     for (const version of this.list) {
@@ -144,7 +144,7 @@ export class LiveVersions {
     );
   }
 
-  /** Positions in the page file that only older versions use (P10). */
+  /** Yields the positions in the page file whose pages only old versions still use (P10). */
   *retainedPlaces(): Iterable<number> {
     for (const { held } of this.list)
       for (const one of held) {
@@ -157,9 +157,9 @@ export class LiveVersions {
 type Extent = Pick<Version, 'root' | 'pages'>;
 
 /**
- * Returns the numbers of the pages that turn `base` into `next`, ascending: pages with another slot, and all pages by
- * which the database grew, absent or not, so that an entry has no holes. Never the lock-byte page, or pages beyond the
- * new size (M10, P3).
+ * Returns the numbers of the pages that differ between `base` and `next`, ascending. Includes every page by which the
+ * database grew, even if it was never written, so that a log entry has no holes. Excludes the lock-byte page and pages
+ * beyond the new size (M10, P3).
  */
 export function difference(memory: SlotMemory, base: Extent, next: Extent): Int32Array {
   const numbers: number[] = [];
@@ -190,9 +190,9 @@ export function difference(memory: SlotMemory, base: Extent, next: Extent): Int3
 }
 
 /**
- * Returns the numbers of pages that have changed since generation `since` of the same store, ascending. That version
- * need not be live: changed nodes and pages have a later generation, and pages in the page file are unchanged. An
- * absent page in a changed leaf counts as changed, because it may have existed before.
+ * Returns the numbers of the pages written after the version with generation number `since`, ascending. That version
+ * may already be freed, because each page records when it was written. Pages in the page file count as unchanged. A
+ * missing page in a changed part of the page table counts as changed, because it may have existed before.
  */
 export function changedSince(arena: SlotArena, { root, pages }: Extent, since: number): number[] {
   const numbers: number[] = [];
@@ -209,7 +209,7 @@ export function changedSince(arena: SlotArena, { root, pages }: Extent, since: n
   return numbers;
 }
 
-/** Calls `visit` for each slot (page or node) in the tree `of` but not in `unlike`. `levels` is the tree's height. */
+/** Calls `visit` for each page and node that page table `of` does not share with `unlike`. `levels` = their height. */
 export function forEachOwnSlot(
   memory: SlotMemory,
   of: number,

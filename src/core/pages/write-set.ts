@@ -12,8 +12,8 @@ export interface WriteMemory {
 }
 
 /**
- * Pages that the running write transaction has written and not committed. Only the writer sees them. A page is in at
- * most one slot, however often it is written (cache spills).
+ * Pages that the running write transaction has written and not committed. Only the writer sees them. If SQLite writes a
+ * page several times, as when its cache spills, only the newest copy is kept.
  */
 export class WriteSet {
   readonly #arena: WriteMemory;
@@ -32,12 +32,12 @@ export class WriteSet {
     return this.#pages;
   }
 
-  /** Smallest size of the database in this transaction. Pages above it are empty unless they are in the write set. */
+  /** Smallest size in pages that the database had in this transaction. Later pages are empty unless written again. */
   get floor(): number {
     return this.#floor;
   }
 
-  /** Returns the slot of a page; ABSENT = it was not written. */
+  /** Returns the memory slot that holds the transaction's copy of a page; ABSENT = it has not written that page. */
   find(pageNumber: number): number {
     return pageNumber < this.#slots.length ? this.#slots[pageNumber] : ABSENT;
   }
@@ -78,7 +78,7 @@ export class WriteSet {
     this.begin(0);
   }
 
-  /** Starts again with a database of `pages` pages. The slots are not freed, because they now belong to a version. */
+  /** Empties the set for a new transaction on `pages` pages. Frees nothing: committed pages now belong to a version. */
   begin(pages: number): void {
     for (const number of this.numbers) this.#slots[number] = ABSENT;
     this.numbers.length = 0;

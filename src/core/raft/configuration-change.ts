@@ -39,7 +39,7 @@ export function changeConfiguration(
 
 function addressRefusal(members: readonly Member[], address: string): ChangeError | undefined {
   if (address === '' || address.includes('\0')) return 'bad-id';
-  // The configuration must fit into the header of a message and into the metadata of a snapshot.
+  // Limit the address's length, because the whole configuration must fit in a message header and snapshot metadata.
   if (utf8(address).length > LIMITS.addressBytes) return 'bad-address';
   const isTaken = members.some((member) => sameAddress(member.address, address));
   return isTaken ? 'duplicate-address' : undefined;

@@ -19,15 +19,14 @@ export function hasQuorum(voters: readonly NodeId[], has: (id: NodeId) => boolea
 
 /**
  * Tracks the cluster's configurations: the current one, older ones that a truncation may restore, and committed ones
- * that a snapshot may need. A configuration takes effect as soon as its entry is in the log (thesis §4.1).
- *
- * Invariant: indexes rise; all but the first are above the commit index.
+ * that a snapshot may need. A configuration takes effect as soon as its entry is in the log (thesis §4.1). Invariant:
+ * `#known` is sorted by log index, and only its first configuration is committed.
  */
 export class ConfigurationHistory {
   #known: Known[] = [];
   /** Committed configurations that others have replaced since the last snapshot. */
   #replaced: Known[] = [];
-  /** Ids of the voters in the configuration in force. Only this class changes this field and the next one. */
+  /** Ids of the voters in the current configuration. Only this class may change `voters` and `committed`. */
   voters: readonly NodeId[] = [];
   committed = true;
   #members = new Map<NodeId, Member>();

@@ -1,6 +1,6 @@
 import { assert, type LogIndex } from '../../common/base/index.ts';
 
-/** A batch of `persist` operations that was issued and has not finished. */
+/** A batch of disk writes (log entries, term and vote) that was issued and has not finished. */
 interface Batch {
   readonly ticket: number;
   /** Last log index that the batch appends; 0 = it appends nothing. A truncation of the log lowers this index. */
@@ -8,18 +8,18 @@ interface Batch {
 }
 
 /**
- * Tracks which part of this node's state is durable and which is being written. A truncation lowers the end of each
- * batch in flight, so that an old write does not count for the entries that replace the truncated ones. Invariant:
- * stored ≤ handedOut ≤ last index of the log.
+ * Tracks which log entries, term and vote are durable, and which are being written. Truncating the log also shortens
+ * the writes in flight, so that finishing one does not mark the replacement entries as durable. Invariant: stored ≤
+ * handedOut ≤ last index of the log.
  */
 export class Durability {
-  /** Highest durable index. Only this class changes this field and the next one. */
+  /** Highest log index that is durable on this node. Only this class may change `stored` and `handedOut`. */
   stored: LogIndex;
   /** Highest index that is durable or being written. */
   handedOut: LogIndex;
   #ticket = 0;
   #inFlight: Batch[] = [];
-  /** Ticket of the newest write of term and vote that is still in flight; 0 = none. */
+  /** Id of the newest unfinished disk write that includes the term and vote; 0 = none. */
   #metadataTicket = 0;
   /** True if the term or vote has changed and no write has been issued for it yet. */
   metadataDirty = false;
@@ -35,7 +35,7 @@ export class Durability {
     return !this.metadataDirty && this.#metadataTicket === 0;
   }
 
-  /** Registers a batch that appends up to `end` (0 = appends nothing). Returns its ticket. */
+  /** Registers a disk write of the entries up to index `end` (0 = no entries). Returns the write's id, its ticket. */
   handOut(end: number, metadata: boolean): number {
     assert(end === 0 || end > this.handedOut, 'entries are handed out twice');
     this.#ticket++;
@@ -66,7 +66,7 @@ export class Durability {
     return this.stored > before;
   }
 
-  /** The batch `ticket` and all later ones have failed. Their entries must be written again or dropped. */
+  /** Records that disk write `ticket` and all later ones failed. Their entries must be written again or dropped. */
   failed(ticket: number): void {
     const kept = this.#inFlight.filter((batch) => batch.ticket < ticket);
     if (kept.length === this.#inFlight.length) return;

@@ -82,8 +82,8 @@ export function countOwnVote(raft: RaftState, candidacy: Candidacy): void {
 }
 
 /**
- * Whether a leader may be alive, so that no other node should be elected (thesis §4.2.3). Uses the time of the last
- * contact: a delayed message with a higher term makes this node forget its leader, whose lease may still hold (M7).
+ * Whether a leader may be alive, so that no other node should be elected (thesis §4.2.3). Goes by the time of the last
+ * contact, not by `raft.leader`: a message with a higher term clears that field while the lease may still hold (M7).
  */
 function leaderIsAlive(raft: RaftState): boolean {
   if (raft.role === 'leader') return true;
@@ -91,18 +91,18 @@ function leaderIsAlive(raft: RaftState): boolean {
   return raft.now - raft.leaderHeardAt < raft.leaderCountsMs;
 }
 
-/** The vote rule (thesis §3.4, §3.6.1). Called after all reasons to ignore the request were ruled out. */
+/** Whether to grant a vote (thesis §3.4, §3.6.1). The caller has already ruled out reasons to ignore the request. */
 function deservesVote(raft: RaftState, request: RequestVote): boolean {
   if (request.term < raft.term) return false;
-  // Up to `debt.term`, this node may have cast a vote and forgotten it, so it must not vote in those terms again.
+  // A node that lost data may have forgotten its votes in terms up to `debt.term`, so it must not vote in them.
   const isForgone = request.term <= raft.debt.term;
   const votedForOther = isForgone || (raft.vote !== 0n && raft.vote !== request.candidate);
   if (!request.preVote && (votedForOther || raft.role === 'leader')) return false;
   // This node votes even if its own configuration does not make it a voter (thesis §4.1). The candidate counts by its
   // own configuration, which may be newer, and might otherwise never find a majority.
   const { lastIndex } = raft.log;
-  // A node becomes a voter only after it has caught up. An empty voter has lost its log, and perhaps entries that it
-  // had acknowledged (M15).
+  // Never vote with an empty log. Nodes catch up before they become voters, so this one has lost its log, perhaps with
+  // entries that it had acknowledged (M15).
   if (lastIndex === 0) return false;
   if (!raft.settlesDebt(request.lastTerm, request.lastIndex)) return false;
   return hasOwnLog(raft, request);
@@ -126,7 +126,7 @@ export function onGone(raft: RaftState, peer: NodeId): void {
 
 export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote): void {
   let granted = false;
-  // `disrupt` claims that the leader ordered this election. Leaders only ask voters, so ignore it from non-members.
+  // `disrupt` claims that the leader ordered this election. Don't believe a non-member: no leader would ask one.
   const ordered = request.disrupt && raft.configurations.isMember(from.id);
   if (!raft.quarantined && (ordered || !leaderIsAlive(raft))) {
     if (!request.preVote && request.term > raft.term) becomeFollower(raft, request.term);
@@ -162,7 +162,7 @@ export function onRequestVoteResult(
     return;
   }
   if (result.term < expected) return;
-  // Old nodes do not say whether they answer the pre-vote or the vote, so only their second answer counts as a vote.
+  // Older nodes omit `preVote` from results. Take their first answer as the pre-vote, and their second as the vote.
   const second = candidacy.disrupt || candidacy.answeredPreVote.has(from);
   const matches = result.preVote === undefined ? inPreVote || second : result.preVote === inPreVote;
   if (inPreVote || result.preVote !== false) candidacy.answeredPreVote.add(from);

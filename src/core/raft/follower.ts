@@ -17,7 +17,7 @@ export const WRITES_LOST =
 /** Terms at or above this value are rejected: a forged term near the largest safe integer would block all elections. */
 export const TERM_END: number = Number.MAX_SAFE_INTEGER - 2 ** 32;
 
-/** Throws DecodeError for an oversized term, entry terms that fall or exceed the leader's, or a bad configuration. */
+/** Validates a peer's message. Throws DecodeError for a huge term, entry terms out of order, or a bad configuration. */
 export function checkMessage(message: PlainMessage): void {
   if (message.term >= TERM_END) throw new DecodeError(`term ${message.term} is too large`);
   if (message.type !== 'append-entries') return;
@@ -52,7 +52,7 @@ export function respond(
 
 /** Acknowledges the entries that are both durable here and known to match the leader's log (R4). */
 export function accept(raft: RaftState, to: Peer): void {
-  // A write may finish after the node was quarantined, and a quarantined node must not acknowledge anything.
+  // A node that has lost data (is quarantined) must not acknowledge anything, even a write that began before.
   if (!raft.quarantined) respond(raft, to, 0, Math.min(raft.durability.stored, raft.verified));
 }
 
@@ -84,21 +84,21 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
     }
     return;
   }
-  // If the log no longer has the term at that index, the entry was committed, and every leader has it.
+  // If the previous entry was compacted away, its term needs no check: it was committed, so every leader has it.
   const appended = appendNew(raft, message);
   if (raft.failure !== undefined) return;
   const verified = (previousIndex + entries.length) as LogIndex;
   if (verified > raft.verified) raft.verified = verified;
   if (message.commit > raft.leaderCommit) raft.leaderCommit = message.commit;
   followCommit(raft);
-  // New entries are acknowledged once they are durable.
+  // If entries were appended, `onStored` acknowledges them once they are durable. Otherwise answer now.
   if (!appended) accept(raft, from);
 }
 
 /**
- * Called when part of a long AppendEntries has arrived. Heartbeats queue behind that message, so each part counts as a
- * heartbeat. The follower answers by rejecting index 1, which shows that it is alive and is otherwise ignored. There is
- * no answer if the message's previous index is 1, since the leader would take it as a real rejection.
+ * Called when part of a long AppendEntries has arrived. Heartbeats queue behind that message, so each part counts as
+ * one. The follower shows that it is alive with a dummy rejection of index 1, which the leader otherwise ignores. It
+ * stays silent if the message's previous index really is 1, since the rejection would then be taken as real.
  */
 export function onArriving(raft: RaftState, input: EventOf<'arriving'>): void {
   const { from, term, previousIndex } = input;
@@ -129,7 +129,7 @@ function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): 
   return position < entries.length;
 }
 
-/** Adopts a commit index that a client of this node got from the leader before this node did. */
+/** Advances a follower's commit index to one that a local client has learned from the leader and passed on. */
 export function onTold(raft: RaftState, { term, commit }: EventOf<'told'>): void {
   if (raft.role !== 'follower' || term !== raft.term) return;
   if (commit > raft.leaderCommit) raft.leaderCommit = commit;

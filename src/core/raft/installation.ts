@@ -3,9 +3,9 @@ import type { Peer, SnapshotInfo } from './contract.ts';
 import { accept, followCommit, respond, WRITES_LOST } from './follower.ts';
 import type { RaftState } from './state.ts';
 
-/** The header of a snapshot of the current term has arrived. This node already follows the sender. */
+/** Decides whether to install a snapshot that the current leader offers, given the header of its message. */
 export function considerInstall(raft: RaftState, from: Peer, message: InstallSnapshot): void {
-  // A quarantined node does not answer, since the leader would only send the same snapshot again.
+  // A node that lost data (is quarantined) does not even refuse, since the leader would only resend the snapshot.
   if (raft.quarantined || raft.installation !== undefined) {
     raft.effect({ kind: 'skip-install' });
     return;
@@ -65,7 +65,7 @@ function adopt(raft: RaftState, snapshot: SnapshotInfo): void {
 export function onSnapshotTaken(raft: RaftState, snapshot: SnapshotInfo, trailing: number): void {
   const { index } = snapshot;
   assert(index <= raft.commit && index <= raft.durability.stored, 'a snapshot too new');
-  // The same snapshot may be reported again with a smaller `trailing`, so only older ones are ignored.
+  // Ignore only older snapshots. The current one may be reported again, in order to drop more entries before it.
   if (raft.snapshot !== undefined && index < raft.snapshot.index) return;
   raft.snapshot = snapshot;
   raft.configurations.forgetBefore(index);

@@ -9,12 +9,12 @@ export class Leadership {
   followers: readonly Progress[] = [];
   /** Index of this leader's first entry. Older entries are committed only together with it (thesis §3.6.2). */
   readonly firstIndex: LogIndex;
-  /** Time since which this leader could have received answers: its election, or the end of a process pause. */
+  /** When this node was elected, or last resumed from a process pause. Followers' silence counts only from then. */
   listensSince: number;
   /** When this node last checked that it still reaches a majority, and when it does so again. */
   checkedAt: number;
   checkAt: number;
-  /** Deadline for sending the commit index to idle followers. Infinity if they have it, or get it with entries. */
+  /** Deadline for sending a new commit index to idle followers. Infinity = no separate message is needed for it. */
   noticeAt = Number.POSITIVE_INFINITY;
   readonly reads = new ReadRounds();
   /** The leader lease: no other node can lead before `until`, as long as the configuration stays the same. */
@@ -22,7 +22,7 @@ export class Leadership {
   /** The caller's id for the membership change that is in the log but not committed yet. */
   changeTag: number | undefined;
   promotion: Promotion | undefined;
-  /** Targets of a TimeoutNow that may still arrive, with the last index that it names. They suspend the lease (M7). */
+  /** Nodes that a TimeoutNow may still reach, with the log index it names. No lease is valid while any exist (M7). */
   readonly timeoutNow = new Map<NodeId, LogIndex>();
 
   constructor(firstIndex: LogIndex, now: number, patienceMs: number) {
@@ -36,9 +36,9 @@ export class Leadership {
 /** A read round: asks the voters whether this node still leads. It serves all reads waiting when it was sent. */
 export interface Round {
   readonly number: number;
-  /** The reads of this round must see this index or later. */
+  /** The commit index when this leadership check began. The reads that wait for the check must see at least this. */
   readonly index: LogIndex;
-  /** Last log index when the round was sent. A follower that acknowledges a later entry also confirms the round. */
+  /** Last log index when this leadership check was sent. Acknowledging a later entry also counts as an answer. */
   readonly lastIndex: LogIndex;
   readonly begunAt: number;
   readonly configurationIndex: LogIndex;
@@ -50,12 +50,12 @@ export class ReadRounds {
   waiting: number[] = [];
   askedAt = Number.NEGATIVE_INFINITY;
   readonly inFlight: Round[] = [];
-  /** When a round was last sent. −∞ starts the first at once, so a new leader soon knows how fresh its data is. */
+  /** When a leadership check was last sent. Starts at −∞, so that a new leader sends its first check at once. */
   sentAt = Number.NEGATIVE_INFINITY;
-  /** Number and time of the newest round that was sent to every voter. */
+  /** Number and time of the last leadership check that went to all voters. Most checks go to just a quorum. */
   sentToAll = 0;
   sentToAllAt = Number.NEGATIVE_INFINITY;
-  /** The voters that answered round `sentToAll` first. Together with the leader they are a quorum. */
+  /** The quorum of voters that answered the last full leadership check first. The next checks go only to them. */
   quick: ReadonlySet<NodeId> = new Set();
 }
 

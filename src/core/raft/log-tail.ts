@@ -9,14 +9,14 @@ import {
 const NO_DATA = new Uint8Array(0);
 
 /**
- * The newest part of the log. Each entry has its type and term; only those from `hotIndex` on have their data.
+ * The newest part of the log, held in memory. Entries before `hotIndex` keep only their type and term, not their data.
  *
- * Invariants: no gap from `firstIndex` to `lastIndex`. Terms never fall, except after a recovery (`mayFollow`). The
- * term at the last snapshot's index is known even if its entry is not here.
+ * Invariants: no gap from `firstIndex` to `lastIndex`. Terms never decrease, except after dqlite's recovery tool (see
+ * `mayFollow`). The term at the last snapshot's index is known even if its entry is not here.
  */
 export class LogTail {
   #entries: Entry[];
-  /** Index of the oldest entry; lastIndex + 1 if there is none. This field and the next three are read-only outside. */
+  /** Index of the oldest entry; lastIndex + 1 if there is none. Only this class may change its public fields. */
   firstIndex: LogIndex;
   /** Index of the first entry whose data is in memory; lastIndex + 1 if there is none. */
   hotIndex: LogIndex;
@@ -76,13 +76,13 @@ export class LogTail {
     return this.known(from, to);
   }
 
-  /** Entries `from` to `to`, both included. Commands may be without their data. */
+  /** Returns entries `from` to `to`, inclusive. A command whose payload is no longer in memory has empty `data`. */
   known(from: LogIndex, to: LogIndex): Entry[] {
     assert(from >= this.firstIndex && to <= this.lastIndex, () => `no slice ${from}..${to}`);
     return this.#entries.slice(from - this.firstIndex, to - this.firstIndex + 1);
   }
 
-  /** Returns entries from `from` on within the limits, but at least one. Their data must be in memory. */
+  /** Returns entries starting at `from`, up to `bytesMax` and `countMax` but at least one. They must be in memory. */
   batch(from: LogIndex, bytesMax: number, countMax: number): Entry[] {
     assert(from >= this.hotIndex, () => `entry ${from} is not in memory`);
     const first = from - this.firstIndex;
@@ -128,7 +128,7 @@ export class LogTail {
     if (this.hotIndex < this.firstIndex) this.hotIndex = this.firstIndex;
   }
 
-  /** Frees the data of the oldest entries up to `index`, which must be on disk, until at most `bytesMax` are left. */
+  /** Evicts payloads from memory, oldest first, until `bytesMax` bytes remain. Stops at `index`, which is on disk. */
   cool(bytesMax: number, index: number): void {
     while (this.bytes > bytesMax && this.hotIndex <= index) {
       const position = this.hotIndex - this.firstIndex;

@@ -13,7 +13,7 @@ import type { RaftState } from './state.ts';
 
 const ROUNDS_MAX = 100;
 const ROUND_MS_MAX = 50_000;
-/** A promotion whose member is silent for this many election timeouts no longer blocks other changes. */
+/** If a member being promoted to voter is silent for this many election timeouts, another change may cancel that. */
 const SILENT_TIMEOUTS = 4;
 
 function finish(raft: RaftState, tag: number, error: ChangeError | undefined): void {
@@ -52,8 +52,8 @@ export function startChange(
 }
 
 /**
- * Whether a majority of the configuration's voters has responded since `since`. A configuration without a live majority
- * would take effect, and no leader could undo it (say, removing a live voter of three while one is down).
+ * Whether a majority of the configuration's voters has responded since `since`. A change that fails this test, such as
+ * removing a live voter of three while another is down, would leave the cluster unable to commit or to undo it.
  */
 export function hasLivingMajority(
   raft: RaftState,
@@ -92,7 +92,7 @@ function startPromotion(
   if (progress !== undefined) replicate(raft, progress);
 }
 
-/** Appends a configuration to the log. The last one must be committed (R7). */
+/** Appends a new configuration to the log. The previous configuration must already be committed (R7). */
 function appendConfiguration(
   raft: RaftState,
   leadership: Leadership,
@@ -129,7 +129,7 @@ export function promotionProgressed(
   if (promotion.round > ROUNDS_MAX) abandonPromotion(raft, leadership);
 }
 
-/** Time at which a promotion without progress is abandoned. It is generous, since the member may be about to start. */
+/** Returns when to abandon a promotion to voter that makes no progress. Generous, as the member may be starting up. */
 export function promotionDeadline({ promotion }: Leadership): number {
   return promotion === undefined
     ? Number.POSITIVE_INFINITY
@@ -153,14 +153,14 @@ export function abandonPromotion(raft: RaftState, leadership: Leadership): void 
   finish(raft, promotion.tag, 'no-connection');
 }
 
-/** The configuration in force is committed now. An earlier leader may have appended it. */
+/** Called when the newest configuration commits. Reports success to whoever asked this leader for the change. */
 export function changeCommitted(raft: RaftState, leadership: Leadership): void {
   const { changeTag } = leadership;
   leadership.changeTag = undefined;
   if (changeTag !== undefined) finish(raft, changeTag, undefined);
 }
 
-/** Leadership ended. A change that is not committed may still be committed or undone. */
+/** Fails the pending membership change when leadership ends. The next leader may still commit it, or undo it. */
 export function failMembership(raft: RaftState, { changeTag, promotion }: Leadership): void {
   if (changeTag !== undefined) finish(raft, changeTag, 'leadership-lost');
   if (promotion !== undefined) finish(raft, promotion.tag, 'leadership-lost');

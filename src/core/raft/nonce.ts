@@ -9,20 +9,20 @@ export const NONCE_BASE = 2 ** 48;
 /** The `previousIndex` of a keepalive: an AppendEntries that only tests a follower and resets its election timeout. */
 export const KEEPALIVE_INDEX = NONCE_BASE + 2 ** 47;
 
-/** Size of the range of read-round numbers for one process, so that a restarted node uses different numbers. */
+/** How many numbers each run of a node has for its leadership checks (read rounds), so that restarts reuse none. */
 const ROUNDS_PER_PROCESS = 2 ** 32;
 const PROCESSES = 2 ** 14;
 
 /**
- * Base for the read-round numbers of a process that starts in `term`. After a restart the node leads in higher terms
- * and uses other numbers: C followers answer delayed messages in their current term, which must not confirm a round.
+ * Returns the number after which a node that starts in `term` numbers its leadership checks (read rounds). Each run
+ * needs new numbers: a C follower answers a delayed old check in its current term, which could confirm a new one.
  */
 export function roundsBefore(term: Term): number {
   return (Math.max(0, term - 1) % PROCESSES) * ROUNDS_PER_PROCESS;
 }
 
 /**
- * Rejected index in the answers of a quarantined node (M15). Leaders of all versions ignore it: it is neither the index
- * that was asked about nor the number of a read round, which begin at NONCE_BASE + 1.
+ * The `rejected` index with which a node that has lost data answers AppendEntries (M15). Leaders of all versions ignore
+ * it, because it matches neither a log index nor a leadership check, whose numbers begin at NONCE_BASE + 1.
  */
 export const QUARANTINE_INDEX = NONCE_BASE;

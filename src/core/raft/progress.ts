@@ -1,7 +1,7 @@
 import { assert, LIMITS, type LogIndex, type NodeId } from '../../common/base/index.ts';
 import type { Follower } from './contract.ts';
 
-/** Maximum number of messages with entries in flight to one follower. More would only delay the batching of entries. */
+/** Limit on unacknowledged AppendEntries per follower. Beyond it, entries wait and go out in larger batches. */
 const MESSAGES_IN_FLIGHT_MAX = 256;
 
 /**
@@ -23,35 +23,35 @@ export class Progress implements Follower {
   heardAt: number | undefined;
   /** When a message was last sent to the member. */
   sentAt = Number.NEGATIVE_INFINITY;
-  /** When the member was last sent a message with a real previous index, which checks its log, and not just a ping. */
+  /** When the member was last sent an AppendEntries that checks its log against the leader's, unlike a mere ping. */
   comparedAt = Number.NEGATIVE_INFINITY;
   waiting = false;
-  /** Last index in the newest probe. */
+  /** Log index at which the newest probe ends. A probe is an AppendEntries that looks for where the logs diverge. */
   probeEnd = 0 as LogIndex;
   /** When the newest probe was sent; −∞ = it may be repeated at once. */
   probeSentAt = Number.NEGATIVE_INFINITY;
-  /** True once the follower accepted a message reaching this term's first entry, so its log has no conflicts. */
+  /** True once the follower has accepted entries up to the first of this term, which removes any conflicting ones. */
   clean = false;
   /**
-   * Last index of each unanswered probe, ascending, until `clean`. Dropping one would credit its answer to a later
-   * probe. The list grows slowly: by one repeat per election timeout or connection.
+   * Last log index of each unanswered probe, ascending, while the follower may have conflicting entries. Dropping one
+   * would credit its answer to a later probe. The list grows by one per election timeout or reconnection.
    */
   readonly #probes: number[] = [];
-  /** Newest read round that the member has answered. */
+  /** Number of the newest leadership check (read round) that the member has answered. */
   round = 0;
-  /** Newest read round sent to the member, and the member's match index when that round was first sent. */
+  /** The newest leadership check (read round) sent to the member, and its match index when that was first sent. */
   #asked = { round: 0, match: 0 };
   /** Commit index in the newest message to the member. */
   commitSent = 0 as LogIndex;
-  /** First of the entries that are being read from the disk for the member. */
+  /** Index of the first log entry that is being read from disk for this member; undefined = no read is running. */
   fetching: LogIndex | undefined;
   /** Index of the snapshot that is being sent. The transfer is complete once the member acknowledges this index. */
   snapshotIndex = 0 as LogIndex;
   /** When the snapshot was sent completely; undefined while it is being sent. */
   snapshotHandedAt: number | undefined;
-  /** No other snapshot is sent before this time. */
+  /** After sending a snapshot to this member has failed, the earliest time for the next attempt. */
   snapshotRetryAt = Number.NEGATIVE_INFINITY;
-  /** Messages with entries that were sent in the pipeline: last index and size. */
+  /** Last log index and size of each pipelined AppendEntries that the member has not acknowledged yet. */
   #inFlight: { readonly last: LogIndex; readonly bytes: number }[] = [];
   #bytesInFlight = 0;
 
@@ -73,14 +73,12 @@ export class Progress implements Follower {
     return this.#inFlight.length === 0;
   }
 
-  /** Records that a read round is sent to the member. */
+  /** Records that a leadership check is sent to the member, so that its answer can reveal lost entries (`isCutAt`). */
   asks(round: number): void {
     if (round > this.#asked.round) this.#asked = { round, match: this.match };
   }
 
-  /**
-   * Whether the member has lost entries: its answer to `round` shows a `lastIndex` below what it acknowledged earlier.
-   */
+  /** Whether the member lost entries: it answers a leadership check with a `lastIndex` below what it acknowledged. */
   isCutAt(lastIndex: LogIndex, round: number): boolean {
     const { round: asked, match } = this.#asked;
     return round === asked && lastIndex < match && this.state !== 'snapshot';
@@ -96,14 +94,14 @@ export class Progress implements Follower {
   }
 
   /**
-   * Handles a success up to `reported` while not `clean`. Returns the index up to which the logs were certainly
-   * compared; 0 = none. An answer does not identify its message, and a message may be answered twice, so each answer
-   * counts for the outstanding probe with the lowest last index.
+   * Handles a successful answer from a follower that may still have conflicting entries. Returns the index up to which
+   * its log was certainly compared with the leader's; 0 = none. An answer does not identify its message, and a message
+   * may be answered twice, so each answer counts for the unanswered probe that ends lowest.
    */
   answered(reported: LogIndex): LogIndex {
     if (this.state === 'snapshot') return this.snapshotIndex;
     const [lowest = 0] = this.#probes;
-    // A follower that is still writing the entries answers again when they are durable.
+    // Keep the probe if the answer ends before it: the follower answers again once the entries are durable.
     if (reported >= lowest) this.#probes.shift();
     return lowest as LogIndex;
   }

@@ -6,10 +6,10 @@ import type { Progress } from './progress.ts';
 import { pushCommit, sendQuestion } from './replication.ts';
 import type { RaftState } from './state.ts';
 
-/** If a round sent to just a quorum is unanswered after `heartbeatMs / SOONER`, it goes to the other voters too. */
+/** A leadership check goes to a quorum first, and to all voters if still unanswered after `heartbeatMs / SOONER`. */
 const SOONER = 10;
 
-/** Maximum number of rounds in flight. A third one waits, so that more reads can share it. */
+/** Maximum number of leadership checks in flight. Further reads wait, so that more of them share the next check. */
 const ROUNDS_IN_FLIGHT_MAX = 2;
 
 /** Queues a read until the next read round, in which a quorum confirms that this node still leads. */
@@ -23,9 +23,9 @@ export function addRead(raft: RaftState, tag: number): void {
 }
 
 /**
- * Sends the newest round to the voters that have not answered it. A quorum is enough, so usually only those voters are
- * asked that answered first when everybody was last asked, at most a heartbeat ago. If they do not answer soon, all
- * others are asked too.
+ * Sends the newest leadership check (read round) to voters that have not answered it. Usually it goes only to the
+ * quorum that answered fastest last time. It goes to all voters once per heartbeat interval, and when it is resent
+ * (`again`).
  */
 function ask(raft: RaftState, leadership: Leadership, again: boolean): void {
   const { reads } = leadership;
@@ -45,8 +45,8 @@ function ask(raft: RaftState, leadership: Leadership, again: boolean): void {
 }
 
 /**
- * Starts a read round for waiting reads, or after a heartbeat interval without one, so that the time of the last
- * confirmed leadership is always known (M6). Requires a committed entry of this term.
+ * Starts a leadership check (read round) if reads are waiting, or if none was sent for a heartbeat interval, so the
+ * leader always knows how recently it was confirmed (M6). Does nothing until an entry of this term is committed.
  */
 export function startRounds(raft: RaftState, leadership: Leadership): void {
   const { reads } = leadership;
@@ -73,7 +73,7 @@ export function startRounds(raft: RaftState, leadership: Leadership): void {
   pushCommit(raft, leadership, false);
 }
 
-/** Confirms the rounds that a quorum has answered (R8). */
+/** Completes the leadership checks that a quorum has answered: releases their reads and extends the lease (R8). */
 export function finishRounds(raft: RaftState, leadership: Leadership): void {
   const { reads, progress } = leadership;
   const { voters } = raft.configurations;
@@ -104,7 +104,7 @@ function hasAnswered(follower: Progress, round: Round): boolean {
   return follower.round >= round.number || follower.match > round.lastIndex;
 }
 
-/** Returns the time at which an unanswered read round is resent, or else the next round begins. */
+/** Returns when to resend the unanswered leadership check (read round), or if there is none, when to start one. */
 export function nextRoundAt(raft: RaftState, leadership: Leadership): number {
   const { reads } = leadership;
   if (reads.inFlight.length === 0) {

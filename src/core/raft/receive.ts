@@ -101,7 +101,7 @@ export function progressed(raft: RaftState, leadership: Leadership): void {
   if (!isChanging || !raft.configurations.committed) return;
   changeCommitted(raft, leadership);
   if (raft.isVoter) return;
-  // A configuration is committed in which this leader is no voter, so it steps down.
+  // This leader has committed its own removal or demotion, so it announces the commit and steps down.
   pushCommit(raft, leadership, true);
   becomeFollower(raft, raft.term);
 }

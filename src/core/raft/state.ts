@@ -45,17 +45,17 @@ export interface Transfer {
 
 const NONE: readonly never[] = [];
 export const NOBODY: Peer = { id: 0n, address: '' };
-/** Data of a barrier entry without a cluster name, as C nodes write it. */
+/** Payload of a leader's no-op (barrier) entry when it carries no cluster name: 8 zero bytes, as C nodes write. */
 export const PLAIN_BARRIER: Uint8Array = new Uint8Array(8);
-/** Lower bound of the shortened election timeout (`hurriedMs`), in heartbeat intervals. */
+/** When the leader seems dead, the election timeout is shortened, but to no less than this many heartbeat intervals. */
 const HURRIED_HEARTBEATS = 2;
-/** Lower bound of the shortened election timeout, in lease durations. Clock rates may differ by this factor. */
+/** A shortened election timeout lasts at least this many leader leases, to allow for clocks with different rates. */
 const HURRIED_LEASES = 2;
 /** Maximum factor by which election timeouts grow while elections fail. */
 const PATIENCE_MAX = 8;
 const NO_DEBT: Debt = { term: 0 as Term, lastTerm: 0 as Term, lastIndex: 0 as LogIndex };
 
-/** State of one node's consensus, and the primitive steps on it. The modules beside this one have the rules. */
+/** The Raft state of one node, and the basic operations on it. The protocol's rules are in the neighbouring modules. */
 export class RaftState {
   readonly id: NodeId;
   readonly address: string;
@@ -91,10 +91,10 @@ export class RaftState {
   electionTimeout: number;
   /** Shorter election timeout for when the leader is probably dead. Longer than any remaining lease (M7). */
   readonly hurriedMs: number;
-  /** No vote is granted before this time, since this node may have confirmed a lease before it restarted (M7). */
+  /** No vote is granted before this time: a leader may hold a lease that this node backed before restarting (M7). */
   readonly noVoteUntil: number;
 
-  /** Content of this node's barriers; see the input `barrier`. */
+  /** Payload of the no-op entry with which this node begins a term as leader. Set by the `barrier` event. */
   barrier: Uint8Array = PLAIN_BARRIER;
   candidacy: Candidacy | undefined;
   leadership: Leadership | undefined;
@@ -106,9 +106,9 @@ export class RaftState {
   verified = 0 as LogIndex;
   /** On a follower: highest commit index received from the leader of this term. */
   leaderCommit = 0 as LogIndex;
-  /** Number of the newest read round. It continues across leaderships, so an old answer never confirms a new round. */
+  /** Number of the newest leadership check. Never reset, so an answer from an old term cannot match a new check. */
   roundsSent: number;
-  /** After a failed write, nothing is written before this time. */
+  /** After a failed disk write, the earliest time at which the next write is attempted. */
   persistRetryAt = Number.NEGATIVE_INFINITY;
   /** When this node last gave leadership away because it could not write. */
   abdicatedAt = Number.NEGATIVE_INFINITY;
@@ -161,7 +161,7 @@ export class RaftState {
     this.forgoVote(this.debt.term);
   }
 
-  /** Votes for this node itself in `term`, unless a vote is stored: it may have voted there and lost the record. */
+  /** Uses up this node's vote in `term` on itself, since it may have voted for another and lost the record of it. */
   forgoVote(term: Term): void {
     if (term > this.term || (term === this.term && term > 0 && this.vote === 0n)) {
       this.setTerm(term, this.id);
@@ -202,11 +202,11 @@ export class RaftState {
   }
 
   /**
-   * The current election timeout, also a new leader's time to reach a majority. Doubles with each further term without
-   * a commit, or slow nodes would never elect a leader. Without a majority no terms begin, so it does not grow.
+   * The current election timeout, which is also how long a leader may go without a majority. It doubles with each term
+   * that commits nothing, so slow nodes can elect a leader. Failed pre-votes start no term, so they do not increase it.
    */
   get patienceMs(): number {
-    // `led` is the later of the start term and the term of the newest committed entry.
+    // Count failed terms from the last term that committed an entry, or from the term at startup if that is later.
     const led = Math.max(this.#startTerm, this.log.termOf(this.commit) ?? 0);
     const factor = 2 ** Math.max(0, this.term - led - 1);
     return this.electionTimeoutMs * Math.min(PATIENCE_MAX, factor);
@@ -314,10 +314,10 @@ export class RaftState {
     }
   }
 
-  /** Queues the writes of this step in order. Returns their ticket, or 0 if there are none. */
+  /** Adds this step's disk writes to `operations`. Returns the id (ticket) of that batch, or 0 if it is empty. */
   #handOut(operations: PersistOperation[]): number {
     const { durability, log } = this;
-    // While a snapshot is being installed, the log on disk is about to be replaced.
+    // Append no entries while a snapshot is being installed, because the log on disk is about to be replaced.
     const appends = log.lastIndex > durability.handedOut && this.installation === undefined;
     // Write term and vote only if they changed, not for each answer that waits for them. Otherwise heartbeats would
     // queue writes faster than a slow disk finishes them, and no answer would ever be sent.

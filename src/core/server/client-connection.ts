@@ -44,13 +44,13 @@ export interface Admission {
   released(): unknown;
 }
 
-/** One connection from its first byte: version word, messages of both protocols, deadlines and back-pressure. */
+/** A client connection. Handles the handshake, dqlite's protocol, Quorate's extension, timeouts and back-pressure. */
 export class ClientConnection implements SessionOutput, ConnectionEvents {
   readonly #options: ConnectionOptions;
   readonly #connection: Connection;
   readonly #admission: Admission;
   readonly #reader: MessageReader;
-  /** Created with the first request in dqlite's own protocol, since most clients speak only the extension. */
+  /** The session for dqlite's own protocol. Created on first use, since most clients use only Quorate's extension. */
   #plain: PlainSession | undefined;
   readonly #extension: ExtensionSession;
   isAdmitted = false;
@@ -58,7 +58,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   isShared = false;
   #isGreeted = false;
   #messages = 0;
-  /** The value of `#progress` when the deadline was set. The deadline restarts when the value changes. */
+  /** How much of the incoming message had arrived (`#progress`) when its timeout began. More progress restarts it. */
   #timedProgress = '';
   #timer: Timer | undefined;
   #paused = false;
@@ -84,7 +84,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     return this.#plain?.idle !== false && this.#extension.idle && this.bufferedBytes === 0;
   }
 
-  /** Tells clients that can use another node to do so, before this node stops. */
+  /** Refuses new requests of Quorate's own clients, so that they move to another node before this one stops. */
   refuse(): void {
     this.#extension.refuse();
   }
@@ -94,7 +94,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     if (!this.#closed) this.#connection.destroy();
   }
 
-  // — what the sessions do —
+  // — methods that the protocol sessions call —
 
   get bufferedBytes(): number {
     return this.#connection.bufferedBytes;
@@ -117,7 +117,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.close();
   }
 
-  // — what arrives —
+  // — handling of incoming data —
 
   data(bytes: Uint8Array): void {
     if (this.#closed) return;
@@ -159,7 +159,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   /** Handles an error in a session. A bug ends only this connection, not the node. */
   #failed(error: unknown): void {
     if (error instanceof DecodeError) {
-      // Clients that speak only dqlite's protocol get no explanation, as with C nodes.
+      // Explain the malformed message only to Quorate's own clients. Plain dqlite clients are just disconnected.
       if (this.isShared) this.send([encodeClientResponse(failure(FAILURE.parse, error.message))]);
       this.end(error.message);
       return;
@@ -175,12 +175,12 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       this.#isGreeted = true;
       this.isLegacy = version === PROTOCOL_VERSION_LEGACY;
     } else {
-      // STARTING_QUESTION is a probe for nodes that are still starting. This node has started, so close silently.
+      // Close on an unknown protocol version. Don't log STARTING_QUESTION, which only asks if a node is still starting.
       this.end(version === STARTING_QUESTION ? '' : `protocol version ${version}`);
     }
   }
 
-  /** The request Connect turns the connection into a one-way raft stream. The node gets everything after it. */
+  /** Handles Connect, which turns this into a one-way Raft connection. All later bytes go to the Raft transport. */
   #connect({ type, schema, body }: WireMessage): void {
     const request = decodeClientRequest(type, schema, body);
     if (request.type !== 'connect') throw new DecodeError('a malformed Connect');
@@ -188,7 +188,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.#options.acceptRaft(this.#connection, request.id, request.address, this.#reader.rest());
   }
 
-  /** Stops reading while too many requests or answers wait, and sets the deadline of a message that has begun. */
+  /** Pauses reading while too many requests or answers are queued, and sets the timeout for a partly read message. */
   #adjust(): void {
     if (this.#closed) return;
     const isFull = this.#plain?.isFull || this.#connection.bufferedBytes >= OUTPUT_STOP_BYTES;

@@ -1,7 +1,7 @@
 import { type HashFactory, type Limits, type Logger, logIndex } from '../../common/base/index.ts';
 import type { NodeRequest, NodeServices } from '../node/index.ts';
 
-/** What the sessions of both protocols can do with their connection. */
+/** The connection as a session sees it, for sessions of both dqlite's protocol and Quorate's extension of it. */
 export interface SessionOutput {
   /** Bytes that were sent but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
@@ -11,7 +11,7 @@ export interface SessionOutput {
   /** Asks for permission to use databases. Once admitted, the connection counts against the limits on clients. */
   admit(): boolean;
   readonly isLegacy: boolean;
-  /** Whether the client speaks the extension, whose messages may be sent at any time. */
+  /** Whether the client uses Quorate's protocol extension, whose messages the server may send at any time. */
   readonly isShared: boolean;
   /** Closes the session. The connection ends when everything was written. `reason` goes to the log only; '' = none. */
   end(reason: string): void;
@@ -20,7 +20,7 @@ export interface SessionOutput {
 /** What all sessions of a server share. */
 export interface SessionContext {
   readonly services: NodeServices;
-  /** SHA-256, for digests. */
+  /** Creates the SHA-256 hashes with which a `digest` request checksums a database. */
   readonly hash: HashFactory;
   readonly limits: Limits;
   /** Consistency level of reads in dqlite's own protocol, whose requests do not carry one. */
@@ -28,7 +28,7 @@ export interface SessionContext {
   readonly logger: Logger;
 }
 
-/** Builds a request with no staleness bounds or timeout. Spreading defaults instead took a fifth of a short read. */
+/** Builds a request without staleness or time limits. Avoids object spread, which took 20% of a short read's time. */
 export function unconditional(
   database: string,
   work: NodeRequest['work'],
@@ -50,7 +50,7 @@ export function unconditional(
   };
 }
 
-/** Error text for a client that may not use databases. */
+/** Error text for a client that is refused access to databases because a connection limit is reached. */
 export const TOO_MANY_CONNECTIONS =
   'this node has reached its limit of client connections, in total or from one address: close idle ones. The ' +
   'log of the node lists the clients';

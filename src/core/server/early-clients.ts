@@ -2,7 +2,7 @@ import { ByteWriter, type Clock, type Connection } from '../../common/base/index
 import { isExtensionRequest, PROTOCOL_VERSION, REQUEST } from '../../common/wire/index.ts';
 
 const GREETING = new ByteWriter(8).u64(PROTOCOL_VERSION).finish();
-/** Offset of the type of the first message, after the greeting and the length. */
+/** Byte offset of the first message's type on a new connection, after the protocol version and the message length. */
 const FIRST_TYPE_AT = 12;
 /** A client that connects and sends nothing is disconnected after this time, in ms. */
 const SILENT_MS = 1_000;
@@ -24,7 +24,7 @@ export class EarlyClients {
     this.#clock = clock;
   }
 
-  /** Holds a plain dqlite client. For other clients, calls `others` with their first bytes; it must disconnect them. */
+  /** Keeps a plain dqlite client waiting. For other connections, calls `others`, which must close them. */
   accept(connection: Connection, others: (bytes: Uint8Array) => void): void {
     let heard = new Uint8Array(0);
     let patience = this.#clock.after(SILENT_MS, () => connection.destroy());
@@ -34,7 +34,7 @@ export class EarlyClients {
         if (this.#waiting.has(connection) && heard.length <= HEARD_BYTES) return;
         if (heard.length <= FIRST_TYPE_AT && isGreeting(heard)) return;
         patience.cancel();
-        // If the client is already waiting, it has now sent too much, and is turned away too.
+        // A client that was already waiting gets here only by sending more than `HEARD_BYTES`. It is turned away.
         const isFull = this.#waiting.delete(connection) || this.#waiting.size >= EARLY_MAX;
         if (isFull || !isGreeting(heard) || !isPlain(heard[FIRST_TYPE_AT])) {
           others(heard);
@@ -65,7 +65,7 @@ function isGreeting(bytes: Uint8Array): boolean {
   return GREETING.every((byte, i) => byte === (bytes[i] ?? byte));
 }
 
-/** Whether a first message comes from a plain dqlite client. Members and extension clients can use other nodes. */
+/** Whether a connection's first message type is that of a plain dqlite client, not a node or a Quorate client. */
 function isPlain(type: number): boolean {
   return type !== REQUEST.connect && !isExtensionRequest(type);
 }

@@ -1,12 +1,12 @@
 import { type Connection, limitNamed } from '../../common/base/index.ts';
 import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
 
-/** A drain ends after this many ms without a request. By then, requests sent before it began have arrived. */
+/** A shutdown waits until no request has come for this many ms, so that requests already on their way get an answer. */
 const QUIET_MS = 50;
 const LOOK_MS = 5;
 const GUESTS = 256;
 
-/** Minimum time between two warnings that list the hosts that hold the connections. */
+/** Minimum time between two warnings that the connection limit is reached. */
 const NOTICE_MS = 60_000;
 /** Number of hosts that the warning about the connection limit lists. */
 const NAMED = 3;
@@ -23,10 +23,10 @@ export interface ServerOptions extends ConnectionOptions {
 export class Server {
   readonly #options: ServerOptions;
   readonly connections = new Set<ClientConnection>();
-  /** Connections that may use databases, by host. */
+  /** For each host, the number of its connections that are allowed to use databases. */
   readonly #admitted = new Map<string, number>();
   #admittedCount = 0;
-  /** Connections that may not use databases, oldest first, with their hosts. */
+  /** Connections that exceed the client limits and so may not use databases, oldest first, with their hosts. */
   readonly #guests = new Map<ClientConnection, string>();
   #saidAt = Number.NEGATIVE_INFINITY;
   #closed = false;

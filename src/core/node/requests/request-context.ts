@@ -29,7 +29,7 @@ export interface RequestNode extends NodeContext {
   };
 }
 
-/** A request as its session and the node see it. */
+/** The operations that a request in progress offers to its session and to the node. */
 export interface StartedRequest extends RunningRequest {
   readonly request: NodeRequest;
   readonly done: boolean;
@@ -49,7 +49,7 @@ export class RequestContext {
   readonly shortReads: ShortReads;
   readonly gathering: Gathering;
   readonly deadlines: Deadlines;
-  /** Requests that have started and are not over, by number. */
+  /** Requests that have started and have not finished, keyed by request number. */
   readonly started = new IdTable<StartedRequest>();
   /** Requests that wait until this node may execute as leader. */
   readonly unled = new Set<StartedRequest>();
@@ -66,14 +66,14 @@ export class RequestContext {
     this.deadlines = new Deadlines(clock);
   }
 
-  /** Calls `expire` at this time. Returns a function that cancels the call. */
+  /** Calls `expire` when the clock reaches `deadline`. Returns a function that cancels this timer. */
   at(deadline: number, expire: () => void): () => void {
     const limit = { deadlineNumber: 0, deadline, expire };
     this.deadlines.add(limit);
     return () => this.deadlines.remove(limit);
   }
 
-  /** Returns the least busy reader. The first wins a tie, so that no more threads are started than needed. */
+  /** Returns the least busy reader thread. Ties go to the earliest in the list, to avoid starting more threads. */
   nextReader(): SqlThread {
     let best = this.#readers[0];
     for (const reader of this.#readers) if (reader.load < best.load) best = reader;

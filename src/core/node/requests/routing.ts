@@ -1,7 +1,7 @@
 import { guess, type SessionState } from '../../machine/index.ts';
 import type { NodeRequest } from '../contract.ts';
 
-/** State of a session before its first statement. */
+/** The initial state of a session, which has not run any statement yet. */
 export const FRESH: SessionState = { transaction: 'none', aborted: false, ownConnection: false };
 
 export interface RouteQuestion {
@@ -16,22 +16,22 @@ export interface RouteQuestion {
 
 export type Place = 'machine' | 'reader';
 
-/** The condition for a read to run, or for its answer to leave. */
+/** The consistency condition that must hold before a read runs, or before its answer is sent to the client. */
 export type ReadCondition =
   /** No condition: the read uses the version that its transaction has pinned, or accepts any version. */
   | 'none'
   | 'minimum-index'
   /** The replica is not older than the caller allows. */
   | 'staleness'
-  /** Leadership confirmed by a read round that begins after arrival. */
+  /** A quorum has confirmed this node's leadership, in a round of heartbeats that began after the read arrived. */
   | 'read-round'
   /** Like `read-round`, but without the round while the leader's lease is valid. */
   | 'lease'
-  /** The replica has applied the read index fetched from the leader after arrival. */
+  /** The replica has applied the log up to a read index that it fetched from the leader after the read arrived. */
   | 'leader-index';
 
 export type Route =
-  /** `confirmed`: the answers need no proof that this node led after the request arrived. */
+  /** Runs on the SQL thread. `confirmed` = the answer may be sent without first checking that this node leads. */
   | { readonly place: 'machine'; readonly confirmed: boolean }
   | { readonly place: 'reader'; readonly condition: ReadCondition }
   | { readonly place: 'refused'; readonly code: 'NOT_LEADER' | 'REDIRECTED' };
@@ -45,11 +45,11 @@ export function route({ request, session, leader, redirectedBy, reached }: Route
   const { transaction, aborted, ownConnection } = session?.state ?? FRESH;
   if (session?.readOnly) {
     if (redirectedBy.length > 0) return REDIRECTED;
-    // A read-only transaction takes its version with the first statement and keeps it.
+    // A read-only transaction keeps the version that its first statement saw, so later statements need not wait.
     const condition = transaction === 'none' ? readCondition(consistency, leader) : 'none';
     return { place: 'reader', condition };
   }
-  // After an abort the SQL thread refuses everything until ROLLBACK, reads too, whoever leads (M12).
+  // An aborted transaction stays on the SQL thread, even on a follower: all statements fail until ROLLBACK (M12).
   if (aborted) return { place: 'machine', confirmed: true };
   let place = firstPlace(work, leader);
   if (transaction !== 'none' || ownConnection) {
@@ -61,7 +61,7 @@ export function route({ request, session, leader, redirectedBy, reached }: Route
   }
   if (place === 'reader') return { place, condition: readCondition(consistency, leader) };
   if (!leader) return NOT_LEADER;
-  // A partitioned leader may lack the session's writes, so skip the check only if it has committed them (M6).
+  // A deposed leader may lack the session's writes. Skip the leadership check only if they are committed here (M6).
   const confirmed = consistency === 'local' || (consistency === 'session' && reached);
   return { place, confirmed };
 }

@@ -8,15 +8,15 @@ import {
   UNKNOWN,
 } from '../outcomes.ts';
 
-/** Number of published seals of a database whose index is remembered exactly. */
+/** Number of recently committed seals (batches of page changes) per database whose log index is remembered. */
 const REMEMBERED = 4096;
-/** Number of ended epochs that are remembered, since their answers may still be on the way from the SQL thread. */
+/** Number of epochs (periods as leader) to remember, since the SQL thread may still deliver answers from them. */
 const EPOCHS = 4;
 
-/** Outcome of a write after its epoch has ended. 'undecided' = its entry was appended and may still be committed. */
+/** Outcome of a write after this node lost leadership. 'undecided' = its entry was appended and may still commit. */
 export type Loss = Fate | { readonly state: 'undecided'; readonly query: OutcomeQuery };
 
-/** What is known about the version that an answer saw. */
+/** Whether the data that an answer is based on is committed, still pending, lost, or of unknown outcome. */
 export type Verdict = { readonly state: 'pending' } | Loss;
 
 const PENDING: Verdict = { state: 'pending' };
@@ -27,18 +27,18 @@ export interface LiveSeal {
   readonly sequence: number;
   readonly index: LogIndex;
   readonly term: Term;
-  /** False for all but the last entry of a multi-entry seal. Only the last entry decides the outcome. */
+  /** False if this batch of page changes continues in another log entry. Only its last entry decides the outcome. */
   readonly isLast: boolean;
 }
 
-/** Seals (batches of page changes) of one database in one epoch. Accepted ones are numbered from 1 without a gap. */
+/** The seals (batches of page changes) that one database appended in one period as leader, numbered from 1. */
 class DatabaseSeals {
   accepted = 0;
   published = 0;
-  /** Sequence number of the seal whose log index is `indexes[0]`. */
+  /** Sequence number of the oldest remembered seal (batch of page changes). Its log index is `indexes[0]`. */
   first = 1;
   indexes: LogIndex[] = [];
-  /** Outcome queries for the seals that were appended but not committed when the epoch ended, by sequence number. */
+  /** Outcome queries for the writes that were appended but not committed when leadership ended, by sequence number. */
   readonly undecided = new Map<number, OutcomeQuery>();
 }
 
@@ -48,7 +48,7 @@ interface Epoch {
   readonly databases: Map<string, DatabaseSeals>;
 }
 
-/** Records which seals (batches of page changes) of each epoch were appended, published or dropped (M2). */
+/** Records which seals (batches of page changes) this node appended as leader, and which were committed (M2). */
 export class SealTracker {
   readonly #outcomes: OutcomeTracker;
   readonly #epochs = new Map<number, Epoch>();
@@ -59,7 +59,7 @@ export class SealTracker {
     this.#outcomes = outcomes;
   }
 
-  /** Begins an epoch. The state machine has applied the log up to `baseIndex`. */
+  /** Begins an epoch (a period of writing as leader). The state machine has applied the log up to `baseIndex`. */
   begin(epoch: number, baseIndex: LogIndex): void {
     assert(this.#current === undefined, () => `epoch ${epoch} begins before the last one ended`);
     assert(!this.#epochs.has(epoch), () => `epoch ${epoch} begins twice`);
@@ -69,7 +69,7 @@ export class SealTracker {
     if (this.#epochs.size > EPOCHS) this.#epochs.delete(oldest);
   }
 
-  /** Whether a seal belongs to the current epoch and follows the last accepted one of its database (N2). */
+  /** Whether a seal (batch of page changes) is from the current leadership and next in its database's order (N2). */
   isNext(epoch: number, database: string, sequence: number): boolean {
     const current = this.#current;
     if (current === undefined || current.epoch !== epoch) return false;
@@ -89,7 +89,7 @@ export class SealTracker {
     seals.indexes.push(index);
   }
 
-  /** Returns this epoch's seal at the committed `index`, if any. Only a seal's last entry marks it as published. */
+  /** Records that entry `index` is committed. Returns its seal (batch of page changes), if this leader appended it. */
   commit(index: LogIndex, term: Term): LiveSeal | undefined {
     const seal = this.#live.get(index);
     if (seal === undefined) return undefined;
@@ -109,7 +109,7 @@ export class SealTracker {
     return seal;
   }
 
-  /** Ends the epoch, and asks the `OutcomeTracker` to find the outcome of each unpublished seal. */
+  /** Ends this period as leader, and asks the `OutcomeTracker` whether each uncommitted write commits after all. */
   end(): void {
     const current = this.#current;
     if (current === undefined) return;
@@ -126,13 +126,13 @@ export class SealTracker {
     if (observed.kind === 'published') return { state: 'published', index: observed.index };
     const { database, sequence } = observed;
     const epoch = this.#epochs.get(observed.epoch);
-    // The epoch is too old to be remembered, so its writes may or may not have been committed.
+    // The answer is from a leadership period too old to be remembered, so its writes may or may not have committed.
     if (epoch === undefined) return UNKNOWN;
     if (sequence === 0) return { state: 'published', index: epoch.baseIndex };
     const seals = epoch.databases.get(database);
     if (seals !== undefined && sequence <= seals.published) {
-      // If the seal's index is no longer remembered, use the oldest known one. That index is higher, so a session may
-      // wait longer than needed, but never too little.
+      // If the log index of this write is no longer remembered, report the oldest one that is. That index is higher, so
+      // a session that waits for it may wait longer than needed, but never misses the write.
       return { state: 'published', index: seals.indexes[Math.max(0, sequence - seals.first)] };
     }
     if (epoch === this.#current) return PENDING;
@@ -141,7 +141,7 @@ export class SealTracker {
     return query.fate ?? { state: 'undecided', query };
   }
 
-  /** Whether a seal of this database was appended above `index` in that epoch. It may contain a part of a script. */
+  /** Whether this node, in the given period as leader, appended a write to `database` after log index `index`. */
   appendedSince(epochNumber: number, database: string, index: LogIndex): boolean {
     const last = this.#epochs.get(epochNumber)?.databases.get(database)?.indexes.at(-1);
     return last !== undefined && last > index;

@@ -21,7 +21,7 @@ export class ShortReads {
     this.#reader = reader;
   }
 
-  /** Whether the request looks like a short read, judged by its text and by the statements in `#long`. */
+  /** Whether a request is likely a quick read: its SQL and parameters are small, and it was not too slow lately. */
   mayAnswer({ work }: NodeRequest): boolean {
     if (this.#reader === undefined) return false;
     if (work.action !== 'statement' && work.action !== 'describe') return false;
@@ -33,7 +33,7 @@ export class ShortReads {
     return this.#reader?.mayBegin(database, declaration) === true;
   }
 
-  /** Answers a request from the published version; undefined = the read takes too long for this thread. */
+  /** Runs a read on the newest committed data. Returns undefined if it takes too long for the consensus thread. */
   answer({ work, database, declaration, format }: NodeRequest): ShortAnswer | undefined {
     if (work.action !== 'statement' && work.action !== 'describe') return undefined;
     const answer = this.#reader?.answer(database, declaration, work, format);
@@ -48,8 +48,8 @@ export class ShortReads {
 }
 
 /**
- * Batches short reads that arrive together. Run back to back, each costs half as much as between socket events. Reads
- * from the next turn of the event loop join the batch.
+ * Collects the short reads that arrive in this and the next turn of the event loop, and runs them as one batch. A read
+ * in a batch costs half as much as one that runs between socket events.
  */
 export class Gathering {
   readonly #clock: Pick<Clock, 'after'>;

@@ -10,14 +10,14 @@ import type { Lender, NodeRequest, RequestResult } from '../contract.ts';
 
 /* Functions that inspect requests and answers, and statements that the node makes itself. */
 
-/** Whether the text had several statements. It may then have ended one transaction and begun another. */
+/** Whether a request ran several SQL statements, and so may have ended one transaction and begun another. */
 export function isOfSeveral(end: RequestEnd): boolean {
   if (!('results' in end) || end.results instanceof Uint8Array) return false;
-  // The statement that failed has no result.
+  // A failed statement adds no result, so in a failed request even one result means that two statements ran.
   return end.results.length > (end.kind === 'failed' ? 0 : 1);
 }
 
-/** Whether the answer reports more than the result of a query. */
+/** Whether the answer reports a statement that may have changed something, as opposed to only queries. */
 export function hasEffect({ end }: Answer): boolean {
   if (end === undefined || !('results' in end)) return false;
   const { results } = end;
@@ -25,7 +25,7 @@ export function hasEffect({ end }: Answer): boolean {
   return results.some(({ columns, rowsAffected }) => columns.length === 0 || rowsAffected > 0);
 }
 
-/** Adds a row that tells a client running its own transaction which version it was lent, and by which leader. */
+/** Adds a row for a client that runs a transaction locally: the version to run on, and the leader's term and voters. */
 export function withRow(answer: Answer, lent: LentVersion, { term, voters }: Lender): Answer {
   const told = { ...lent, term, voters: voters.map(String) };
   return { ...answer, rows: [jsonRow('extension', told)] };
@@ -56,7 +56,7 @@ export function record(
   if (sql !== undefined) recorder.slow(database, sql, ranMs);
 }
 
-/* Statements that the node itself sends to the SQL thread, for a transaction that has begun elsewhere. */
+/* Statements that the node itself sends to the SQL thread, to continue a transaction begun outside that thread. */
 
 /** A statement without effect, sent only to move a transaction to the SQL thread. */
 export const GO_ON = statement('SELECT changes()');

@@ -5,20 +5,20 @@ import type { RequestContext, RequestNode } from './request-context.ts';
 import type { ReadCondition } from './routing.ts';
 
 /**
- * A read that waits for its session's log index asks the leader after this many ms whether the index exists. The delay
- * doubles on each retry. Asking also makes the leader broadcast its commit index at once, and sooner from then on.
+ * Delay in ms before a read that waits for its session's log index asks the leader whether that index exists. It
+ * doubles on each retry. Asking also makes the leader send its commit index at once, and later ones with less delay.
  */
 const DOUBT_MS = 5;
-/** After this many ms without the entry, a read fails so it can go elsewhere: the replica may be removed or cut off. */
+/** After waiting this many ms for its log index, a read fails so it can go elsewhere: this node may be cut off. */
 const BEHIND_MS = 1_000;
 
-/** A read waiting for a future entry is answered anyway after this many ms, so its client notices an isolated node. */
+/** A long poll for a new log entry is answered after this many ms anyway, so its client can detect an isolated node. */
 const NEWS_MS = 5_000;
 
-/** A read that has no thread yet. */
+/** A read that is waiting for its consistency condition, and has not been given to a thread yet. */
 export interface WaitingRead {
   readonly request: NodeRequest;
-  /** This thread may answer the read itself after the wait. */
+  /** True if the read looks quick enough to run on the consensus thread instead of a reader thread. */
   readonly isShort: boolean;
   readonly isWaiting: boolean;
   readonly done: boolean;
@@ -33,7 +33,7 @@ export interface WaitingRead {
   fail(reason: RequestFailure): void;
 }
 
-/** Runs a read once its condition holds. */
+/** Runs a read once the condition of its consistency level holds, such as confirmed leadership or an applied index. */
 export function awaitVersion(
   context: RequestContext,
   read: WaitingRead,
@@ -76,8 +76,8 @@ export function awaitVersion(
 }
 
 /**
- * Runs a read on the leader while a round confirms the leadership, and the gate holds the answer. A short read runs
- * after the round instead, so that its answer needs no gate.
+ * Runs a read on the leader while a quorum confirms the leadership, and holds back the answer until then. A short read
+ * runs after the confirmation instead, so that its answer can be sent at once.
  */
 function awaitRound({ epochs, raft }: RequestNode, read: WaitingRead): void {
   const { work, format } = read.request;

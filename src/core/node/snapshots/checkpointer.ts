@@ -3,17 +3,17 @@ import { isFull } from '../../log/index.ts';
 import type { Cut } from '../machine-calls.ts';
 import { CutTask, pause, reportFailure } from './cut-task.ts';
 
-/** After a full disk, the next checkpoint waits this many intervals, since an attempt takes space from the log. */
+/** A checkpoint that finds the disk full is retried after this many normal intervals, to leave space for the log. */
 const FULL_FACTOR = 64;
 
 const FAILED = 'the page file could not be brought up to date';
 
-/** Updates the page file from time to time, in the background, so that a start has little log to apply. */
+/** Periodically writes changed pages to the page file in the background, so that a restart replays little log. */
 export class Checkpointer extends CutTask {
   /** Value of `appliedBytes` when the last checkpoint began. The distance to the next one counts from there. */
   #last = 0;
 
-  /** Makes a checkpoint due now. Call this after loading a snapshot, so that the next start need not load it again. */
+  /** Makes a checkpoint due now. Call this after loading a snapshot, so that a restart can use the page file. */
   hurry(): void {
     this.#last = Math.min(this.#last, this.appliedBytes - this.#dueBytes);
   }
@@ -42,7 +42,7 @@ export class Checkpointer extends CutTask {
     try {
       cut = await this.cut();
       stored = await this.#store(cut);
-      // If a restart cannot use this checkpoint, the next applied entry triggers another one.
+      // If the page file has no checkpoint that a restart can use yet, make another one due at the next applied entry.
       if (log.pages.isUnnamed) this.#last += 1 - this.#dueBytes;
     } catch (error) {
       if (isFull(error)) this.#last += FULL_FACTOR * this.thresholds.checkpointBytes;
@@ -59,7 +59,7 @@ export class Checkpointer extends CutTask {
     const names = databases.map(({ name }) => name);
     const { committed } = log;
     const state = raft.stateAt(index);
-    // The pinned state may be missing if the checkpoint was cancelled.
+    // Check this before reading pages, because cancelling releases the database versions that would be read.
     if (this.isCancelled) return undefined;
     const stored: StoredPages[] = [];
     await log.pages.begin(retainedPlaces);
@@ -76,7 +76,7 @@ export class Checkpointer extends CutTask {
     for await (const moved of log.pages.move(names)) {
       stored.push(moved);
       if (this.isCancelled) return undefined;
-      // Stop moving pages: writers wait for memory that only a finished checkpoint frees. The next one continues.
+      // Stop relocating pages in the file: writers need the memory that finishing this checkpoint will free.
       if (replica.applyQueue.isMemoryFull) break;
       await pause(clock, clock.now() - beganAt);
       beganAt = clock.now();
@@ -85,7 +85,7 @@ export class Checkpointer extends CutTask {
     if (this.isCancelled) return undefined;
     const stands = committed !== undefined && this.#stands(committed.index, index);
     if (stands && state !== undefined) await log.finishCheckpoint(state, committed, names);
-    // Even if a restart cannot use this checkpoint, keeping its pages on disk frees memory.
+    // A restart cannot use this checkpoint, but keep the written pages in the file so their memory can be freed.
     else await log.pages.keep(names);
     return stored;
   }

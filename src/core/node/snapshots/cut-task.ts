@@ -9,18 +9,18 @@ const REST_MS_MAX = 20;
 
 export interface CuttingNode extends NodeContext {
   readonly replica: Replica;
-  /** The cluster's name must be stored in its file before a restart can skip the log entry that contains it. */
+  /** The cluster's name. It must be saved to disk before a snapshot or checkpoint covers the entry that set it. */
   readonly cluster: ClusterName;
 }
 
-/** Stores a pinned state of all databases from time to time, in the background. */
+/** Base class of the background tasks that write a consistent state of all databases: snapshots and checkpoints. */
 export abstract class CutTask {
   protected readonly node: CuttingNode;
   protected readonly thresholds: SnapshotThresholds;
   protected running: Promise<void> | undefined;
   /** While true, no snapshot or checkpoint starts. */
   isCancelled = false;
-  /** Id of the pending request to pin the databases. Its answer may have to wait for a large transaction to end. */
+  /** Id of the pending request for a consistent view of all databases. A large transaction can delay its answer. */
   protected asked: number | undefined;
 
   constructor(node: CuttingNode) {
@@ -44,7 +44,7 @@ export abstract class CutTask {
   /** Cancels the running task and waits for it to end. */
   async cancel(): Promise<void> {
     this.isCancelled = true;
-    // Withdraw the request: it may be waiting for a transaction that cannot end while applying is paused.
+    // Withdraw the request for a view of the databases: it may wait for a transaction that is no longer being applied.
     if (this.asked !== undefined) this.node.calls.releaseCut(this.asked);
     await this.running;
   }

@@ -11,7 +11,7 @@ import type { PageFile, SnapshotSink } from '../../log/index.ts';
 import type { SnapshotInfo } from '../../raft/index.ts';
 import type { MachineCalls } from '../machine-calls.ts';
 
-/** Maximum length of content waiting for the SQL thread. */
+/** Maximum number of snapshot bytes that are sent to the SQL thread before waiting for it to load them. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
 
 /** Loads a snapshot into the state machine while it is being read and checked. Takes effect only with `finish`. */
@@ -25,7 +25,7 @@ export class SnapshotRestore implements SnapshotSink {
   #ahead = 0;
   bytes = 0;
   #contentBytes = 0;
-  /** Page file for content that does not fit into memory; undefined = everything stays in memory. */
+  /** The page file, which takes the snapshot's pages that do not fit in memory; undefined = all stay in memory. */
   #pages: PageFile | undefined;
 
   constructor(calls: MachineCalls, task: string, tracker: WorkTracker) {
@@ -63,7 +63,7 @@ export class SnapshotRestore implements SnapshotSink {
     await this.#makeRoom(this.#id);
   }
 
-  /** Waits until the SQL thread has the content so far, and moves pages that do not fit in memory to the page file. */
+  /** Waits until the SQL thread has loaded the chunks sent so far, then moves excess pages to the page file. */
   async #makeRoom(id: number): Promise<void> {
     let surplus: readonly ChangedPages[] = [];
     for (;;) {
@@ -77,7 +77,7 @@ export class SnapshotRestore implements SnapshotSink {
         }
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        // The disk is probably full, so the rest must stay in memory.
+        // The disk is probably full, so the snapshot's remaining pages must stay in memory.
         this.#pages = undefined;
       }
     }
@@ -88,7 +88,7 @@ export class SnapshotRestore implements SnapshotSink {
     if (this.#logWork.advance(bytes)) this.#logWork.end();
   }
 
-  /** Asks whether the content is complete and sound, before anything depends on it. Throws RESTORE_FAILED. */
+  /** Checks that the loaded snapshot is complete and valid, without switching to it. Throws RESTORE_FAILED. */
   async check(): Promise<void> {
     assert(this.#id !== undefined, 'nothing came');
     const { error } = await this.#calls.ask('restored', { kind: 'restore-check', id: this.#id });

@@ -24,7 +24,7 @@ export class Snapshots {
   readonly #recovered: LogIndex;
   readonly #sending = new Set<NodeId>();
   #receiver: SnapshotReceiver | undefined;
-  /** True if the disk had no space for the leader's last snapshot, perhaps because pages in the page file used it. */
+  /** True if the last snapshot from the leader did not fit on disk. The next is loaded without using the page file. */
   #isShort = false;
 
   constructor(node: SnapshotNode) {
@@ -45,7 +45,7 @@ export class Snapshots {
     this.#checkpointer.check();
   }
 
-  /** Call this when the state was loaded, at startup or from the leader. `bytes` is the size of the databases. */
+  /** Call this after loading the databases at startup or from the leader's snapshot. `bytes` is their total size. */
   restored(bytes: number, logBytes: number): void {
     if (this.#node.log.pages.isUnnamed) this.#checkpointer.hurry();
     this.#taker.restored(bytes, logBytes);
@@ -77,7 +77,7 @@ export class Snapshots {
       ok = true;
     } catch (error) {
       reportFailure(this.#node, `a snapshot could not be sent to ${address}`, error);
-      // Damage can go unnoticed when a node starts from the page file. Take a new snapshot for the next attempt.
+      // The snapshot is damaged, which a start from the page file does not detect. Take a new one for the next attempt.
       if (error instanceof QuorateError && error.code === 'LOG_DAMAGED') this.#taker.hurry();
     }
     this.#sending.delete(to);
@@ -117,11 +117,11 @@ export class Snapshots {
         await writer.write(bytes);
         await restore.chunk(bytes);
       }
-      // Once the content is durable, it is this node's state at every later start. So it is checked first.
+      // Check the snapshot before making it durable, because from then on every restart would load it.
       await restore.check();
       await writer.finish();
     } catch (error) {
-      // The sender would wait forever if nobody read the rest.
+      // Cancel the incoming stream, or its writer would wait forever for the rest of the snapshot to be read.
       content.cancel(error).catch(() => undefined);
       if (writer !== undefined) await this.#discard(writer, restore);
       this.#notInstalled(error);
@@ -131,7 +131,7 @@ export class Snapshots {
       await restore.finish(true);
       await log.pages.keep();
     } catch (error) {
-      // The disk has the snapshot and the machine does not, so the node cannot continue.
+      // The new snapshot is on disk but the state machine could not switch to it, so the node cannot continue.
       this.#node.fatal(error);
       return false;
     }
@@ -145,7 +145,7 @@ export class Snapshots {
       await restore.finish(false);
       await this.#node.log.pages.abort();
     } catch {
-      // The node is stopping, and nothing was replaced.
+      // This cleanup fails only while the node is stopping. The old state is still intact, so ignore the error.
     }
   }
 

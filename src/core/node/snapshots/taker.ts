@@ -26,8 +26,8 @@ export class SnapshotTaker extends CutTask {
   #wake: (() => void) | undefined;
 
   /**
-   * Call this when the machine has a new state. `bytes`: size of the databases. `logBytes`: length of the applied log
-   * since the newest snapshot.
+   * Call this after the state machine has loaded its databases. `bytes` is their total size, and `logBytes` is the size
+   * of the log entries applied since the newest snapshot.
    */
   restored(bytes: number, logBytes: number): void {
     this.#lastIndex = this.node.log.snapshot?.index ?? 0;
@@ -177,8 +177,8 @@ export class SnapshotTaker extends CutTask {
           await writer.write(images);
           work.advance(images.length);
         }
-        // Pause between pieces, unless writers are outrunning the snapshot: their changes pile up in the log and in
-        // memory until it is done.
+        // Pause between chunks of the snapshot, unless the log is growing too fast: new writes pile up in the log and
+        // in memory until the snapshot is done.
         if (this.#logBytes < outrunBytes) await pause(clock, clock.now() - beganAt);
       }
       await cluster.store();

@@ -9,13 +9,13 @@ import {
 import type { AnswerSink, RequestResult, RunningRequest } from '../../node/index.ts';
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../context.ts';
 
-/** Last byte of the batch of rows that ends a statement. */
+/** A batch of rows ends with this byte if it is the last batch of its statement. */
 const STATEMENT_END = 0xff;
 
-/** Most batches requested from the node at a time, even if the client accepts more. This bounds the unsent bytes. */
+/** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
 const AHEAD = 4;
 
-/** Row batches of this size are sent without a copy: copying 60 MB into a message would delay heartbeats. */
+/** Row batches of at least this size are sent without a copy, since copying a huge one would delay heartbeats. */
 const LONG_BYTES = 64 * 1024;
 
 interface CallOwner {
@@ -25,19 +25,19 @@ interface CallOwner {
   ended(call: ExtensionCall): void;
 }
 
-/** One unanswered request of the extension. Turns the answer of the node into messages. */
+/** A running request in Quorate's protocol extension. Encodes the node's rows and result as messages to the client. */
 export class ExtensionCall implements AnswerSink {
   readonly request: number;
-  /** ID of the request's stream; 0 = none. */
+  /** ID of the stream (a session on this connection) that the request belongs to; 0 = a standalone request. */
   readonly stream: number;
   /** Length of the request's message. */
   readonly bytes: number;
   readonly #session: CallOwner;
-  /** Undefined until the request has been passed to the node. */
+  /** The handle that controls the running request. Undefined until the request has been passed to the node. */
   running: RunningRequest | undefined;
-  /** Batches that the client will accept and that were not yet requested from the node. */
+  /** Number of row batches that the client is ready to accept, and that were not yet requested from the node. */
   #credits = 0;
-  /** Batches that were requested from the node and have not arrived. */
+  /** Number of row batches that were requested from the node and have not arrived. */
   #asked = 0;
   #cancelled = false;
   #done = false;

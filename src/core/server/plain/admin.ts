@@ -18,7 +18,7 @@ export function nodeAnswer(
 ): ClientResponse | Promise<ClientResponse> {
   switch (request.type) {
     case 'leader': {
-      // With the legacy protocol any node that knows the leader names it, whatever its role (client-protocol.md §8.1).
+      // In dqlite's legacy protocol, non-voters report the leader too, not only voters (client-protocol.md §8.1).
       const leader = services.leaderHint() ?? (legacy ? services.status().leader : undefined);
       return { type: 'server', id: leader?.id ?? 0n, address: leader?.address ?? '', legacy };
     }
@@ -56,7 +56,7 @@ async function change(
   make: () => Promise<void>,
 ): Promise<ClientResponse> {
   if (!services.isLeader()) return NOT_LEADER;
-  // C dqlite fails an assertion for id 0; only Transfer gives that id a meaning (client-protocol.md §8.10, 8.11).
+  // Reject id 0, which crashes C dqlite. Only Transfer allows it, as "any voter" (client-protocol.md §8.10, 8.11).
   if (id === 0n && type !== 'transfer') return BAD_SERVER_ID;
   return make().then(() => EMPTY, adminFailure);
 }

@@ -29,7 +29,7 @@ export type SqlRequest = Extract<
 >;
 type Prepare = Extract<SqlRequest, { readonly type: 'prepare' }>;
 
-/** The prepared statements of a connection. Each is only a text, which the engine compiles when it runs (M11). */
+/** The prepared statements of a connection. Only their SQL is kept, and is compiled when the statement runs (M11). */
 export class PreparedTexts {
   readonly #texts: (string | undefined)[] = [];
   readonly #max: number;
@@ -41,7 +41,7 @@ export class PreparedTexts {
     this.#max = max;
   }
 
-  /** Returns why another text cannot be kept; undefined if it can. */
+  /** Returns the error text if preparing this SQL would exceed a limit of the connection; otherwise undefined. */
   refusal(text: string): string | undefined {
     if (this.#freeId >= this.#max) return `more than ${this.#max} prepared statements`;
     const most = LIMITS.clientMessageBytes;
@@ -49,7 +49,7 @@ export class PreparedTexts {
     return isTooLong ? `more than ${most} characters of prepared statements` : undefined;
   }
 
-  /** The lowest free id is used next (client-protocol.md §8.5). */
+  /** The id for the next prepared statement: the lowest one that is not in use (client-protocol.md §8.5). */
   get #freeId(): number {
     while (this.#texts[this.#lowest] !== undefined) this.#lowest++;
     return this.#lowest;
@@ -66,7 +66,7 @@ export class PreparedTexts {
     return this.#texts[id];
   }
 
-  /** Returns false if there is no such statement. */
+  /** Forgets a prepared statement. Returns false if there is none with this id. */
   remove(id: number): boolean {
     const text = this.#texts[id];
     if (text === undefined) return false;
@@ -77,7 +77,7 @@ export class PreparedTexts {
   }
 }
 
-/** The open database of a plain connection: its session at the node, and its statements. */
+/** The database that a client of dqlite's own protocol has opened, with its session and prepared statements. */
 export class PlainDatabase {
   readonly #name: string;
   readonly session: NodeSession;
@@ -88,8 +88,8 @@ export class PlainDatabase {
   #lastInsertRowid = 0n;
 
   /**
-   * `declaration`: the migrations that the client's code knows; '' = none declared. `lost`: called when this object can
-   * no longer be used.
+   * `declaration` identifies the schema migrations that the client's code knows; '' = it declared none. `lost` is
+   * called when the session's state is gone, as after a loss of leadership.
    */
   constructor(context: SessionContext, name: string, declaration: string, lost: () => void) {
     this.#name = name;
@@ -104,7 +104,7 @@ export class PlainDatabase {
     });
   }
 
-  /** Translates a request into one for the node, or returns a failure if the request is invalid. */
+  /** Translates a dqlite SQL request into the node's internal form, or returns a failure response if it is invalid. */
   begin(request: SqlRequest): NodeRequest | ClientResponse {
     if (request.type === 'prepare') return this.#beginPrepare(request);
     const exec = request.type === 'exec' || request.type === 'exec-sql';
@@ -133,7 +133,7 @@ export class PlainDatabase {
     return unconditional(this.#name, work, 'dqlite', this.#reads, this.#declaration);
   }
 
-  /** Returns the response to a request that the node has answered; undefined if its rows were the response. */
+  /** Builds the dqlite response from the node's result. Undefined for a successful query, whose rows were sent. */
   finish(request: SqlRequest, result: RequestResult): ClientResponse | undefined {
     if (result.kind !== 'described') this.#remember(request, result);
     if (result.kind === 'failed') return executionFailure(result.failure);
@@ -162,9 +162,9 @@ export class PlainDatabase {
     };
   }
 
-  /** Stores the last statement's row count and rowid (§8.6). Ignores a query's zeroes: reader threads lack both. */
+  /** Remembers rows affected and last rowid (§8.6). A query's zeroes are ignored: reader threads do not know these. */
   #remember(request: SqlRequest, { results }: Exclude<RequestResult, { kind: 'described' }>): void {
-    // Only the results of a batch are encoded, and this protocol has no batches.
+    // `results` is a byte array only for batch requests, which dqlite's protocol does not have.
     const last = results instanceof Uint8Array ? undefined : results.at(-1);
     if (last === undefined) return;
     const { rowsAffected, lastInsertRowid } = last;
@@ -192,8 +192,8 @@ export function refuseName({ services, limits }: SessionContext, name: string): 
 }
 
 /**
- * Extracts the declaration of known migrations from the `vfs` text of a plain client's Open, `volatile;q=DIGITS`. C
- * nodes ignore that text. '' = no declaration; undefined = a malformed one, which must not be treated as none.
+ * Returns the id of the migrations that a client knows, from the VFS name in its Open request: `volatile;q=DIGITS`. C
+ * nodes ignore that name. Returns '' if there is no id, and undefined for a malformed one, which must be refused.
  */
 export function openDeclaration(vfs: string): string | undefined {
   const field = vfs.split(';').find((each) => each.startsWith('q='));

@@ -4,7 +4,7 @@ import type { RequestFailure } from '../../node/index.ts';
 
 type Failure = Extract<ClientResponse, { readonly type: 'failure' }>;
 
-/** Codes of client-protocol.md §10 for failures that the server itself finds. */
+/** The error codes of dqlite's protocol that this server produces itself (client-protocol.md §10). */
 export const FAILURE = {
   emptyStatement: 0,
   error: 1,
@@ -35,8 +35,8 @@ export const STATEMENT_TAIL = failure(FAILURE.error, 'nonempty statement tail');
 export const NO_STATEMENT = failure(FAILURE.notFound, 'no statement with the given id');
 
 /**
- * Maps Quorate's own error codes to the codes that plain clients get (S3). An unknown outcome never maps to 10250 or
- * 10506, since plain clients retry those automatically.
+ * Maps Quorate's error codes to those of dqlite's protocol (S3). A write with an unknown outcome never maps to "not
+ * leader" (10250) or "leadership lost" (10506), since dqlite clients retry those and could apply the write twice.
  */
 const OF_OURS: Readonly<Record<string, number>> = {
   EMPTY_STATEMENT: FAILURE.emptyStatement,
@@ -57,7 +57,7 @@ const OF_OURS: Readonly<Record<string, number>> = {
 
 const OF_SCHEMA = /^(SCHEMA_|DDL_REFUSED|RESERVED_TABLE)/;
 
-/** Returns what a plain client gets for a failed statement: C's text if C has one (S3, client-protocol.md §10.4). */
+/** Converts a statement's error to a dqlite Failure, using C dqlite's text if any (S3, client-protocol.md §10.4). */
 export function executionFailure({ code, rawCode, message }: RequestFailure): Failure {
   if (code === 'STATEMENT_TAIL') return STATEMENT_TAIL;
   const plain = rawCode || (OF_OURS[code] ?? FAILURE.error);
@@ -72,7 +72,7 @@ export function executionFailure({ code, rawCode, message }: RequestFailure): Fa
     case FAILURE.busy:
       return failure(plain, 'database is locked');
     case FAILURE.error:
-      // C dqlite has no codes for schema failures, so the text begins with Quorate's code, for programs and people.
+      // dqlite has no error codes for migration and schema errors, so put Quorate's code at the start of the message.
       return failure(plain, OF_SCHEMA.test(code) ? `${code}: ${message}` : message);
     default:
       return failure(plain, message);

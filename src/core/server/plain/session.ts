@@ -30,7 +30,7 @@ import { FAILURE, failure, NO_DATABASE, NO_STATEMENT, NOT_LEADER } from './failu
 const QUEUE_REQUESTS = 64;
 const QUEUE_BYTES = 1024 * 1024;
 
-/** Request types that have message schema versions other than 0 (client-protocol.md §4). */
+/** Request types that exist in several format versions, which dqlite calls schemas (client-protocol.md §4). */
 const SCHEMAS: ReadonlySet<number> = new Set([
   REQUEST.prepare,
   REQUEST.exec,
@@ -57,7 +57,7 @@ interface Asked {
 export class PlainSession implements AnswerSink {
   readonly #context: SessionContext;
   readonly #output: SessionOutput;
-  /** Whether parts of one message are being sent. No other message may come between them. */
+  /** True while a database dump is being sent, as one message in many parts. No other message may come between them. */
   isDumping = false;
   readonly #queue: WireMessage[] = [];
   #queueBytes = 0;
@@ -66,9 +66,9 @@ export class PlainSession implements AnswerSink {
   #closed = false;
   #database: PlainDatabase | undefined;
   #asked: Asked | undefined;
-  /** Set once the node has accepted the request. */
+  /** The handle that controls the current request. Undefined until the node has accepted that request. */
   #running: RunningRequest | undefined;
-  /** Number of row batches received from the node and not yet acknowledged with `credit`. */
+  /** Number of row batches received from the node and not yet acknowledged. Acknowledging lets it produce more. */
   #owed = 0;
   #hasRows = false;
   /** Whether an Interrupt has arrived. The client then wants no more rows, only the Empty response. */
@@ -80,7 +80,7 @@ export class PlainSession implements AnswerSink {
     this.#output = output;
   }
 
-  /** Whether enough requests are waiting, so that nothing more should be read. */
+  /** Whether the request queue is full, so that the server should stop reading from the connection. */
   get isFull(): boolean {
     return this.#queue.length >= QUEUE_REQUESTS || this.#queueBytes >= QUEUE_BYTES;
   }
@@ -89,13 +89,13 @@ export class PlainSession implements AnswerSink {
     return !this.#busy && this.#queue.length === 0;
   }
 
-  /** Accepts one message. Its body is copied if it must wait. */
+  /** Handles a request at once, or queues it behind earlier ones. A queued request's body is copied. */
   accept(message: WireMessage): void {
     if (this.idle && this.#output.bufferedBytes < OUTPUT_HIGH_BYTES) {
       this.#start(message);
       return;
     }
-    // An Interrupt applies only to the running request, and only if no other request came before it.
+    // An Interrupt stops the running request, unless other requests are queued between the two.
     if (message.type === REQUEST.interrupt && this.#queue.length === 0) {
       this.#interrupted = true;
       this.#running?.interrupt();
@@ -144,7 +144,7 @@ export class PlainSession implements AnswerSink {
     }
     this.#busy = true;
     const hasSchemas = SCHEMAS.has(message.type);
-    // A type with several schema versions decodes as `unknown` only if its version is not supported.
+    // Reject an unsupported format version. If the request type has several versions, that decodes as `unknown`.
     if (request.type === 'unknown' ? hasSchemas : message.schema !== 0 && !hasSchemas) {
       this.#finish(failure(FAILURE.parse, 'unrecognized schema version'));
     } else this.#run(request);
@@ -203,11 +203,11 @@ export class PlainSession implements AnswerSink {
     return { type: 'db', db: 0 };
   }
 
-  /** Leadership was lost. As with C-1.18, the connection stays, but database and statements are gone (§9.1). */
+  /** Closes the client's database and statements when leadership is lost. The connection stays, as in C 1.18 (§9.1). */
   #lost(database: PlainDatabase): void {
     if (this.#database !== database) return;
     this.#database = undefined;
-    // If a request is running, the session is closed after its answer instead.
+    // If a request is still running, `end` closes the session once that request is answered.
     if (this.#asked === undefined) database.session.close();
   }
 
@@ -233,7 +233,7 @@ export class PlainSession implements AnswerSink {
     this.#hasRows = false;
     this.#interrupted = false;
     const running = database.session.submit(work, this);
-    // The request may have been answered at once, and the next one begun.
+    // Stop if `submit` answered the request synchronously: the next request may already be running.
     if (this.#asked?.request !== request) return;
     this.#running = running;
     if (this.#interrupted) running.interrupt();
@@ -269,7 +269,7 @@ export class PlainSession implements AnswerSink {
     if (database !== this.#database) database.session.close();
     const response = database.finish(request, result);
     const dropped = isQuery(request) && this.#interrupted;
-    // A statement without columns returns no batch of rows.
+    // A query without columns produces no rows, but the client expects a Rows message, so send an empty one.
     if (response === undefined && !dropped && !this.#hasRows) this.#sendRows(noRows());
     this.#finish(dropped ? undefined : response);
   }
@@ -277,7 +277,7 @@ export class PlainSession implements AnswerSink {
   async #dump(name: string): Promise<void> {
     this.isDumping = true;
     const image = await this.#context.services.image(name);
-    // The node keeps the image's pages pinned until the iterator is read to its end or closed.
+    // If the client is gone, close the iterator, or the node would keep this version of the database forever.
     if (this.#closed) await image?.chunks().return?.();
     else if (image !== undefined) await this.#sendFiles(name, image);
     this.isDumping = false;
