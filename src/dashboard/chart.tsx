@@ -24,7 +24,7 @@ interface ChartProps {
   readonly height?: number;
 }
 
-/** The caption shows the newest value only if it is among this many last points. An older one would be stale. */
+/** A chart's caption shows a line's newest value only if it is among the last `RECENT` points, and so not stale. */
 const RECENT = 5;
 
 export function Chart(props: ChartProps) {
@@ -48,7 +48,7 @@ export function Chart(props: ChartProps) {
   );
 }
 
-/** Draws the chart with uPlot. New values update it in place; a different set of lines needs a new component. */
+/** Draws a chart with uPlot. New values update it in place, but adding or removing a line requires a remount. */
 function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<UPlot | undefined>(undefined);

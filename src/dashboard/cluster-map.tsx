@@ -1,9 +1,9 @@
 import { numberText } from './format.ts';
 import type { MemberReport } from './public.ts';
 
-/** Number of members that fit on the map. The table below it has all of them. */
+/** Maximum number of members drawn on the cluster map. The table below the map lists every member. */
 const SHOWN = 9;
-/** Smallest lag that is shown, in log entries. Under load some entries are always on their way. */
+/** The map shows a follower's lag only from this many log entries on, because a smaller lag is normal under load. */
 const LAG_SHOWN = 100;
 
 interface MapProps {

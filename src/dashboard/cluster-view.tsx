@@ -156,7 +156,7 @@ function latencyText(ms: number | undefined): string {
   return ms === 0 ? '0' : durationText(ms);
 }
 
-/** `own`: address of the node that serves this page. */
+/** Returns the columns of the table of members. `own` is the address of the node that serves this page. */
 function memberColumns(own: string): readonly Column<MemberReport>[] {
   const name = (member: MemberReport) => (
     <>
@@ -194,7 +194,7 @@ function certificateText({ certificateEndsAt }: ProfileReport): string {
     : new Date(certificateEndsAt).toLocaleDateString();
 }
 
-/** Clock differences below this are shown as "same", because one slow response could explain them. */
+/** A member's clock is shown as "same" if it is this close to the serving node's, since latency may explain that. */
 const CLOCK_MS = 2_000;
 
 function clockText(aheadMs = 0): string {

@@ -6,7 +6,7 @@ import { linkTo } from './view.ts';
 const SHOWN_MAX = 40;
 
 interface Props {
-  /** The view that the links lead to. */
+  /** Name of the dashboard view, such as 'data', that opens when the user picks a database. */
   readonly view: string;
   readonly databases: readonly string[];
   readonly chosen: string;

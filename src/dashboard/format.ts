@@ -21,7 +21,7 @@ export function numberText(value: number | undefined): string {
   return WHOLE.format(Math.round(value));
 }
 
-/** Returns '1 table', '2 tables'. */
+/** Formats a count with its noun in the singular or plural, such as '1 table' or '2 tables'. */
 export function countText(count: number, what: string): string {
   return `${numberText(count)} ${what}${count === 1 ? '' : 's'}`;
 }

@@ -17,14 +17,14 @@ export interface Sample {
   /** 99th percentile of the commit latency, in ms. */
   readonly commitMs: number | undefined;
   readonly readMs: number | undefined;
-  /** Values of each member, by its address. */
+  /** Chart values (memory, disk, lag) of each cluster member, keyed by the member's address. */
   readonly members: ReadonlyMap<string, MemberSample>;
 }
 
-/** Values from which rates and latencies are computed. */
+/** A node's cumulative counters at one moment. Rates and latencies are computed from two such readings. */
 type Counted = Pick<PastMeasurements, 'at' | 'startedAt' | 'commits' | 'reads' | 'leads'>;
 
-/** Chart samples of the last minutes: first those that the node had stored, then those that the page polled. */
+/** The charts' data for the last minutes: samples that the node stored before the page opened, then polled ones. */
 export class History {
   readonly samples: readonly Sample[];
   readonly #measured: Counted | undefined;
@@ -36,7 +36,7 @@ export class History {
     this.#report = report;
   }
 
-  /** Builds a history from the stored measurements of the node at `own`. They have no values for other members. */
+  /** Builds the charts' history from the metrics that the node at address `own` has stored, which cover only itself. */
   static of(past: readonly PastMeasurements[], own: string): History {
     const samples = past.map((now, at) => {
       return { ...sampleOf(past[at - 1], now), members: new Map([[own, now]]) };
@@ -75,8 +75,8 @@ function sampleOf(before: Counted | undefined, now: Counted): Omit<Sample, 'memb
 }
 
 /**
- * Returns the cluster's commits per second. Sums a rate for each member, since each counts only its own time as leader.
- * Each rate uses that member's timestamps, because a member that answered late has counted for longer.
+ * Returns the cluster's commits per second: the sum of all members' rates, since a member counts commits only while it
+ * leads. Each rate uses the member's own timestamps, because a member that answered late has counted for longer.
  */
 function commitsOfAll(before: ClusterReport | undefined, now: ClusterReport): number | undefined {
   if (before === undefined) return undefined;
@@ -101,7 +101,7 @@ function latencyOfLeader(
   return percentile(sameStart(before, leader)?.profile?.commits, leader.profile.commits);
 }
 
-/** Returns the member's entry in the earlier report, unless the member has restarted since. */
+/** Finds a member in the previous cluster report; undefined if it has restarted since, which resets its counters. */
 function sameStart(before: ClusterReport, { address, profile }: MemberReport) {
   return before.members.find(
     (member) => member.address === address && member.profile?.startedAt === profile?.startedAt,
@@ -110,7 +110,7 @@ function sameStart(before: ClusterReport, { address, profile }: MemberReport) {
 
 type Histogram = PastMeasurements['commits'];
 
-/** Returns the 99th percentile of the calls since the previous histogram, interpolated within its bucket. */
+/** Returns the 99th percentile of the latencies recorded between two readings of a histogram, by interpolation. */
 function percentile(before: Histogram | undefined, now: Histogram): number | undefined {
   if (before === undefined) return undefined;
   const counts = now.counts.map((count, at) => count - (before.counts[at] ?? 0));

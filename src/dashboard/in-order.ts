@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 
-/** Renders entries whose order never changes, so that they need no keys. */
+/** Renders a list whose items never change their order, and so need no JSX `key` attributes. */
 export function inOrder<T>(
   entries: readonly T[],
   draw: (entry: T, index: number) => VNode,

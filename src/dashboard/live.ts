@@ -6,7 +6,7 @@ import type { ClusterReport, PastMeasurements } from './public.ts';
 const LOOK_MS = 2_000;
 
 export interface Live {
-  /** The last answer, even if the node does not answer now. */
+  /** The cluster report from the last successful poll. It is kept when later polls fail. */
   readonly cluster: ClusterReport | undefined;
   /** The error of the last poll, if it failed. */
   readonly failure: CallError | undefined;
@@ -17,7 +17,7 @@ type Past = { readonly list: readonly PastMeasurements[] };
 
 const UNKNOWN: Live = { cluster: undefined, failure: undefined, history: History.of([], '') };
 
-/** Polls the cluster's state while the page is visible. Use only in the root component, since it never stops. */
+/** Hook that polls the cluster's state while the page is visible. Polling never stops, so use it only at the root. */
 export function useLive(): Live {
   const [live, setLive] = useState(UNKNOWN);
   useEffect(() => {
@@ -37,7 +37,7 @@ export function useLive(): Live {
   return live;
 }
 
-/** Calls `ask` with pauses while the page is visible, and at once when the page is shown again. */
+/** Polls by calling `ask` repeatedly while the browser tab is visible, and at once when it becomes visible again. */
 export function repeatWhileVisible(ask: () => Promise<void>): void {
   let timer = 0;
   const look = async (): Promise<void> => {

@@ -22,7 +22,7 @@ const APPLIED_COLUMNS: readonly Column<MigrationsReport['applied'][number]>[] = 
 
 type Lines = { readonly lines: readonly MigrationsReport[] };
 
-/** Shows the migration state of a database, and which participants the migrations are waiting for. */
+/** Shows the migration state of a database, and which nodes or client programs the migrations are waiting for. */
 export function MigrationsView({ cluster: { databases }, hash }: ViewProps) {
   const database = chosenDatabase(hash, databases) ?? 'app';
   const { value, failure } = useAnswer<Lines>('migrations', { database }, useTicks(LOOK_MS));

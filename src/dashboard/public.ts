@@ -26,10 +26,7 @@ export interface MemberReport {
   readonly problem?: string | undefined;
   /** Details of the member's process and computer; missing for older releases. */
   readonly profile?: ProfileReport | undefined;
-  /**
-   * How far the member's clock is ahead of the clock of the node that serves the page, in ms. Accurate to within one
-   * response time.
-   */
+  /** How far the member's clock is ahead of that of the node serving the page, in ms, give or take the latency. */
   readonly clockMs?: number | undefined;
 }
 
@@ -43,7 +40,7 @@ export interface ClusterReport {
   readonly summary: string;
   readonly members: readonly MemberReport[];
   readonly databases: readonly string[];
-  /** The newest scheduled backup, and how far the log is saved with it; missing if no member makes backups. */
+  /** The newest scheduled backup, and the time up to which later writes are saved; missing if none are made. */
   readonly backup?: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;
   /** Measurements of the node that serves the page. */
   readonly node: OwnMeasurements;
@@ -98,7 +95,7 @@ export interface TablesReport {
   readonly locks: readonly LockReport[];
 }
 
-/** Requested separately from the list of tables, because measuring reads every page of the database. */
+/** The size of a table. It is requested separately from the list of tables, because measuring reads every page. */
 export interface TableSize {
   readonly name: string;
   readonly rows: number;
@@ -106,9 +103,7 @@ export interface TableSize {
   readonly indexBytes: number;
 }
 
-/**
- * A result value. SpecialCell is for what JSON cannot carry exactly: a shortened value, a blob, an integer beyond 2^53.
- */
+/** A value in a query result. Truncated texts, blobs and numbers that JSON cannot carry exactly are SpecialCells. */
 export type Cell = null | string | number | SpecialCell;
 
 export interface SpecialCell {
@@ -138,11 +133,11 @@ export interface SqlReport {
 export interface SqlQuestion {
   readonly database: string;
   readonly sql: string;
-  /** Whether to read from this node's replica, which works even without a leader. */
+  /** Whether to read the local replica of the node that serves the page, which works even without a leader. */
   readonly local: boolean;
   /** Returns SQLite's plan for each statement instead of its rows. */
   readonly isPlan: boolean;
-  /** Whether the user has pressed Run. SQL from a link may only read, since every page can link to this one. */
+  /** True if the user pressed Run. SQL that runs because a link was opened may only read: any site can link here. */
   readonly mayWrite: boolean;
 }
 
@@ -180,7 +175,7 @@ export interface MigrationsReport {
   }[];
 }
 
-/** A refusal. `code` is one of docs/errors.md. */
+/** The error response to a request of the dashboard. `code` is one of the error codes in docs/errors.md. */
 export interface Refusal {
   readonly code: string;
   readonly message: string;

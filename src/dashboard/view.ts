@@ -4,7 +4,7 @@ import type { ClusterReport } from './public.ts';
 export interface ViewProps {
   readonly live: Live;
   readonly cluster: ClusterReport;
-  /** The URL fragment, which holds the view's parameters. */
+  /** The URL's part from '#' on, which holds parameters such as the selected database. */
   readonly hash: string;
 }
 
@@ -28,12 +28,12 @@ export function linkTo(view: string, values: Readonly<Record<string, string>>): 
 
 let followed: string | undefined;
 
-/** Returns the attributes of a link to the SQL view, whose statement runs after a click. */
+/** Returns the attributes of a link that, when clicked, opens the SQL editor and runs the statement `values.sql`. */
 export function sqlLink(values: Readonly<Record<string, string>>): object {
   return { href: linkTo('sql', values), onClick: () => (followed = values.sql) };
 }
 
-/** Whether the user has just clicked a dashboard link with this SQL. SQL from other links never runs by itself. */
+/** Whether this SQL came from a link just clicked inside the dashboard. SQL from outside links never runs unasked. */
 export function isFollowed(sql: string): boolean {
   const is = followed === sql;
   followed = undefined;

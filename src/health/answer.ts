@@ -6,13 +6,13 @@ import type { WorkProgress } from '../common/metrics/index.ts';
 export type Answer =
   | { readonly kind: 'state'; readonly state: NodeStatusReport }
   | { readonly kind: 'c' }
-  /** The node does not serve yet. */
+  /** The node is still starting up, and does not accept requests yet. */
   | { readonly kind: 'starting'; readonly work: readonly WorkProgress[] }
   /** The node is there, but its certificate and that of the caller do not match. */
   | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'none'; readonly reason: string };
 
-/** Answer of one member. `other`: another node is at its address. */
+/** A member's answer to a status request. Kind `other`: a node with a different id answered at its address. */
 export type MemberAnswer = Answer | { readonly kind: 'other'; readonly id: NodeId };
 
 /**
@@ -24,7 +24,7 @@ export interface Asked {
   readonly answers: ReadonlyMap<string, Answer>;
 }
 
-/** Returns the states among the answers, which only Quorate nodes give. */
+/** Returns the status reports among the answers. Only Quorate nodes send one, C dqlite nodes do not. */
 export function statesOf(answers: Iterable<Answer>): readonly NodeStatusReport[] {
   return [...answers].flatMap((answer) => (answer.kind === 'state' ? answer.state : []));
 }
@@ -53,13 +53,13 @@ export function leaderOf({ members, answers }: Asked): Leader | undefined {
     const member = members.find((each) => each.id === id);
     return member !== undefined && answerOf(member, answers).kind === 'c';
   };
-  // Only voters are believed, because a non-voter keeps naming a leader that is gone. A non-voter is also believed if
-  // it names a C dqlite node that answers, since such a node does not report whether it leads.
+  // No node says that it leads, so ask the voters who does. A non-voter may name a leader that is long gone, so it
+  // counts only if it names a C dqlite node that answers: such a node cannot report that it leads.
   const follower = states.find(
     ({ memberRole, leader }) => leader && (memberRole === 'voter' || isC(leader.id)),
   );
   if (follower !== undefined) return { id: follower.leader?.id, state };
-  // C nodes return members only while they have a leader.
+  // C dqlite nodes list the members only while they have a leader, so such a list proves that there is one.
   const isOfC = states.length === 0 && members.some(({ id }) => isC(id));
   return isOfC ? { id: undefined, state } : undefined;
 }

@@ -6,7 +6,7 @@ import { type Answer, type Asked, newestMembers } from './answer.ts';
 /** Time limit for a status request. A live node answers in milliseconds, however slow its statements are. */
 const ANSWER_MS = 2_000;
 
-/** Returns the current work of a node that does not serve yet; undefined if there is no such node. */
+/** Asks a node that is still starting for the progress of its startup tasks; undefined if no such node answers. */
 export type AskStarting = (address: string) => Promise<readonly WorkProgress[] | undefined>;
 
 /** Asks the nodes at these addresses, and all members that they know, for their state. Needs no leader. */
@@ -55,7 +55,7 @@ export async function askNode(
     if (!(error instanceof QuorateError)) throw error;
     if (error.code === 'NOT_SUPPORTED') return { kind: 'c' };
     if (error.code === 'TLS_REFUSED') return { kind: 'refused', reason: error.message };
-    // The system's error code is the shortest explanation.
+    // If the message contains a system error code such as ECONNREFUSED, use only that as the reason, for brevity.
     const [reason = error.message] = /\bE[A-Z]{4,}\b/.exec(error.message) ?? [];
     return { kind: 'none', reason };
   }

@@ -14,14 +14,14 @@ import { type MemberHealth, type Verdict, verdictOf } from './verdict.ts';
 
 export interface ClusterHealth extends Verdict {
   readonly members: readonly MemberHealth[];
-  /** The newest scheduled backup, and the end of its log; undefined if no member that answers makes backups. */
+  /** The newest scheduled backup, and the time up to which later writes are saved; undefined if none is reported. */
   readonly backup: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;
 }
 
 /** A member that lags by more entries is reported. A smaller lag is caught up in moments, even under load. */
 const LAG_MAX = 10_000;
 
-/** Tolerated clock skew, since answers can arrive seconds apart. A leader with more would write wrong timestamps. */
+/** A clock that differs this much from the leader's is reported, as it skews timestamps. Less may be latency. */
 const CLOCK_MS = 10_000;
 
 export function judge({ members, answers }: Asked): ClusterHealth {
@@ -62,8 +62,8 @@ function shownOptions(states: readonly NodeStatusReport[]): string {
 }
 
 /**
- * Whether the leader has heard from a majority. Before that, a newly elected leader lists healthy members as silent
- * too. The phase is short, since a leader without a majority steps down.
+ * Whether the leader has heard from a majority. Until then, a new leader reports even healthy members as unresponsive.
+ * This phase is short, since a leader without a majority steps down.
  */
 function hasHeardMajority({ members, followers }: NodeStatusReport): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
@@ -73,7 +73,7 @@ function hasHeardMajority({ members, followers }: NodeStatusReport): boolean {
   return 2 * silent.length < voters.length;
 }
 
-/** Backup names sort by time. Only the member that writes the backup log knows where that log ends. */
+/** Returns the newest backup that any member reports (names sort by time), and up to when later writes are saved. */
 function newestBackup(states: readonly NodeStatusReport[]): ClusterHealth['backup'] {
   const reports = states.flatMap(({ backup }) => backup ?? []);
   if (reports.length === 0) return undefined;
@@ -82,7 +82,7 @@ function newestBackup(states: readonly NodeStatusReport[]): ClusterHealth['backu
   return { last, loggedTo: Math.max(...logged) || undefined };
 }
 
-/** Counts starting nodes too, since they will be part of a majority. */
+/** Whether a majority of the voters is up. Nodes that are still starting count, since they will soon take part. */
 function hasMajority(members: readonly Member[], answers: Asked['answers']): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
   const there = voters.filter((voter) =>
@@ -125,11 +125,11 @@ function toldBy(answer: MemberAnswer) {
   };
 }
 
-/** Returns the problems of a member that still stores what the leader sends; undefined = none. */
+/** Describes problems that do not stop a member from replicating, such as lag or clock skew; undefined = none. */
 function complaintOf(state: NodeStatusReport, lag: number, look: Look): string | undefined {
   const behind = `is ${lag} entries behind: wait; if that grows, its disk or network is too slow`;
   const { last = '', problem = '' } = state.backup ?? {};
-  // A backup problem is outdated if another member has made a newer backup. This member notices at its next attempt.
+  // Ignore this member's backup error if another member has made a newer backup. Its next attempt clears the error.
   const isOver = last < look.lastBackup;
   const complaints = [
     ...(lag > LAG_MAX ? [behind] : []),

@@ -5,11 +5,11 @@ import type { Leader, MemberAnswer } from './answer.ts';
 export interface Look {
   readonly members: readonly Member[];
   readonly leader: Leader | undefined;
-  /** Whether there is a majority, starting nodes included. */
+  /** Whether a majority of the voters is up, counting nodes that are still starting. */
   readonly isServed: boolean;
   /** Whether the leader has heard from a majority of the voters. */
   readonly hasHeard: boolean;
-  /** Options of the command line that a new member needs. */
+  /** Command-line options, such as `--cert`, to include when advising the operator how to start a replacement node. */
   readonly options: string;
   /** Name of the newest scheduled backup; '' = none. */
   readonly lastBackup: string;
@@ -20,7 +20,7 @@ export function joinAnew(others: readonly string[]): string {
   return `rename its directory, and start it with --join ${others.join(',')}`;
 }
 
-/** Returns why a member does not store what the leader sends, and what to do; undefined = it does. */
+/** Returns why a member is not storing the leader's log entries, and the remedy; undefined if nothing prevents it. */
 export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): string | undefined {
   const { members, leader, isServed, hasHeard, options } = look;
   const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
@@ -47,7 +47,7 @@ export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): s
         return 'has a full disk and stores no writes: make room outside its data directory, or enlarge its volume; it goes on by itself';
       }
   }
-  // The leader sends no data to spares, so they are always silent.
+  // The leader sends no log entries to spares, so it is normal that it gets no responses from them.
   if (member.role === 'spare' || !hasHeard) return undefined;
   const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
   if (replication === 'snapshot') return 'gets a snapshot from the leader: wait';
@@ -56,8 +56,8 @@ export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): s
 }
 
 /**
- * Returns the advice for two certificates that do not match. The stored data of the node is fine. `isServed`: most
- * nodes accept the certificate of the person who reads this.
+ * Returns advice for a node that refused a connection because of mismatched TLS certificates; its data is fine.
+ * `isServed`: most nodes accept the caller's certificate, so the refusing node has the wrong one.
  */
 export function refusal(
   reason: string,

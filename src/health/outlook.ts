@@ -3,7 +3,7 @@ import type { LogLevel } from '../common/base/index.ts';
 import type { ProfileReport } from '../common/metrics/index.ts';
 
 const DAY_MS = 86_400_000;
-/** The warning comes this long before a certificate ends, or in the last third of a shorter validity. */
+/** Warn this long before a certificate expires. For a short-lived one, warn only in the last third of its life. */
 const AHEAD_MS = 30 * DAY_MS;
 /**
  * A disk is short of space if less than `FREE_PART` of it is free, and the free space is also below 1 GiB or below the
@@ -12,7 +12,7 @@ const AHEAD_MS = 30 * DAY_MS;
 const FREE_PART = 0.1;
 const FREE_BYTES = 2 ** 30;
 
-/** A problem that will stop a node from serving, or has. `text` follows the node's name, or "this node". */
+/** A problem that stops a node now or soon. `text` is a sentence without its subject, such as "has little room". */
 export interface Prospect {
   readonly level: LogLevel;
   readonly text: string;

@@ -6,9 +6,9 @@ import { joinAnew, refusal } from './hindrance.ts';
 
 /** What a node without leader contact has found out by asking the other nodes. */
 export interface Standing {
-  /** Whether this node is a spare, which needs no contact with the leader; undefined = there is no leader. */
+  /** Whether this node is a spare, which needs no contact with the leader; undefined if no leader was found. */
   readonly isSpare: boolean | undefined;
-  /** Whether the cause is a wrong certificate, which waiting will not fix. */
+  /** Whether the node is cut off because its certificate differs from the others', which waiting will not fix. */
   readonly isCertain: boolean;
   /** Why the node cannot serve clients, and what to do; undefined = nothing to report. */
   readonly why: string | undefined;
@@ -40,7 +40,7 @@ function listedMembers(
   own: NodeStatusReport,
   { members, answers }: Asked,
 ): readonly Member[] | undefined {
-  // Ignore this node and its followers, which may not know yet that it no longer leads.
+  // Ignore answers from this node and from nodes that name it as leader: they may not know yet that it was deposed.
   const others = [...answers].filter(
     ([, answer]) =>
       answer.kind !== 'state' || ![answer.state.id, answer.state.leader?.id].includes(own.id),

@@ -3,7 +3,7 @@ import type { WorkProgress } from '../common/metrics/index.ts';
 import type { Look } from './hindrance.ts';
 
 export interface MemberHealth {
-  /** Undefined if no node that answers is a member of a cluster. */
+  /** The node's id; undefined if the node is not a known member and has not reported an id itself. */
   readonly id: NodeId | undefined;
   readonly address: string;
   readonly role: Role | undefined;
@@ -29,7 +29,7 @@ export interface Verdict {
   /** Whether the cluster answers reads that see every acknowledged write. */
   readonly reads: boolean;
   readonly writes: boolean;
-  /** One sentence about the cluster: what works, and how many more voters may fail. */
+  /** One sentence about the cluster: whether reads and writes work, and how many more voter failures it tolerates. */
   readonly summary: string;
 }
 

@@ -9,7 +9,7 @@ const BEARER = /^bearer +(\S+)$/i;
 
 /** What a request to the HTTP port is allowed to do. */
 export interface Rights {
-  /** Whether the request may use everything: all databases, the node and its cluster. */
+  /** Whether the request may access all databases, and also the endpoints about the node and its cluster. */
   readonly isWhole: boolean;
   readonly readOnly: boolean;
   opens(database: string): boolean;
@@ -47,7 +47,7 @@ export class Access {
     // Compare with every token in constant time, so that timing reveals nothing about them.
     for (const known of this.#digests ?? []) isOwn = timingSafeEqual(known, given) || isOwn;
     if (isOwn) return ALL_RIGHTS;
-    // Cluster tokens apply even if the port requires no token, so that users can test their rights.
+    // A token stored in the cluster restricts access even if the port requires no token, so that users can test it.
     if (token !== undefined && isClusterToken(token)) {
       const found = await this.#find(token);
       if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {

@@ -3,7 +3,7 @@ import { type Clock, type Limits, withResolvers } from '../common/base/index.ts'
 import type { Share } from './budget.ts';
 import { HttpError } from './http-error.ts';
 
-/** A body must be complete within `messageMs`, or make this much progress in that time. */
+/** A request body times out unless it ends, or this many more bytes arrive, within each period of `messageMs`. */
 const PROGRESS_BYTES = 1024 * 1024;
 
 /** Reads the body of a request as text. Throws HttpError if it is too large, too slow, or not UTF-8. */
@@ -26,7 +26,7 @@ export async function readBody(
     late.reject(new HttpError(408, 'TIMEOUT', 'the request did not arrive in time'));
   };
   let timer = clock.after(limits.messageMs, slow);
-  // The connection must stay open for the answer, even if the rest of the body is not wanted.
+  // Keep the socket open if reading stops early (a body that is too large, say), so that the error can be sent.
   const arriving = request.iterator({ destroyOnReturn: false });
   try {
     for (;;) {

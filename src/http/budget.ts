@@ -1,9 +1,9 @@
-/** The memory that clients of the port may still use, in bytes. */
+/** The bytes of memory that are still available for buffering HTTP requests and responses, across all clients. */
 export interface Memory {
   left: number;
 }
 
-/** The part of the port's memory budget that one request and its answer use. */
+/** The memory that one HTTP request and its response have reserved from the limit shared by all clients. */
 export class Share {
   readonly #memory: Memory;
   #bytes = 0;
@@ -12,7 +12,7 @@ export class Share {
     this.#memory = memory;
   }
 
-  /** Returns false if there is no space; then nothing was taken. */
+  /** Reserves this many bytes. Returns false, and reserves nothing, if not enough memory is left. */
   take(bytes: number): boolean {
     if (bytes > this.#memory.left) return false;
     this.#memory.left -= bytes;

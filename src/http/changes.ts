@@ -22,7 +22,7 @@ const ROWS_WRITE =
 
 /** `GET /quorate/changes`: the changes of a database as server-sent events. */
 export function changesService(context: HttpContext): Service {
-  // All listeners of a database share one `Database` object, so that they share its requests to the node.
+  // HTTP clients that watch the same database share a `Database` object, so the node is asked once for all of them.
   const open = new Map<string, { readonly database: Database; users: number }>();
   const listen = async (exchange: Exchange): Promise<void> => {
     const name = exchange.database;
@@ -71,12 +71,12 @@ async function tell(
         ? database.changes({ rows, after, signal })
         : database.changes({ tables: tables.length > 0 ? tables : undefined, after, signal });
     exchange.begin('text/event-stream');
-    // A client that loses the connection before the first change continues from this id.
+    // Send an event id at once, so that a client that reconnects before the first change resumes from this position.
     await exchange.write(`id: ${after}\n\n`);
     for (;;) {
       const next = await withSignsOfLife(exchange, context, changes.next());
       if (next.done === true) break;
-      // The token may have been revoked meanwhile.
+      // Check the token again before each event, because it may have been revoked since the stream began.
       await context.access.rightsOf(exchange.token);
       await exchange.write(eventOf(next.value));
     }
@@ -85,7 +85,7 @@ async function tell(
     if (exchange.aborted) return;
     const isTold = error instanceof QuorateError || error instanceof HttpError;
     if (!isTold || !exchange.hasBegun) throw error;
-    // Send the reason. A stream that just ends looks like a broken connection, and clients would retry the request.
+    // Send the error as an event. A stream that just ends looks like a broken connection, and clients would retry.
     const { code, message } = error;
     await exchange.write(`event: failure\ndata: ${JSON.stringify({ code, message })}\n\n`);
     exchange.end();
@@ -113,7 +113,7 @@ async function withSignsOfLife<T>(
   waiting: Promise<T>,
 ): Promise<T> {
   let timer = clock.after(ALIVE_MS, function tick() {
-    // Errors are ignored here, because the exchange itself disconnects a client that does not read.
+    // Ignore a failed keep-alive write: `Exchange` already disconnects a client that has stopped reading.
     void exchange.write(':\n\n').catch(() => undefined);
     timer = clock.after(ALIVE_MS, tick);
   });

@@ -5,12 +5,12 @@ import type { Access } from './access.ts';
 import type { Memory } from './budget.ts';
 import type { Places } from './places.ts';
 
-/** What the port needs from its node. */
+/** The parts of a node that its HTTP server uses. */
 export interface NodeAccess {
   readonly limits: Limits;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Throws QuorateError while the node starts. */
+  /** Returns the client through which requests reach the cluster. Throws QuorateError while the node is starting. */
   readonly client: () => Client;
   readonly readiness: () => Promise<Readiness>;
   /** Returns the node's measurements promptly, even if the node is busy. */
@@ -23,7 +23,7 @@ export interface HttpContext extends NodeAccess {
   readonly streams: Places;
   /** Name of the database for URLs that name none. */
   readonly defaultDatabase: string;
-  /** Returns the database with a name from a URL; '' = the default. */
+  /** Returns a handle for the database that a request's URL names; '' = the default database. */
   database(name: string): Database;
   /** URL under which clients reach this node, without a slash at the end; undefined = the URL that the client used. */
   readonly url: string | undefined;

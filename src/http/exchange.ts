@@ -12,7 +12,7 @@ export class Exchange {
   rights: Rights = NO_RIGHTS;
   /** The database that the URL names; '' = the default. */
   database = '';
-  /** The exchange's share of the memory, returned when the answer has been sent. */
+  /** Memory reserved for this request from the server's limit. It is released when the response has been sent. */
   readonly share: Share;
   readonly #response: ServerResponse;
   readonly #socket: Socket;
@@ -20,7 +20,7 @@ export class Exchange {
 
   constructor(request: IncomingMessage, response: ServerResponse, context: HttpContext) {
     this.request = request;
-    // An aborted request no longer has its socket, so it is kept here.
+    // Keep a reference to the socket, because `request.socket` is gone once the request has been aborted.
     this.#socket = request.socket;
     this.#response = response;
     this.#context = context;
@@ -75,7 +75,7 @@ export class Exchange {
     this.answer(status, 'application/json', JSON.stringify(value));
   }
 
-  /** Like `answer`, with additional headers. */
+  /** Sends a complete response with the given status, headers (`own`) and content. */
   send(status: number, own: Readonly<Record<string, string>>, content: string | Uint8Array): void {
     if (this.aborted) return;
     const length = Buffer.byteLength(content);
@@ -98,7 +98,7 @@ export class Exchange {
   }
 
   refuse({ status, code, message }: HttpError): void {
-    // Clients for Go, and those from before Hrana, look for the text in `error`.
+    // Repeat the message in `error`, where libSQL's Go clients and those older than the Hrana protocol expect it.
     this.json({ message, code, error: message }, status);
   }
 

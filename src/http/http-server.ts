@@ -32,12 +32,12 @@ const LOOK_MS = 1_000;
 /** Maximum memory for all requests and answers in progress. */
 const MEMORY_BYTES = 256 * 1024 * 1024;
 const DEFAULT_DATABASE = 'app';
-/** Protocol versions, the best first. */
+/** WebSocket subprotocols that the server accepts (versions of libSQL's Hrana), in order of preference. */
 const PROTOCOLS = ['hrana3', 'hrana2', 'hrana1'];
 
 /**
- * Statuses for requests that Node itself refuses. Clients that open connections in advance understand 408 as the end of
- * an unused connection.
+ * HTTP statuses for errors of Node's HTTP parser, by error code. A timeout gets 408, which clients that open
+ * connections in advance understand as the normal end of an unused connection.
  */
 const STATUS_OF: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
@@ -51,7 +51,7 @@ type CreateTlsServer = typeof import('node:https').createServer;
 
 export interface HttpServerOptions extends HttpOptions, NodeAccess {
   readonly secure: SecureContextOptions | undefined;
-  /** Names of the port besides IP addresses: HOST, HOST:PORT or a URL. */
+  /** Host names under which clients may reach this server, each given as HOST, HOST:PORT or a URL. */
   readonly names: readonly string[];
   /** Options of the dashboard; undefined = the port serves no dashboard. */
   readonly page?: DashboardOptions | undefined;
@@ -81,7 +81,7 @@ export class HttpServer {
       ...options,
       access: new Access(options.tokens, find, options.names),
       memory: { left: MEMORY_BYTES },
-      // All streams share one connection to the node, which limits their number.
+      // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
       streams: new Places(limits.streamsPerConnection, limits.streamsPerConnection / 2),
       defaultDatabase,
       database: (name) => client().database(name || defaultDatabase),
@@ -100,7 +100,7 @@ export class HttpServer {
       noDelay: true,
       keepAliveTimeout: KEEP_ALIVE_MS,
       headersTimeout: limits.handshakeMs,
-      // Long bodies have their own time limit, which takes progress into account.
+      // Disable Node's request timeout. `readBody` has its own, which is extended while a long body makes progress.
       requestTimeout: 0,
       connectionsCheckingInterval: LOOK_MS,
     };
@@ -156,7 +156,7 @@ export class HttpServer {
   #connected(socket: Socket): void {
     const client = socket.remoteAddress ?? '';
     if (!this.#places.enter(client)) {
-      // Closing idle connections makes room for the next client.
+      // A connection limit is reached. Refuse this client, and close idle connections so that the next one fits.
       this.#server.closeIdleConnections();
       socket.destroy();
       return;
@@ -205,7 +205,7 @@ export class HttpServer {
     return new HttpError(500, 'INTERNAL', 'internal error');
   }
 
-  /** WebSockets are loaded for the first client that uses one, since this also loads TLS. */
+  /** Creates the WebSocket server. `ws` is imported only for the first WebSocket client, because it also loads TLS. */
   async #loadSockets(): Promise<WebSocketServer> {
     const { WebSocketServer } = await import('ws');
     return new WebSocketServer({

@@ -11,7 +11,7 @@ const READ_ONLY = 'the token only reads, and locks are rows of the database';
 
 type Answer = (database: Database, token: number, exchange: Exchange) => Promise<object>;
 
-/** Handlers by HTTP method. The suffix "token" marks those whose URL has the token of a held lock. */
+/** Handlers by HTTP method. Keys such as 'PUT token' are for URLs that end in the token returned with a lock. */
 const ANSWERS: Readonly<Record<string, Answer>> = {
   GET: async (database) => ({ locks: await heldLocks(database) }),
   POST: (database, _, exchange) => take(database, exchange),

@@ -2,7 +2,7 @@ import { type Rights, requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
-/** Maximum length of a text field. The longest is SQL that a person types, never a dump. */
+/** Maximum length of a text field in a JSON request. It suffices for hand-typed SQL; database dumps go elsewhere. */
 const TEXT_MAX = 1024 * 1024;
 
 /** The JSON object in a request's body. Methods throw HttpError if a field has the wrong form. */

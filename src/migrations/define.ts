@@ -28,38 +28,38 @@ export interface MigrationsOptions {
    * whenever one of the texts or the schema has changed, so they should begin with `drop … if exists`.
    */
   readonly repeatable?: readonly string[] | undefined;
-  /** The program can serve once this migration is applied. Default: all except contracts. */
+  /** Name of the last migration that the program needs to serve. Default: it needs all but the `contract` ones. */
   readonly servesFrom?: string | undefined;
   /** Describes the older migrations that were removed from the start of the list (`Migrations.baseAt`). */
   readonly base?: SquashedHistory | undefined;
 }
 
 /**
- * Migrations that a build no longer contains. The build works with a database that has applied them. An older database
- * is refused with SCHEMA_EPOCH_GAP until an intermediate release has applied them.
+ * Describes old migrations that were squashed (removed from the program). The program works with a database that has
+ * applied them. An older database is refused with SCHEMA_EPOCH_GAP until an intermediate release has applied them.
  */
 export interface SquashedHistory extends Omit<Base, 'snapshot'> {
-  /** One migration that has the same effect on an empty database as all squashed migrations. */
+  /** A single migration that creates, in an empty database, the schema that the removed old migrations produced. */
   readonly snapshot?: SqlStep | undefined;
 }
 
 export interface PlacedTask {
   readonly task: NodeTask;
-  /** The earlier migrations in the list, which the task waits for. */
+  /** Names of the migrations that precede the task in the list and must be applied before it runs. */
   readonly after: readonly string[];
 }
 
 export interface RecordedMigration {
   readonly name: string;
   readonly kind: MigrationKind;
-  /** Position in the history, from 1; 0 for a contract migration, since contracts are not numbered. */
+  /** Position in the history, from 1. Migrations of kind `contract` (final clean-ups) are not numbered and have 0. */
   readonly version: number;
   readonly checksum: string;
   /** Checksum of the migration's SQL without comments and white space; undefined if none was recorded. */
   readonly bare?: string | undefined;
 }
 
-/** A migration's recorded kind and checksum. They override the declared ones after an edit such as a new comment. */
+/** A migration's kind and checksum as stored in the database. They still apply after a cosmetic edit of its SQL. */
 type Recorded = Pick<ManifestEntry, 'kind' | 'checksum'>;
 
 interface Variant {
@@ -122,7 +122,7 @@ export class Migrations {
     return { version, chain, contracts, release };
   }
 
-  /** All repeatable SQL (triggers, views) as one script; '' if there is none. */
+  /** The SQL that is rerun after schema changes (triggers, views), joined into one script; '' if there is none. */
   get repeatable(): string {
     return (this.#options.repeatable ?? []).join('\n;\n');
   }
@@ -136,7 +136,7 @@ export class Migrations {
     return only === undefined || only.has(name) ? this.#steps.get(name) : undefined;
   }
 
-  /** Returns a variant that applies only the migrations with these names, but still declares the whole list. */
+  /** Returns a copy of this list that may apply only the named migrations, but still reports all to the leader. */
   applyingOnly(names: ReadonlySet<string>): Migrations {
     return new Migrations(this.#options, { ...this.#variant, only: names });
   }
@@ -151,7 +151,7 @@ export class Migrations {
     for (const row of history) {
       const step = this.#steps.get(row.name);
       if (step === undefined) continue;
-      // Release 1 could record a migration twice: with a version, and as a contract (version 0). Ignore the latter.
+      // Quorate release 1 could record a migration a second time, as kind `contract` with version 0. Skip that row.
       const { kind = 'contract' } = recorded.get(row.name) ?? {};
       if (row.version === 0 && kind !== 'contract') continue;
       const own = checksumOf(step);
@@ -167,14 +167,14 @@ export class Migrations {
   }
 }
 
-/** Adjusts an entry to the database's record: its checksum, and whether it was applied as a contract. */
+/** Gives a declared migration its stored checksum, and its stored kind if only one of the two is `contract`. */
 function asApplied(entry: ManifestEntry, recorded: Recorded | undefined): ManifestEntry {
   if (recorded === undefined) return entry;
   const { name, kind } = entry;
   const { checksum } = recorded;
   const applied = { name, kind: recorded.kind, checksum };
   if ((kind === 'contract') === (recorded.kind === 'contract')) return { ...entry, checksum };
-  // Clear `after`: a contract migration that is already applied has no prerequisites to wait for.
+  // If the migration was applied as kind `contract`, it has nothing left to wait for, so its `after` list is empty.
   return recorded.kind === 'contract' ? { ...applied, after: [] } : applied;
 }
 
@@ -230,7 +230,7 @@ function entryOf(step: Step, tasks: ReadonlyMap<string, NodeTask>): ManifestEntr
   const { name } = step;
   const needed = (step.after ?? []).flatMap((other) => tasks.get(other) ?? []);
   const others = (step.after ?? []).filter((other) => !tasks.has(other));
-  // If `after` names only tasks, the migration still waits for all earlier migrations, which is the default.
+  // If `after` names tasks (`nodeTask`) but no migration, keep the default of waiting for all earlier migrations.
   const after = needed.length > 0 && others.length === 0 ? undefined : step.after && others;
   const waitsFor = needed.map(({ name: task, once }) => ({ name: task, once }));
   const kind = step.kind ?? 'breaking';
@@ -247,7 +247,7 @@ function entryOf(step: Step, tasks: ReadonlyMap<string, NodeTask>): ManifestEntr
   return { name, kind, checksum, after, tasks: waitsFor.length === 0 ? undefined : waitsFor };
 }
 
-/** Returns the checksum of a step, 64 digits. The leader computes the same from what it receives. */
+/** Returns a migration's checksum as 64 hex digits. The leader computes the same from the migration it receives. */
 export function checksumOf(step: Step): string {
   switch (step.step) {
     case 'sql':

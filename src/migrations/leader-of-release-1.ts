@@ -6,13 +6,13 @@ import type { SchemaClient } from './schema-client.ts';
 
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';
-/** Query: whether a backfill has begun, and a program has registered a different text for it. */
+/** Query: has this backfill (batched update) begun, while some program declares it with a checksum other than ?3? */
 const CORRECTED = `${BEGUN} and exists (select 1 from __quorate_schema_manifest m, json_each(m.body, '$.entries') e
   where m.ns = ?1 and json_extract(e.value, '$.name') = ?2 and json_extract(e.value, '$.checksum') <> ?3)`;
 
 /**
- * Leaders of release 1 forget the progress of a backfill when it is repaired, so that earlier rows would be changed a
- * second time. Throws MIGRATION_BLOCKED in that case.
+ * Throws MIGRATION_BLOCKED if a half-done backfill (batched update) is to be retried with `repair` under a leader that
+ * runs Quorate release 1. That leader would start over, and change the earlier rows a second time.
  */
 export async function refuseToForgetProgress(
   database: AnyDatabase,
@@ -28,8 +28,8 @@ export async function refuseToForgetProgress(
 }
 
 /**
- * If a backfill's text is corrected midway, a leader of release 1 continues from the current position, so earlier rows
- * would keep the results of the old text. Throws MIGRATION_BLOCKED if that may happen.
+ * Throws MIGRATION_BLOCKED if the SQL of a half-done backfill (batched update) was edited and the leader runs Quorate
+ * release 1. That leader would resume midway, so earlier rows would keep the results of the old SQL.
  */
 export async function refuseToGoOnInTheMiddle(
   database: AnyDatabase,
@@ -43,7 +43,7 @@ export async function refuseToGoOnInTheMiddle(
   throw blocked(`would let ${name} go on in the middle, although its text was corrected`);
 }
 
-/** Detects a leader of release 1, which does not support the request `presence`. */
+/** Whether the leader runs Quorate release 1, detected by sending a `presence` request, which that release rejects. */
 async function isOfRelease1(client: SchemaClient, options?: CallOptions): Promise<boolean> {
   return !(await client.presence(options).catch(ignore('SCHEMA_BAD_REQUEST')));
 }

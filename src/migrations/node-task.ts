@@ -3,9 +3,9 @@ import type { TaskScope } from '../common/migration-rules/public.ts';
 
 /** The argument of a task's `run` function. */
 export interface TaskContext {
-  /** The program's own handle, with its options. Calls wait until the program may use the database. */
+  /** The application's own database handle. Its queries wait until the migrations that it needs are applied. */
   readonly database: Database;
-  /** Id of the participant that runs the task. */
+  /** Id of the node or client program that runs the task. */
   readonly node: string;
   /** Aborted when the program closes its database or node. */
   readonly signal: AbortSignal;

@@ -9,8 +9,8 @@ import { refuseToForgetProgress } from './leader-of-release-1.ts';
 import { SchemaClient } from './schema-client.ts';
 
 /**
- * Declares the sessions of a database as those of an operator's tool. Such sessions may read under any policy for
- * undeclared sessions, so operators can always inspect the database. Not for programs that run the application's code.
+ * Marks this database handle as an operator's tool. It can then read even if the database refuses clients that do not
+ * declare their migrations, so operators can always inspect it. Not for programs that run the application's code.
  */
 export function asOperator(database: AnyDatabase): void {
   schemaAccess(database).declare(OPERATOR);
@@ -23,7 +23,7 @@ const WITHOUT_VALUE: ReadonlySet<ControlAction> = new Set([
   'accept-drift',
 ]);
 
-/** An operator's decision, stored with its author and reason. `value`: a participant, a migration or a policy. */
+/** An operator's command, such as `hold` or `exclude`, with author and reason. `value` is its argument, if any. */
 export type Decision = Omit<SchemaRequest<'control'>, 'op'>;
 
 /**

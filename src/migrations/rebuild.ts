@@ -22,7 +22,7 @@ export interface RebuildOptions extends StepOptions {
    * old column of the same name. `null`: the column gets its default.
    */
   readonly copy?: Readonly<Record<string, string | null>> | undefined;
-  /** Names of indexes and triggers to drop for good. All others of the old table are created again on the new one. */
+  /** Names of indexes and triggers to drop for good. The table's other indexes and triggers are recreated. */
   readonly drops?: readonly string[] | undefined;
   /** Further statements at the end, for example `create index`. */
   readonly indexes?: readonly string[] | undefined;
@@ -48,7 +48,7 @@ export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
   }
   const expressions = shape.columns.map((column) => {
     const own = Object.keys(copy).find((each) => sameName(each, column));
-    // The name is qualified, because SQLite reads a bare "x" as a text if there is no column x.
+    // Prefix the column with its table, because SQLite silently reads a bare "x" as a string if there is no column x.
     const from = `${quoteIdentifier(table)}.${quoteIdentifier(column)}`;
     return { column, expression: own === undefined ? from : (copy[own] ?? null) };
   });
@@ -91,7 +91,7 @@ interface Shape {
   readonly name: string;
   /** The text after the table's name. */
   readonly definition: string;
-  /** Columns that accept values. */
+  /** Names of the columns that an INSERT can set, which excludes generated columns. */
   readonly columns: readonly string[];
   readonly autoincrement: boolean;
 }

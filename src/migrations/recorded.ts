@@ -15,7 +15,7 @@ type NumberedMigration = RecordedMigration & { readonly seq: number };
 /** Reads a database's history of applied migrations incrementally. */
 export class RecordedHistory {
   readonly #database: AnyDatabase;
-  /** By namespace: `seq` of the newest history row read so far. */
+  /** For each namespace, the sequence number (`seq`) of the newest row of the migration history read so far. */
   readonly #read = new Map<string, number>();
 
   constructor(database: AnyDatabase) {
@@ -23,8 +23,8 @@ export class RecordedHistory {
   }
 
   /**
-   * Reads the fence token from the nearest node. The token changes whenever the migration tables do, so a waiting
-   * program can poll it. Returns undefined if the read fails.
+   * Reads, from the nearest node, a token that changes whenever the migration bookkeeping tables change. A program that
+   * waits for a migration can poll it cheaply. Returns undefined if the read fails.
    */
   async token(): Promise<string | undefined> {
     const near = { consistency: 'local', timeoutMs: TOKEN_MS } as const;
@@ -33,8 +33,8 @@ export class RecordedHistory {
   }
 
   /**
-   * Replaces each of the `lists` by its form in the database (`asRecorded`), and returns whether any differed. `anew`:
-   * read the whole history again, because rows that were read before may have changed. Throws QuorateError.
+   * Updates `lists` in place with the kinds and checksums that the database stored for applied migrations, and returns
+   * whether any changed. `anew` rereads the whole history, in case old rows were edited. Throws QuorateError.
    */
   async agree(lists: Migrations[], anew: boolean, call?: CallOptions): Promise<boolean> {
     let changed = false;

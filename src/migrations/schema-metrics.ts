@@ -5,7 +5,7 @@ import { exposition, type MetricFamily, type Sample } from '../common/metrics/in
 /** Migration metrics of one program, counted since the program started. */
 export class SchemaMeter {
   readonly #clock: Pick<Clock, 'now'>;
-  /** Migrations that are delayed by older code, operators' holds or ordering rules, and since when. */
+  /** For each blocked migration (by older code, an operator or the required order), the time when it was blocked. */
   readonly #blocked = new Map<string, number>();
   #blockedMs = 0;
   readonly #counts = { migrations: 0, migrationSeconds: 0, failed: 0, fenced: 0, serving: false };

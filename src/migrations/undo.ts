@@ -15,8 +15,8 @@ export interface UndoOptions {
 }
 
 /**
- * The text of a migration when it was applied; null for code, backfills, long texts, and migrations applied by older
- * releases.
+ * Query for the SQL with which a migration was applied. It is NULL for migration functions, backfills, very long SQL,
+ * and migrations applied by older Quorate releases.
  */
 const TEXT = `select json_extract(x, '$.sql') as text from __quorate_schema_history where seq = ?1`;
 

@@ -6,7 +6,7 @@ import type { PageFiles } from './page-files.ts';
 export interface DashboardOptions {
   readonly canWrite: boolean;
   readonly files: PageFiles;
-  /** Asks another node that does not serve yet what it is doing. */
+  /** Asks another node, which is still starting up, for the progress of its startup tasks. */
   readonly startingWork: AskStarting;
   /** HOST:PORT under which the members know this node. Throws QuorateError while the node starts. */
   readonly nodeAddress: () => string;

@@ -7,7 +7,7 @@ import type { Question } from '../question.ts';
 import type { Call, Dashboard } from './call.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
-/** Summary shown while the node has not yet reported its Raft status, by node state. */
+/** For each state of a node, the summary line that the dashboard shows while the node's Raft status is unknown. */
 const SILENT = {
   starting: 'the node is starting',
   running: 'the node is starting',
@@ -17,7 +17,7 @@ const SILENT = {
 /** Time limit of a role change, since a new voter must first get all data. */
 const CHANGE_MS = 20_000;
 
-/** Matches queries of the dashboard itself, and of migrations, which name tables of the engine. */
+/** Matches SQL that names Quorate's internal tables, as dashboard and migration queries do, to hide it from users. */
 const OWN = /__quorate_|\\_\\_quorate\\_/;
 
 /** Health and progress of all members. Pages that ask at the same time get the same answer. */
@@ -40,7 +40,7 @@ async function lookAtCluster(dashboard: Dashboard): Promise<ClusterReport> {
   if (node.raft === undefined) {
     return { ...shared, ok: false, summary: SILENT[node.state], members: [], databases: [] };
   }
-  // If this node does not answer, it cannot name the other members, so ask those from its last report.
+  // A node that is busy or stopped may not answer with the member list, so take the members from its last metrics.
   const known = node.state === 'running' ? [] : node.raft.members.map((member) => member.address);
   const places = [...new Set([nodeAddress(), ...known])];
   const { cluster } = client();

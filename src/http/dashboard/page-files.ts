@@ -44,7 +44,7 @@ export class PageFiles {
     this.#find = find;
   }
 
-  /** Returns undefined if the page has no such file. '' is the page itself. */
+  /** Returns the endpoint that serves a static file of the dashboard ('' = index.html); undefined for unknown names. */
   endpoint(asked: string): Endpoint | undefined {
     const name = asked === '' ? 'index.html' : asked;
     if (!Object.hasOwn(TYPES, name)) return undefined;

@@ -17,7 +17,7 @@ const API = `${ROOT}api/`;
 
 type Reply = (exchange: Exchange) => Promise<object>;
 
-/** The dashboard: its page, and the calls that the page makes. */
+/** Serves the dashboard: its static files, and the JSON API that the page calls. */
 export function dashboardService(
   options: DashboardOptions,
   past: readonly PastMeasurements[],
@@ -52,7 +52,7 @@ export function dashboardService(
     if (method === 'POST' && path.startsWith(API)) {
       const name = path.slice(API.length);
       if (!Object.hasOwn(replies, name)) return undefined;
-      // `enter` exchanges a ticket for the token, so its caller has no token yet.
+      // The call `enter` needs no token: it is how the browser gets one, in exchange for a one-time ticket.
       const needs = name === 'enter' ? 'public' : 'node';
       return { needs, answer: (exchange) => answerCall(exchange, replies[name], context.access) };
     }
@@ -78,7 +78,7 @@ async function answerCall(exchange: Exchange, reply: Reply, access: Access): Pro
     throw new HttpError(415, 'BAD_REQUEST', 'the dashboard is asked with JSON');
   }
   const text = JSON.stringify(await reply(exchange));
-  // Answers that wait for slow clients count against the port's memory.
+  // A response stays in memory until the client has read it, so count it against the HTTP server's memory limit.
   if (!exchange.share.take(text.length)) {
     throw new HttpError(503, 'OVERLOADED', 'too many requests and answers are under way');
   }

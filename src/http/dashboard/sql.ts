@@ -29,7 +29,7 @@ const READ_ONLY =
 const NOT_ASKED_FOR =
   'the statement would write or change its connection, which a plan never does: press Run if you want that';
 
-/** Reads run as a batch of mode 'read', because the engine then asks SQLite whether the statement writes. */
+/** Request type for SQL that may only read. In a batch of mode 'read', SQLite checks each statement for writes. */
 const READ = { kind: 'batch', mode: 'read' } as const;
 const WRITE = { kind: 'statement', mode: 'write' } as const;
 const NO_VALUES = { kind: 'positional', values: [], exact: true } as const;
@@ -41,7 +41,7 @@ export const reportSql: Call = async (question, dashboard, signal): Promise<SqlR
   const mayWrite = canWrite && !isPlan && question.flag('mayWrite');
   const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
   const limits = { signal, timeoutMs: QUERY_MS };
-  // Reads run on this node, whose read-only engine refuses any statement that is not a read.
+  // Reads are sent to this node's replica, which is opened read-only and so refuses any other statement.
   const consistency = question.flag('local') ? 'local' : undefined;
   const here: CallOptions = { ...limits, readFrom: dashboard.nodeAddress(), consistency };
   if (texts.length > STATEMENTS_MAX) {
@@ -67,7 +67,7 @@ export const reportSql: Call = async (question, dashboard, signal): Promise<SqlR
   });
 };
 
-/** EXPLAIN is excluded, because a read-only engine refuses to explain statements that would change a setting. */
+/** Whether SQL is safe for a read-only replica. EXPLAIN is not: it is refused there if its SQL changes a setting. */
 function isPlainRead(sql: string): boolean {
   return surelyReadOnly(sql) && firstKeyword(sql) !== 'EXPLAIN';
 }
@@ -99,7 +99,7 @@ async function runOne(
   rows: ShownRows,
   options: CallOptions,
 ): Promise<number> {
-  // Only reads are aborted once there are enough rows. A write has already finished when its rows arrive.
+  // Abort a read once it has more rows than are shown. A write is not aborted: it has ended when its rows arrive.
   const enough = way.mode === 'read' || surelyReadOnly(sql) ? rows.enough : undefined;
   const signal = AbortSignal.any([options.signal, enough].filter((each) => each !== undefined));
   const statements = [{ sql, parameters: NO_VALUES }];
@@ -114,10 +114,7 @@ async function runOne(
   }
 }
 
-/**
- * Whether the statement sets the number of changed rows. After other statements, SQLite still returns the earlier
- * number.
- */
+/** Whether the statement updates SQLite's `changes()`. After any other statement, that count is a stale value. */
 function changes(sql: string): boolean {
   return ['INSERT', 'UPDATE', 'DELETE', 'REPLACE', 'WITH'].includes(firstKeyword(sql));
 }
@@ -143,7 +140,7 @@ class ShownRows {
     this.shown = [];
     this.size = 0;
     return (_statement, columns, rows, taken) => {
-      // Late rows of an abandoned attempt are ignored.
+      // If the statement was retried, ignore rows that still arrive from an earlier attempt.
       if (attempt === this.#attempts) {
         this.columns = columns;
         for (const row of rows) this.#add(row);

@@ -7,7 +7,7 @@ const TABLES_MAX = 5_000;
 const COLUMNS_MAX = 50_000;
 const LOOK_MS = 10_000;
 
-/** Matches internal tables of SQLite and of the engine, which are left out. */
+/** SQL condition that excludes the internal tables of SQLite and of Quorate from the dashboard's table list. */
 const OWN =
   "m.name not like 'sqlite\\_%' escape '\\' and m.name not like '\\_\\_quorate\\_%' escape '\\'";
 const TABLES = `
@@ -20,9 +20,9 @@ const COLUMNS = `
 const COLUMNS_OF_TABLES = COLUMNS.replace("('table', 'view')", "('table')");
 const BYTES = 'select page_count * page_size as bytes from pragma_page_count, pragma_page_size';
 /**
- * Reads the sizes of tables. Leaf pages of a table have one cell for each row. A table without rowid has the structure
- * of an index, with rows in all pages. The list of these tables is read once, since SQLite would otherwise list all
- * tables again for each of them.
+ * Query for the rows and bytes of each table. Rows are counted as the cells of leaf pages, or of all pages for a
+ * WITHOUT ROWID table, which is stored like an index. `pragma_table_list` is materialized, because SQLite would
+ * otherwise evaluate it again for each table.
  */
 const SIZES = `
   with kind as materialized (select name, wr from pragma_table_list where schema = 'main'),
@@ -47,7 +47,7 @@ export const reportTables: Call = (question, dashboard, signal): Promise<TablesR
     const [tables, [{ n: count }], columns, [{ bytes }], locks] = await Promise.all([
       database.query<Omit<TableReport, 'columns'>>(TABLES, [], look),
       database.query<{ n: number }>(COUNT, [], look),
-      // A view of a missing table fails the query. Then all views are shown without columns.
+      // An SQL view that refers to a missing table makes this query fail. Then fetch only the columns of tables.
       database
         .query<Column>(COLUMNS, [], look)
         .catch(() => database.query<Column>(COLUMNS_OF_TABLES, [], look))

@@ -4,10 +4,7 @@ import { bound, holds, type Statement, type Step, type StepEnd } from './request
 import { columnsJson, countersJson, rowJson } from './result-text.ts';
 import type { SqlStream } from './stream.ts';
 
-/**
- * Runs a batch and lazily yields the entries of its cursor as JSON. Closing the generator cancels the running
- * statement.
- */
+/** Runs a batch lazily, yielding each row and each statement's start and end as JSON. `return()` cancels it. */
 export async function* cursorEntries(
   stream: SqlStream,
   steps: readonly Step[],
@@ -36,7 +33,7 @@ async function* stepEntries(
   const arrivals = new Arrivals();
   const abort = new AbortController();
   const statements = [bound(statement)];
-  // Column types arrive only when the statement ends, which for a small result is before its rows are sent.
+  // Column types come only with a statement's final result. Rows that arrive earlier get theirs from `typesOf`.
   let types: readonly string[] | undefined;
   const ended = stream.run({ kind: 'statement', statements, ...arrivals.request }, abort.signal);
   void ended
@@ -70,7 +67,7 @@ async function* stepEntries(
   }
 }
 
-/** Returns the declared types of a running statement's columns, or none if only its own connection knows the tables. */
+/** Gets a query's declared column types on another connection; empty if that cannot see the tables (temp, say). */
 async function typesOf(
   sql: string,
   columns: readonly string[],

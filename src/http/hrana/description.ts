@@ -9,9 +9,9 @@ import {
 import { columnsJson } from './result-text.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH']);
-/** Statements that SQLite counts as reading. */
+/** First keywords of the statements that SQLite reports as read-only (`sqlite3_stmt_readonly`). */
 const READING = new Set(['SELECT', 'VALUES', 'EXPLAIN', ...TRANSACTION_CONTROL]);
-/** Matches the suffix that SQLite appends to a column name which another column of a subquery has, too. */
+/** Matches a column name such as `id:1`. SQLite adds such a suffix to duplicate column names in a subquery. */
 const REPEATED = /^(.*):\d+$/s;
 
 /** Returns a description of a statement as JSON, without running it. Throws QuorateError if it has an error. */
@@ -51,7 +51,7 @@ async function describedWithin(
     const { columns, columnTypes } = await connection.execute(query, values);
     return { readonly: true, columns: columns.map(asWritten), columnTypes, parameters };
   } catch (error) {
-    // WITH can also begin statements that write.
+    // A statement that begins with WITH may be a write, which fails as a subquery. Describe it as having no columns.
     if (error instanceof QuorateError && error.code === 'SQLITE_ERROR') return noQuery;
     throw error;
   }

@@ -12,7 +12,7 @@ const OUTCOMES = {
   unknown: 'the write may or may not be in effect: look before you repeat it',
 } as const;
 
-/** Replacements for errors whose own texts name functions that clients of this port do not have. */
+/** Messages for libSQL clients, by error code. The usual messages suggest Quorate APIs that these clients lack. */
 const TEXTS: Readonly<Record<string, (message: string) => string>> = {
   SESSION_STATE: () =>
     'the statement only changes its connection, or asks what an earlier one has changed, and its stream ends with it: send it in one call with what belongs to it, as with executeMultiple() or migrate() of the client for JavaScript, or in a transaction. A tool that pushes a schema by single calls has migrations for that',

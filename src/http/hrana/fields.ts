@@ -1,6 +1,6 @@
 import { HttpError } from '../http-error.ts';
 
-/** Error for data that does not follow the protocol. The client gets the text. */
+/** Error for a message that violates the Hrana protocol. The error's message is sent to the client. */
 export class ProtocolError extends HttpError {
   constructor(message: string) {
     super(400, 'PROTOCOL', message);

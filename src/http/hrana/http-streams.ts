@@ -8,19 +8,19 @@ import { SqlTexts } from './sql-texts.ts';
 import { SqlStream } from './stream.ts';
 
 /**
- * A stream without a request for this long is closed, and its open transaction is rolled back. An open transaction may
- * end earlier (`transactionIdleMs`).
+ * A Hrana stream (a client's SQL connection) is closed after this long without a request, and its transaction is rolled
+ * back. The limit `transactionIdleMs` may end the transaction earlier.
  */
 const IDLE_MS = 10_000;
 const BATON_BYTES = 24;
-/** Number of ended streams that are remembered, to continue them or to tell their clients why they ended. */
+/** Number of expired streams to remember, so that a returning client gets a new stream or a clear error. */
 const ENDED_MAX = 16 * 1024;
 
 export function newBaton(): string {
   return randomBytes(BATON_BYTES).toString('base64url');
 }
 
-/** Answers a POST of the protocol, whose body is a JSON object. */
+/** Handles a POST request of the Hrana protocol. `body` is the request's parsed JSON object. */
 export type Answer = (exchange: Exchange, body: Fields, streams: HttpStreams) => Promise<void>;
 
 export interface HttpStream {
@@ -37,8 +37,8 @@ export class HttpStreams {
   readonly context: HttpContext;
   readonly #parked = new Map<string, { readonly stream: HttpStream; readonly timer: Timer }>();
   /**
-   * Expired batons, the oldest first. If the stream had no state and can be reopened, the value is the name of its
-   * database.
+   * Batons (one-time ids) of expired streams, oldest first. The value is the stream's database if a new stream can
+   * replace it unnoticed, and undefined if it had state such as an open transaction.
    */
   readonly #expired = new Map<string, string | undefined>();
 
@@ -47,8 +47,8 @@ export class HttpStreams {
   }
 
   /**
-   * Runs a request on the stream of its baton, or without one on a new stream. `work` resolves to the next baton, or to
-   * null if the stream ends. The stream also ends if the client goes. Throws HttpError and TOO_MANY_STREAMS.
+   * Runs `work` on the stream that the request's baton (one-time id) names, or on a new stream if it has none. `work`
+   * returns the next baton, or null to close the stream, as a disconnect does. Throws HttpError and TOO_MANY_STREAMS.
    */
   async use(
     exchange: Exchange,
@@ -99,7 +99,7 @@ export class HttpStreams {
     throw new HttpError(409, 'CONNECTION_LOST', message);
   }
 
-  /** Keeps a stream for its next request, which will have this baton. */
+  /** Stores an idle stream until the client's next request presents `baton` (a one-time id), or until it expires. */
   #park(stream: HttpStream, baton: string): void {
     const timer = this.context.clock.after(IDLE_MS, () => {
       this.#parked.delete(baton);

@@ -54,10 +54,10 @@ export const answerCursor: Answer = async (exchange, body, streams) => {
   exchange.end();
 };
 
-/** Requests that run no statement. The Rust client sends `get_autocommit` before it closes a stream. */
+/** Request types that run no SQL, and so may follow a stream's last statement, as they do with the Rust client. */
 const WITHOUT_SQL: ReadonlySet<unknown> = new Set(['get_autocommit', 'close_sql']);
 
-/** Whether no statement follows a request before the stream ends. */
+/** Whether request `number` is the last one that runs SQL before the pipeline closes its stream. */
 function nothingFollows(requests: readonly Fields[], number: number): boolean {
   const next = requests.slice(number + 1).find(({ type }) => !WITHOUT_SQL.has(type));
   return next?.type === 'close';

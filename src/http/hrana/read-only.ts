@@ -2,12 +2,12 @@ import type { DatabaseRequest } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { firstKeyword, surelyReadOnly, TRANSACTION_CONTROL } from '../../common/sql/index.ts';
 
-/** Error codes with which a read-only engine refuses a statement. */
+/** Error codes with which a read-only request fails if its statement writes or changes connection state. */
 const REFUSALS = new Set(['SQLITE_READONLY', 'BATCH_TRANSACTION', 'SESSION_STATE']);
 const MESSAGE =
   'the token only reads, and the statement would write or change its connection: use another token';
 
-/** Calls `run`. If a read-only engine refuses its statement, throws SQLITE_READONLY with `message`. */
+/** Calls `run`. If its statement is refused for not being read-only, throws SQLITE_READONLY with `message`. */
 export async function reading<T>(run: () => Promise<T>, message = MESSAGE): Promise<T> {
   try {
     return await run();

@@ -34,13 +34,10 @@ function decodeNamed(json: unknown): readonly [string, Value] {
   return [textOf(argument.name, 'the name of an argument'), decodeValue(argument.value)];
 }
 
-/**
- * Returns the statement with a value for each parameter. A named value has priority over one by position. Throws
- * PARAMETERS.
- */
+/** Binds a value to each parameter of a statement; named values override positional ones. Throws PARAMETERS. */
 export function bound({ sql, values, named }: Statement): StatementText {
   const { count, names } = placeholdersOf(sql);
-  // With too many parameters, SQLite reports the error.
+  // If the statement has more parameters than SQLite allows, bind nothing and let SQLite report the error.
   if (count > PARAMETERS_MAX) return { sql, parameters: { kind: 'positional', values: [] } };
   if (values.length > count) {
     throw parameterError(`${values.length} values for a statement with ${count} parameters`);
@@ -55,7 +52,7 @@ export function bound({ sql, values, named }: Statement): StatementText {
   const explains = firstKeyword(sql) === 'EXPLAIN';
   const complete = Array.from({ length: count }, (_, at): Value => {
     const value = all[at];
-    // Numbers that the text skips, as in `?1, ?3`, need no value.
+    // A parameter number that the SQL skips, such as 2 in `?1, ?3`, needs no value.
     if (value !== undefined || !names.has(at + 1) || explains) return value ?? null;
     const name = names.get(at + 1);
     throw parameterError(`parameter ${name === '?' ? at + 1 : name} has no value`);
@@ -63,7 +60,7 @@ export function bound({ sql, values, named }: Statement): StatementText {
   return { sql, parameters: { kind: 'positional', values: complete, exact: true } };
 }
 
-/** Names are sent with or without their prefix. A plain `?` has no name. */
+/** Whether a placeholder such as `:id` has this name, given with or without the prefix. A plain `?` has no name. */
 function isNamed(placeholder: string, name: string): boolean {
   return placeholder !== '?' && (placeholder === name || placeholder.slice(1) === name);
 }
@@ -85,7 +82,7 @@ export interface Step {
   readonly statement: Statement;
 }
 
-/** Result of a step; undefined = it was skipped, or has not run yet. */
+/** Outcome of one statement (step) of a batch; undefined if it was skipped or has not run yet. */
 export type StepEnd = 'ok' | 'error' | undefined;
 
 export function decodeBatch(json: unknown, texts: SqlTexts): readonly Step[] {
@@ -125,7 +122,7 @@ function decodeCondition(json: unknown, before: number, depth: number): Conditio
   }
 }
 
-/** Whether a step must run, given the results of earlier ones. */
+/** Evaluates the condition under which a statement of a batch runs, given the outcomes of the earlier statements. */
 export function holds(
   condition: Condition | undefined,
   ends: readonly StepEnd[],
@@ -148,7 +145,7 @@ export function holds(
   }
 }
 
-/** A request on a stream. Ids of stored SQL texts are already resolved, as of the time the request was sent. */
+/** A decoded Hrana request. Where the client referred to previously stored SQL by id, this holds the SQL itself. */
 export type StreamRequest =
   | { readonly type: 'execute'; readonly statement: Statement }
   | { readonly type: 'batch'; readonly steps: readonly Step[] }

@@ -20,17 +20,17 @@ export class ResultText {
     this.#share = share;
   }
 
-  /** Aborted if the answer is too large. A write still takes effect. */
+  /** A signal that aborts the statement when its result gets too large. A write takes effect regardless. */
   get signal(): AbortSignal {
     return this.#abort.signal;
   }
 
-  /** Returns the receiver of rows for another attempt. */
+  /** Returns a callback that collects the rows. Called again if the statement is retried, discarding earlier rows. */
   handler(): RowsHandler {
     const attempt = ++this.#attempts;
     this.#rows = '';
     return (_statement, _columns, rows, taken) => {
-      // Late rows of an abandoned attempt are ignored.
+      // If the statement was retried, ignore rows that still arrive from an earlier attempt.
       if (attempt === this.#attempts && this.#wantsRows) this.#add(rows);
       taken();
     };
@@ -52,7 +52,7 @@ export class ResultText {
     this.#abort.abort();
   }
 
-  /** Throws RESULT_TOO_LARGE if the rows did not fit. `outcome` is that of the statement. */
+  /** Throws RESULT_TOO_LARGE if the rows exceeded a size limit. `outcome` tells the client if its write committed. */
   check(outcome: Outcome | undefined): void {
     if (this.#tooLarge === undefined) return;
     const message = `${this.#tooLarge}: read in smaller pieces, or with a cursor`;
@@ -71,7 +71,7 @@ export function rowJson(row: readonly Value[]): string {
   return `${text}]`;
 }
 
-/** `types` are the declared types; '' for expressions. */
+/** Returns the JSON that describes a result's columns. `types` are their declared types, '' for expressions. */
 export function columnsJson(names: readonly string[], types: readonly string[]): string {
   return JSON.stringify(names.map((name, i) => ({ name, decltype: types[i] || null })));
 }

@@ -1,15 +1,15 @@
 import { leavesState } from '../../client/index.ts';
 import { droppedTable, splitStatements } from '../../common/sql/index.ts';
 
-/** A script without any of these words has no statement that may be refused, so it need not be split. */
+/** Words of statements that drop a table or change connection state. Only scripts that contain one are split. */
 const SUSPECT = /\b(?:drop|pragma|attach|detach|temp|temporary)\b/i;
 
 /** Part of a script that runs as one request. */
 export interface ScriptPart {
   text: string;
   /**
-   * True for a single statement that may have to be refused (`SqlStream.run`). Other parts contain all statements up to
-   * the next such one.
+   * True if the part is one statement that `SqlStream.run` must check on its own, such as DROP TABLE. False for a run
+   * of ordinary statements.
    */
   readonly isStatement: boolean;
 }

@@ -12,7 +12,7 @@ const CALLS: Readonly<Record<string, Answer>> = {
   'v3/pipeline': answerPipeline,
   'v3/cursor': answerCursor,
 };
-/** Matches an optional database name, followed by one of `CALLS` or by a version alone. */
+/** Matches a Hrana URL path: an optional database name, then an endpoint such as `v2/pipeline`, or just `v2`. */
 const PATH = /^(?:\/([^/]+))??\/(v[123](?:\/[a-z]+)?|)\/?$/;
 const VERSION = /^v\d$/;
 
@@ -33,7 +33,7 @@ export function hranaService(streams: HttpStreams): Service {
   };
 }
 
-/** Clients ask whether a version is available before they send their token. */
+/** Answers `GET /v2` and the like. It needs no token, because clients probe for a protocol version without one. */
 const isServed: Endpoint = {
   needs: 'public',
   answer: async (exchange) => exchange.answer(200, 'text/plain', 'this version is served\n'),

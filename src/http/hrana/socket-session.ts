@@ -14,16 +14,16 @@ import { type Caller, SqlStream } from './stream.ts';
 
 /** Codes for closing a WebSocket (RFC 6455 §7.4.1). */
 const CLOSE = { protocol: 1002, binary: 1003, refused: 1008 } as const;
-/** With more unsent characters than this, nothing is read until the client has read its answers. */
+/** Back-pressure: the server stops reading requests while more than this many characters of responses are unsent. */
 const OUTPUT_CHARACTERS = 1024 * 1024;
 /**
- * Reading from the socket pauses at this number of unanswered requests. The number exceeds a client's stream limit:
- * every stream may be waiting for the write lock, and the request that releases the lock must still be read.
+ * The server stops reading the socket at this many unanswered requests. It is above a client's maximum number of
+ * streams: if they wait for the write lock, the request that releases the lock must still be read.
  */
 const UNANSWERED_MAX = 2 * LIMITS.streamsPerConnection;
 /** Pause between two pings. A client that is silent for two of these counts as gone. */
 const PING_MS = 30_000;
-/** How long a token counts as valid after a check. The next request waits for another check. */
+/** How long a token check stays valid. After that, the token is checked again before the next request runs. */
 const CHECK_MS = 1_000;
 
 export interface SocketOptions extends Caller {
@@ -49,7 +49,7 @@ export class SocketSession {
   #isRefused = false;
   #unanswered = 0;
   #isHeard = true;
-  /** Before hello, the handshake deadline. After hello, the timer for the next ping. */
+  /** Until the client's `hello` message is accepted, the handshake timeout. After that, the timer of the next ping. */
   #timer: Timer;
   /** Resolves when the last message has been sent. */
   #sent: Promise<void> = Promise.resolve();
@@ -124,7 +124,7 @@ export class SocketSession {
       this.#checking = undefined;
       this.#regulate();
     });
-    // Stop reading during the check, because clients do not wait for its result and may send any amount of data.
+    // Pause the socket while the token is checked: clients do not wait for the result, and may send unlimited data.
     this.#socket.pause();
   }
 
@@ -240,7 +240,7 @@ export class SocketSession {
     if (this.#cursors.has(id)) throw new ProtocolError(`the cursor ${id} is open already`);
     const steps = decodeBatch(request.batch, this.#texts);
     const opened = this.#stream(request).openCursor(steps);
-    // Register the cursor at once: requests for it may arrive while it still waits behind earlier requests.
+    // Store the cursor's promise now, because a fetch may arrive while the cursor is queued behind other requests.
     this.#cursors.set(id, opened);
     await opened;
   }

@@ -13,7 +13,7 @@ export class SocketStream {
   /** Resolves when all requests so far have run. */
   #done: Promise<unknown> = Promise.resolve();
   #requests = 0;
-  /** Sequence number of the stream's last request. Set when the client closes the stream. */
+  /** Position of the stream's final request, counting from 1; undefined until the client closes the stream. */
   #last: number | undefined;
   #cursor: SocketCursor | undefined;
 
@@ -45,7 +45,7 @@ export class SocketStream {
     return this.#inTurn(async () => this.sql.close());
   }
 
-  /** Queues `work`. It starts no sooner than the next microtask, when all requests that arrived together are known. */
+  /** Runs `work` after earlier requests, never synchronously: a close received in the same tick must set `isLast`. */
   #inTurn<T>(work: (isLast: boolean) => Promise<T>): Promise<T> {
     const number = ++this.#requests;
     const result = this.#done.then(() => work(number === this.#last));
@@ -80,7 +80,7 @@ export class SocketCursor {
       if (value === undefined) break;
       text += text === '' ? value : `,${value}`;
     }
-    // The text counts against the memory budget but is never refused, since an entry holds at most one row.
+    // Count the response against the memory limit, but send it even beyond that: each entry holds at most one row.
     share.take(text.length);
     return `{"type":"fetch_cursor","entries":[${text}],"done":${this.#isDone}}`;
   }

@@ -1,7 +1,7 @@
 import { LIMITS, QuorateError } from '../../common/base/index.ts';
 import { type Fields, integerOf, ProtocolError, textOf } from './fields.ts';
 
-/** As many texts as a connection may have prepared statements. */
+/** Maximum number of SQL texts that a client may store: the same as the limit on prepared statements. */
 const TEXTS_MAX = LIMITS.statementsPerConnection;
 const CHARACTERS_MAX = 16 * 1024 * 1024;
 
@@ -40,7 +40,7 @@ export class SqlTexts {
     this.#texts.delete(id);
   }
 
-  /** Returns the SQL of a request or statement, which contains it directly or as the number of a text. */
+  /** Returns the SQL of a request: either its `sql` field, or the previously stored text that its `sql_id` names. */
   of(fields: Fields): string {
     const sql = fields.sql ?? undefined;
     const id = fields.sql_id ?? undefined;

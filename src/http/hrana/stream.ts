@@ -35,15 +35,15 @@ import { ResultText } from './result-text.ts';
 import { partsOf } from './script-parts.ts';
 import { runWholeTransaction } from './whole-transaction.ts';
 
-/** Matches how libSQL's clients begin a read-only transaction. For SQLite the last word is a name without meaning. */
+/** Matches libSQL's `BEGIN TRANSACTION READONLY`. SQLite itself takes READONLY for a name, and ignores it. */
 const READ_ONLY = /^BEGIN\s+(?:TRANSACTION\s+)?READONLY\s*;?\s*$/i;
 const PLAIN = new Set(['SELECT', 'VALUES', 'WITH', 'INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 /** Number of a batch's statements that are sent before the first is answered. */
 const AHEAD = 32;
 const INTEGERS = { integers: 'bigint' } as const;
 /**
- * Runs before DROP TABLE in the same transaction. Inside a transaction SQLite ignores this pragma, but it makes the
- * node refuse a DROP that would delete rows of other tables.
+ * A pragma that is sent before DROP TABLE, in the same transaction. SQLite ignores it there, but the node takes it as a
+ * request to keep other tables' rows, and refuses a DROP that would delete some through foreign keys.
  */
 const KEEP_OTHERS: StatementText = {
   sql: 'PRAGMA foreign_keys = OFF',
@@ -67,27 +67,24 @@ export interface Caller {
   readonly database: string;
 }
 
-/**
- * A stream of the protocol: one SQLite connection at the leader, with one request after another. It opens the
- * connection for the first request that needs one.
- */
+/** A Hrana stream: one SQLite connection at the leader, opened on first use, that runs requests one at a time. */
 export class SqlStream {
-  /** Database object of this stream alone, so that closing the stream ends all its calls. */
+  /** A database handle that only this stream uses, so that closing the handle cancels all its running statements. */
   readonly database: Database;
   readonly readOnly: boolean;
   #connection: DatabaseConnection | undefined;
   #opening: Promise<DatabaseConnection> | undefined;
   /** True if `PRAGMA query_only` is set for a read-only transaction. */
   #readsOnly = false;
-  /** True if an error has rolled back the transaction, and the client has not yet acknowledged that to the node. */
+  /** True after an error rolled back the transaction, until a ROLLBACK makes the node accept statements again. */
   #isRolledBack = false;
   /** True if the connection is lost, together with its settings and temporary tables. */
   isLost = false;
-  /** True if the client has changed settings, created temporary tables, asked for counters, or lost a transaction. */
+  /** True once the client used settings, temp tables or `changes()`, or lost a transaction with its connection. */
   #hasState = false;
-  /** True if this stream continues an expired one, so that the client's earlier changes are unknown. */
+  /** True if this stream replaces an expired one, whose values such as `last_insert_rowid()` are therefore lost. */
   #isResumed: boolean;
-  /** Releases this stream's share of the limit on open streams; undefined once released. */
+  /** Stops counting this stream against the limit on open streams; undefined after it has been called. */
   #leave: (() => void) | undefined;
 
   /** Throws TOO_MANY_STREAMS. */
@@ -96,7 +93,7 @@ export class SqlStream {
     try {
       this.#leave = enterStream(context.streams, caller.client);
     } catch (error) {
-      // Close the database object, which the node's client would otherwise keep forever.
+      // The stream was refused, so close its database handle, which would otherwise leak.
       this.close();
       throw error;
     }
@@ -110,8 +107,8 @@ export class SqlStream {
   }
 
   /**
-   * True outside a transaction. Also true if an error has rolled the transaction back, although the node then refuses
-   * all statements until the client acknowledges the rollback.
+   * True outside a transaction, including after an error has rolled one back. In that case the node refuses all
+   * statements until it receives a ROLLBACK.
    */
   get isAutocommit(): boolean {
     return this.#isRolledBack || !this.#isOpen;
@@ -122,8 +119,8 @@ export class SqlStream {
   }
 
   /**
-   * Returns the JSON of the response to a request. With `isLast`, nothing follows on this stream, so a statement that
-   * only changes its connection is refused. Throws QuorateError.
+   * Runs a request and returns its response as JSON. With `isLast`, the stream closes next, so a statement that only
+   * changes connection state is refused, as its effect would be lost. Throws QuorateError.
    */
   async answer(request: StreamRequest, share: Share, isLast: boolean): Promise<string> {
     switch (request.type) {
@@ -140,7 +137,7 @@ export class SqlStream {
         return `{"type":"describe","result":${description}}`;
       }
       case 'get_autocommit':
-        // This answer tells the client about the rollback, so acknowledge it. The node then accepts statements again.
+        // The client now learns that an error rolled its transaction back. Send the ROLLBACK that the node waits for.
         if (this.#isRolledBack) await this.#connection?.execute('ROLLBACK');
         this.#isRolledBack = false;
         return `{"type":"get_autocommit","is_autocommit":${this.isAutocommit}}`;
@@ -201,8 +198,8 @@ export class SqlStream {
     const asksWhatIsGone = this.#isResumed && isAbout && !leavesState(sql);
     if (asksWhatIsGone || (isLast && this.#opening === undefined)) return runAlone();
     if (isLast && !this.#isOpen && makesState(sql)) {
-      // Try the statement without a connection first: that fails with SESSION_STATE if its effect would be lost when
-      // the stream ends. Other errors of this attempt are ignored.
+      // The stream is about to close. Run the statement outside of the stream's connection first, where it fails with
+      // SESSION_STATE if its effect would be lost with that connection. Other errors of this trial are ignored.
       await runAlone().catch((error: unknown) => {
         if (error instanceof QuorateError && error.code === 'SESSION_STATE') throw error;
       });
@@ -272,8 +269,8 @@ export class SqlStream {
     };
     for (const { condition, statement } of steps) {
       const mayOverlap = condition === undefined && !this.#readsOnly && isPlain(statement);
-      // Earlier statements must end first if this one depends on them, or if it would affect them. Otherwise it is sent
-      // ahead, so that the node can start it at once.
+      // Wait for the batch's earlier statements if this one depends on them or could affect them. Otherwise pipeline
+      // it: send it before they are answered, so that the node can start it without a round trip.
       const waitsFor = mayOverlap ? answers.length - AHEAD : answers.length;
       while (ends.length < waitsFor) ends.push((await answers[ends.length]).end);
       const isRun = holds(condition, ends, this.isAutocommit);
@@ -285,7 +282,7 @@ export class SqlStream {
     return `{"step_results":[${results}],"step_errors":[${all.map(({ error }) => error).join()}]}`;
   }
 
-  /** Statements of a batch share one connection. */
+  /** Returns the stream's connection, opening it on first use. Concurrent statements of a batch get the same one. */
   async #open(): Promise<DatabaseConnection> {
     this.#opening ??= this.database.connection();
     try {
@@ -310,7 +307,7 @@ function makesState(sql: string): boolean {
   return leavesState(sql) && firstKeyword(sql) !== 'DETACH';
 }
 
-/** Returns the result of the client's statement, which is the last: `run` may put a PRAGMA before it. */
+/** Returns the last result, which is that of the client's statement, since `run` may insert a PRAGMA before it. */
 function lastOf(results: readonly StatementResult[]): StatementResult {
   return results[results.length - 1];
 }

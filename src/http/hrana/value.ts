@@ -13,7 +13,7 @@ export function decodeValue(json: unknown): Value {
     case 'integer':
       return decodeInteger(value.value);
     case 'float':
-    // The backend for Django uses this name.
+    // libSQL's backend for Django sends the type 'real' instead of 'float'.
     case 'real':
       if (typeof value.value === 'number') return value.value;
       throw new ProtocolError('the value of a float must be a number');

@@ -28,13 +28,13 @@ export async function runWholeTransaction(
   readOnly: boolean,
 ): Promise<string | undefined> {
   const inner = innerSteps(steps);
-  // DROP TABLE may have to be refused, which only happens if the step runs alone (`SqlStream.run`).
+  // Do not combine a batch that contains DROP TABLE: only `SqlStream.run` checks it for cascading deletes.
   if (inner === undefined || inner.some(({ statement }) => droppedTable(statement.sql))) {
     return undefined;
   }
   const isRead = inner.every(({ statement }) => surelyReadOnly(statement.sql));
   const asked = BEGIN.exec(steps[0].statement.sql.trim())?.[1]?.toUpperCase();
-  // If a read-only batch may write, run its steps one by one, so that the error names the statement that writes.
+  // If the batch must be read-only but might contain a write, run it step by step, so that the error names the write.
   if ((readOnly || asked === 'READONLY') && !isRead) return undefined;
   const texts = inner.map(({ statement }) => new ResultText(statement.wantsRows, share));
   const rows = (): RowsHandler => {
@@ -56,7 +56,7 @@ export async function runWholeTransaction(
   }
 }
 
-/** Whether the steps may be rerun one by one: nothing took effect, and the same statement would fail again. */
+/** Whether a failed batch may be rerun step by step: nothing took effect, and one statement caused the error. */
 function mayRunAgain({ code, outcome, statementIndex }: QuorateError): boolean {
   if (outcome === 'unknown' || outcome === 'committed') return false;
   const isOfStatement = statementIndex !== undefined || code.startsWith('SQLITE_');
@@ -78,10 +78,7 @@ function innerSteps(steps: readonly Step[]): readonly Step[] | undefined {
   return follow.every(({ condition }, i) => isSuccessOf(condition, i)) ? inner : undefined;
 }
 
-/**
- * Whether the condition says that a step has succeeded. It may also ask whether the transaction is still open, which is
- * always true here.
- */
+/** Whether `condition` means "statement number `step` succeeded", optionally with "and the transaction is open". */
 function isSuccessOf(condition: Condition | undefined, step: number): boolean {
   if (condition?.type !== 'and') return condition?.type === 'ok' && condition.step === step;
   const [one, other, ...more] = condition.conditions;

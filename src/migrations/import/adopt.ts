@@ -15,19 +15,19 @@ export interface AdoptOptions {
   readonly table?: string | undefined;
   /** Name of the last migration that the database's schema already includes. No tool's history is read then. */
   readonly at?: string | undefined;
-  /** Author of the decision, stored in the audit with the reason. */
+  /** Who decided to adopt the other tool's history. Stored in the audit log, together with `reason`. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
-  /** If true, only returns what would be adopted, and writes nothing. */
+  /** If true, only reports which migrations would be marked as applied, and writes nothing. */
   readonly dryRun?: boolean | undefined;
 }
 
-/** Result of adopting a history. */
+/** Result of `adoptHistory`, which marks migrations that another tool has run as applied. */
 export interface Adoption {
   /** 'already': the same history was adopted before. */
   readonly outcome: 'adopted' | 'already' | 'would-adopt';
   readonly namespace: string;
-  /** Tool whose history was read; missing with `at`. */
+  /** The migration tool whose history was read; missing if the option `at` named the last applied migration. */
   readonly tool?: HistoryTool;
   readonly table?: string;
   /** The migrations that count as applied, in order. */
@@ -38,8 +38,8 @@ export interface Adoption {
 
 /**
  * Records the migrations that another tool has applied as the beginning of Quorate's history, without executing them.
- * The tool's own table stays. A program that is already running, even one that uses this `database`, will have failed
- * at its first migration, and now continues.
+ * The tool's own table stays. A running program that failed by trying to apply the first of them again then recovers,
+ * even if it uses this `database` handle.
  *
  * Throws QuorateError: HISTORY_NOT_FOUND, HISTORY_AMBIGUOUS, HISTORY_DIRTY, HISTORY_MISMATCH, MIGRATION_UNKNOWN,
  * BASELINE_REFUSED when another history has begun.
@@ -51,7 +51,7 @@ export async function adoptHistory(
   migrations: Migrations,
   { from = 'auto', table, at, by = 'adoption', reason = '', dryRun = false }: AdoptOptions = {},
 ): Promise<Adoption> {
-  // Use an operator's session, because a program's own sessions are refused until its migrations are applied.
+  // Connect as an operator's tool, because the program's own requests are refused until its migrations are applied.
   const observer = schemaAccess(database).observer();
   schemaAccess(observer).declare(OPERATOR);
   const { namespace } = migrations;
@@ -69,7 +69,7 @@ export async function adoptHistory(
       throw new QuorateError('BASELINE_REFUSED', why);
     }
     if (dryRun) return { outcome: 'would-adopt', namespace, ...found };
-    // Start watching before the migrations are recorded, so that no event is missed.
+    // Subscribe to schema events before writing the history, so that the program's reaction to it is not missed.
     const news = database.schema?.watch();
     const last = found.migrations.at(-1) ?? '';
     const version = await record(observer, migrations, last, { by, reason });
@@ -83,10 +83,10 @@ export async function adoptHistory(
 
 const OTHER_LIST = /^(?:SCHEMA|BAD|PARTICIPANT|MIGRATION_OUT)_/;
 
-/** Waits until the running program has seen the adopted history, which clears the program's earlier failure. */
+/** Waits until the running program sees the imported history, and so stops failing on already applied migrations. */
 async function hasSeen(news: AsyncIterable<SchemaEvent>, namespace: string): Promise<void> {
   for await (const event of news) {
-    // The program may declare other migrations than the adopted ones. It is then refused, so stop waiting.
+    // A program whose migration list does not match the imported history is refused for good, so stop waiting.
     if (event.kind === 'refused' && OTHER_LIST.test(event.error.code)) return;
     if (event.kind === 'registered' && event.namespace === namespace && event.version > 0) return;
   }
@@ -108,7 +108,7 @@ function upTo({ namespace, program }: Migrations, at: string): Found {
   return { migrations: names.slice(0, last + 1), notes: [] };
 }
 
-/** Registers the list, which the database must know first, and records it up to `last`. Returns the version. */
+/** Sends the list to the leader, then marks the migrations up to `last` as applied. Returns the schema version. */
 async function record(
   database: AnyDatabase,
   migrations: Migrations,

@@ -28,7 +28,7 @@ export async function contentsOf(files: MigrationFiles, directory: string): Prom
   const directories = new Map<string, readonly string[]>();
   for (const name of names) {
     if (SQL_FILE.test(name)) continue;
-    // `list` rejects for a plain file, which is how files are told from subdirectories.
+    // `files.list` fails for a plain file, so a name that can be listed is a subdirectory.
     const inside = await files.list(`${directory}/${name}`).catch(() => undefined);
     if (inside !== undefined) directories.set(name, visible(inside));
   }

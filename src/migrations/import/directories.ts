@@ -3,7 +3,7 @@ import type { Contents } from './contents.ts';
 import { inOrder, type PlacedFile } from './order.ts';
 import { folderError, readText } from './text.ts';
 
-/** Matches `20260101120000_name`. All tools begin a directory's name with such a timestamp. */
+/** Matches a migration directory's name that starts with a 14-digit timestamp, such as `20260101120000_name`. */
 const TIMED = /^\d{14}_./;
 export const PRISMA_LOCK = 'migration_lock.toml';
 
@@ -28,7 +28,7 @@ function numberIn(directory: string, name: string, format: DirectoryFormat): rea
   throw folderError(`${directory}/${name}`, why);
 }
 
-/** Returns the migrations that have a directory each: Prisma, drizzle-kit 1, and up.sql (Diesel, Hasura, …). */
+/** Lists the migrations of tools that use one directory per migration: Prisma, drizzle-kit 1, Diesel, Hasura. */
 export async function placesInDirectories(
   contents: Contents,
   format: DirectoryFormat,
@@ -36,7 +36,7 @@ export async function placesInDirectories(
   const { directory, names, directories } = contents;
   if (format === 'prisma' && names.includes(PRISMA_LOCK)) await checkPrisma(contents);
   const text = format === 'diesel' ? 'up.sql' : 'migration.sql';
-  // A directory named with a timestamp counts even without its SQL file, so that the missing file is reported.
+  // Treat a directory with a timestamp name as a migration even if its SQL file is missing, so that this is reported.
   const own = [...directories.keys()].filter((name) => {
     return directories.get(name)?.includes(text) || TIMED.test(name);
   });

@@ -17,7 +17,7 @@ const DIALECTS: readonly unknown[] = ['sqlite', 'turso'];
 const BREAKPOINT = '--> statement-breakpoint';
 
 const ENTRY = objectOf({ idx: decimal, when: decimal, tag: text() });
-/** Valid tags in Drizzle's journal. A tag becomes part of a file path, so it must not contain slashes. */
+/** Matches a valid migration name ("tag") in Drizzle's journal. It is used in a file path, so it has no slashes. */
 const TAG = /^[^/\\\p{Cc}]{1,190}$/u;
 
 /** Reads the journal of drizzle-kit 0.x, which lists the migration files in order. */

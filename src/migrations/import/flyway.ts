@@ -15,8 +15,8 @@ export function isFlyway(name: string): boolean {
 }
 
 /**
- * Returns the files of a directory of Flyway and its subdirectories. Numbers may have parts and gaps, as in Flyway.
- * Throws MIGRATION_FOLDER, MIGRATION_DUPLICATE.
+ * Picks the migrations from the file paths of a Flyway directory, ordered by version. As in Flyway, versions may have
+ * several parts (1.2) and need not be consecutive. Throws MIGRATION_FOLDER, MIGRATION_DUPLICATE.
  */
 export function flywayPlaces(directory: string, paths: readonly string[]): PlacedFile[] {
   const versioned: (PlacedFile & { readonly number: readonly bigint[] })[] = [];
@@ -73,7 +73,7 @@ function settingOf(settings: string, name: string): string | undefined {
   return new RegExp(`^[ \\t]*${name}[ \\t]*[=:][ \\t]*(.*?)\\s*$`, 'im').exec(settings)?.[1];
 }
 
-/** Returns the parts of a version without zeros at its end: 1.0 is 1. */
+/** Splits a Flyway version such as '1.2' into numbers, dropping trailing zeros so that 1.0 equals 1. */
 export function flywayVersion(text: string): bigint[] {
   const parts = text.split(/[._]/).map(BigInt);
   while (parts.length > 1 && parts.at(-1) === 0n) parts.pop();

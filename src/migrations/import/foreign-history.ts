@@ -25,9 +25,9 @@ export interface ForeignMigration {
   readonly digest?: string | undefined;
   /** Flyway's checksum. */
   readonly crc32?: number | undefined;
-  /** True if the row also stands for all earlier migrations: golang-migrate records only the newest version. */
+  /** True if all earlier migrations count as applied as well, because golang-migrate stores only the newest version. */
   readonly andBefore?: boolean | undefined;
-  /** For Flyway: everything up to this version counts as applied, whether or not the list has that version. */
+  /** True for a Flyway baseline: all migrations up to this version count as applied, even if none has the version. */
   readonly isBaseline?: boolean | undefined;
 }
 
@@ -160,7 +160,7 @@ async function refuseLocked(database: AnyDatabase, source: Candidate): Promise<v
 function readDrizzle(rows: readonly Row[]): ForeignMigration[] {
   return rows.map(({ hash, created_at: when, name }) => ({
     label: typeof name === 'string' ? name : `the one of ${when}`,
-    // Drizzle 1 stores names, too.
+    // Drizzle 1.0 and later store the migration's name. Older versions store only its hash and creation time.
     name: typeof name === 'string' ? name : undefined,
     when: Number(when),
     digest: text(hash),

@@ -12,7 +12,7 @@ export function gooseUp(source: string, text: string): string {
   const bad = (what: string) => folderError(source, what);
   const parts = new Map<string, string[]>();
   let part: string[] | undefined;
-  /** Lines of the statement between StatementBegin and StatementEnd. */
+  /** Lines collected since a `-- +goose StatementBegin` comment; undefined outside of such a block. */
   let statement: string[] | undefined;
   for (const line of text.split('\n')) {
     const marker = MARKER.exec(line)?.[1]?.toLowerCase().replaceAll(/\s+/g, ' ');
@@ -38,11 +38,12 @@ export function gooseUp(source: string, text: string): string {
       case 'statementend':
         if (part === undefined || statement === undefined)
           throw bad("'StatementEnd' lacks its 'StatementBegin'");
-        // Everything between the two markers is one statement, even without a semicolon.
+        // goose treats the lines from StatementBegin to StatementEnd as one statement, so add a missing semicolon.
         part.push(...statement, ...(isComplete(statement.join('\n')) ? [] : [';']));
         statement = undefined;
         break;
-      // Ignored: Quorate always runs a migration in one transaction, and refuses statements that cannot run in one.
+      // These goose directives need no action. Quorate always uses a transaction, and refuses SQL that cannot run in
+      // one.
       case 'no transaction':
       case 'envsub off':
         break;

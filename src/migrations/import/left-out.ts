@@ -11,8 +11,8 @@ const CHANGELOG = /changelog.*\.(?:xml|ya?ml|json)$/i;
 const BACK = /^(?:down|undo|rollback|revert)s?$/i;
 
 /**
- * Throws MIGRATION_FOLDER for a file that looks like a migration but was not read. Otherwise that migration would be
- * skipped silently.
+ * Throws MIGRATION_FOLDER if a file looks like a migration but is not among the imported `migrations`, so that no
+ * migration is skipped silently.
  */
 export async function refuseLeftOut(
   { files, directory, names, directories }: Contents,
@@ -36,7 +36,7 @@ export async function refuseLeftOut(
   }
 }
 
-/** `hasTwin`: a file with the same name but another extension was read as a migration. */
+/** Returns the error text for a skipped file, if any. `hasTwin`: an imported file differs only in its extension. */
 function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): string | undefined {
   if (CHANGELOG.test(name)) {
     return "a changelog of Liquibase cannot be read; write its changes as SQL, in files like '0001_name.sql'";
@@ -48,7 +48,7 @@ function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): str
   if (PROGRAM.test(name)) {
     return 'a program cannot be read as a migration; declare it with codeMigration, or write it as SQL';
   }
-  // Ignore documents, and files named like a migration with another extension, which may be an editor's backups.
+  // Ignore documents, and files such as `0001_a.sql.bak` beside `0001_a.sql`, which are probably editor backups.
   if (DOCUMENT.test(name) || hasTwin) return undefined;
   return "would be left out, since its name does not end with '.sql'; correct that, or move it elsewhere";
 }

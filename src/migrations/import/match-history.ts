@@ -62,7 +62,7 @@ function placeOf(history: ForeignHistory, each: ForeignMigration, known: readonl
     refuseEdited(history, each, known[place]);
     return place;
   }
-  // Fall back on the file's hash: Drizzle's journal may have been regenerated with other timestamps.
+  // No migration has the recorded timestamp. Match by file hash, since Drizzle's journal may have been regenerated.
   const again =
     each.when === undefined ? -1 : known.findIndex(({ origin }) => hasDigest(each.digest, origin));
   if (again >= 0) return again;

@@ -3,10 +3,10 @@ import { type Contents, SQL_FILE } from './contents.ts';
 import { inOrder, type PlacedFile, refuseGaps } from './order.ts';
 import { folderError } from './text.ts';
 
-/** Matches `0001_name.expand.up.sql`: number, name, and perhaps kind and direction. */
+/** Matches a file name like `0001_name.expand.up.sql`. The migration kind (`expand`) and `up`/`down` are optional. */
 const NUMBERED =
   /^(\d{1,20}(?:[_-].+?|(?!\d).*?))(?:\.(expand|data|contract|breaking))?(?:\.(up|down))?\.sql$/;
-/** Matches `0001_name_down.sql`, `0001.name.rollback.sql`. Captures the name of the up migration's file. */
+/** Matches a down migration's file name, such as `0001_name_down`, and captures the part before the suffix. */
 const BACK = /^(.+)[-_.](?:down|undo|rollback|revert)$/;
 /** Matches postgrator's `001.undo.name.sql`, beside `001.do.name.sql`. */
 const UNDO = /^(\d+)\.undo(?=\.|$)/;
@@ -49,8 +49,8 @@ function stemOf(file: string): string {
 }
 
 /**
- * Returns the up migration that a down migration's file belongs to; tools mark these files in several ways. Returns
- * undefined if there is no counterpart, and the file then is an ordinary migration.
+ * If the file name `stem` marks a down migration, as `0001_a_down` does, returns the name of its up migration. Returns
+ * undefined if there is none, and the file then counts as an ordinary migration.
  */
 function upOf(stem: string, stems: ReadonlySet<string>): string | undefined {
   if (UNDO.test(stem)) return stem.replace(UNDO, '$1.do');

@@ -14,7 +14,7 @@ interface Numbered {
 export interface PlacedFile extends Partial<Numbered>, Pick<FolderMigration, 'name' | 'when'> {
   /** Path within the directory. */
   readonly file: string;
-  /** Kind in the name of the file. */
+  /** The migration kind that the file's name states, such as 'expand' in `0001_user.expand.sql`. */
   readonly named?: string | undefined;
   /** The file of the down migration. */
   readonly back?: string | undefined;
@@ -36,7 +36,7 @@ export function inOrder<T extends Numbered>(all: readonly T[]): T[] {
   return sorted;
 }
 
-/** Throws MIGRATION_GAP if a sequence of small numbers lacks one, usually because a file was not checked in. */
+/** Throws MIGRATION_GAP if sequential migration numbers (not timestamps) skip one, as when a file was not committed. */
 export function refuseGaps(sorted: readonly Numbered[]): void {
   for (const [at, { number, file }] of sorted.entries()) {
     const [before, now] = [sorted[at - 1]?.number[0], number[0]];

@@ -10,7 +10,7 @@ export function refusePlaceholder({ source, text }: FolderText, kept: string): v
   for (const token of tokens(text)) {
     if (isBlank(token)) continue;
     const { kind, start, end } = token;
-    // Outside of string literals, the `$` of a placeholder is a token of its own.
+    // Outside of string literals, the tokenizer returns the `$` of `${name}` alone, so also search the text after it.
     const piece = text.slice(start, kind === 'illegal' ? start + 200 : end);
     const [placeholder] =
       (kind === 'illegal' ? /^\$\{[^}\n]*\}/ : /\$\{[^}\n]*\}/).exec(piece) ?? [];

@@ -30,7 +30,7 @@ export async function readText(files: MigrationFiles, source: string): Promise<F
   return { source, text, fileDigest: digestOf(bytes), lineEndDigests: lineEndDigests(text) };
 }
 
-/** Returns SHA-256 of a text with LF and with CR LF, since a checkout may have changed its line ends. */
+/** Hashes a text twice with SHA-256, with LF and with CR LF line ends, since a Git checkout may convert them. */
 export function lineEndDigests(text: string): readonly string[] {
   const lines = text.replaceAll('\r\n', '\n');
   return [lines, lines.replaceAll('\n', '\r\n')].map((each) => digestOf(each));

@@ -6,7 +6,7 @@ const UP = new Set(['up', 'ups']);
 const BACK = new Set(['down', 'downs', 'undo', 'rollback', 'revert']);
 /** Tools that put their own name into the marker comment, as in `-- +goose Up`. */
 const TOOLS = new Set(['migrate', 'goose', 'micrate', 'rambler', 'dbmate']);
-/** Other words that a marker comment may contain besides "up" or "down". */
+/** Filler words allowed in a comment that starts a file's up or down section, as in `-- begin down migration`. */
 const FILLING = new Set(
   'migration migrations section part script sql begin start transaction notransaction true false'.split(
     ' ',
@@ -14,7 +14,7 @@ const FILLING = new Set(
 );
 /** Matches `-- Down: drop the table`, `-- Up Migration for users`. */
 const EXPLAINED = /^--[^\p{L}]*(up|down)\s*(?:[^\p{L}\s]|migration\b)/iu;
-/** A comment such as `-- down payments` is no marker, but is ambiguous after an `-- Up` without a `-- Down`. */
+/** Matches prose like `-- down payments`. After an `-- Up` with no `-- Down`, that is refused as ambiguous. */
 const PROSE = /^--[^\p{L}]*down\b/iu;
 /** The only marker of the tool tern. It separates the up part from the down part. */
 const TERN = /^--[\s-]*create above \/ drop below/i;
@@ -23,7 +23,7 @@ const ATLAS_ARCHIVE = /^\s*--\s*atlas:txtar/i;
 /** A comment that begins the up or down part of a file, or may do so. */
 interface Mark {
   readonly way: 'up' | 'down' | 'prose';
-  /** Whether the comment is clearly a tool's marker. A plain `-- undo` may be the heading of a table named undo. */
+  /** Whether the comment surely starts a section, as `-- +goose Down` does. A bare `-- undo` might name a table. */
   readonly certain: boolean;
   readonly start: number;
   readonly text: string;

@@ -9,8 +9,8 @@ const REMAINING_MAX = 100_000;
 const CURSOR = 'select after_key as after from __quorate_schema_job where ns = ?1 and name = ?2';
 
 /**
- * Returns the number of rows that the current pass has not reached yet, for each pending backfill that the program
- * knows and whose table exists. Throws QuorateError of the cluster.
+ * Returns how many rows each pending backfill (a migration that updates a table in batches) has yet to scan. Skips
+ * those that are not in `migrations` or whose table is missing. Throws QuorateError.
  */
 export async function backfillRemaining(
   database: AnyDatabase,
@@ -28,7 +28,7 @@ export async function backfillRemaining(
       const [where, args] =
         after === null ? ['', []] : [` where ${quoteIdentifier(step.key)} > ?1`, [after]];
       const query = `select count(*) as n from (select 1 from ${quoteIdentifier(step.table)}${where} limit ${REMAINING_MAX})`;
-      // An earlier migration may still have to create the table.
+      // Skip the backfill if the query fails: its table may be created by a migration that has not run yet.
       const row = await database.first(query, args).catch(ignore('SQLITE_ERROR'));
       if (row !== undefined)
         found.push({ labels: { namespace, migration: name }, value: Number(row.n) });

@@ -1,4 +1,4 @@
-/** Command-line options that a suggested command needs to reach the same database. */
+/** Connection options to add to the `quorate migrate` commands that messages suggest, so that they run as shown. */
 export interface Where {
   readonly servers: string;
   readonly database: string;
@@ -22,7 +22,7 @@ export function migrateLine(
   return line.map(quoted).join(' ');
 }
 
-/** Matches commands in the server's messages. They lack connection options, which the server does not know. */
+/** Matches a `quorate migrate …` command suggested in a server message, so that connection options can be added. */
 const COMMAND =
   /quorate migrate ((?:exclude|include|repair|rerecord|override|finalize|release) \S+?|[a-z-]+)(?=[,;:)\s]|\.\s|\.?$)/g;
 

@@ -6,9 +6,9 @@ import {
 } from '../../common/migration-rules/index.ts';
 import { finding, type LintCode, type LintFinding } from '../lint/finding.ts';
 
-/** A migration with at least this many pages (16 MiB) counts as large. */
+/** A migration that writes more than this many pages (16 MiB) in one transaction gets a warning. */
 const LARGE_PAGES = 4096;
-/** Warn of a migration above this fraction of `singleEntryBytes`, the transaction limit while old nodes are members. */
+/** Warn if a migration writes over this share of `singleEntryBytes`, the transaction limit with older Quorate nodes. */
 const ENTRY_PART = 0.25;
 
 const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {

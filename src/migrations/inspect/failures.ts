@@ -3,8 +3,8 @@ import { TABLES_EXIST } from '../../common/migration-rules/index.ts';
 import { type Failure, type Look, lookAt } from './status.ts';
 
 /**
- * A failure stays recorded if its migration is later renamed or deleted. So it counts only while a registered list has
- * both the migration and everything that is applied (beyond the list's squashed history, `base`).
+ * Query for failed migrations. Failure records outlive renamed or deleted migrations, so one counts only if some
+ * program's migration list contains it and also every applied migration (except squashed old ones, see `base`).
  */
 const FAILURES = `select ns as namespace, name, attempts, error from __quorate_schema_job j
   where error <> '' and ns = coalesce(?1, ns) and exists (
@@ -14,13 +14,13 @@ const FAILURES = `select ns as namespace, name, attempts, error from __quorate_s
       where h.ns = j.ns and h.version > coalesce(m.body ->> '$.base.version', 0)
         and h.name not in (select value ->> 'name' from json_each(m.body, '$.entries'))))`;
 
-/** Returns the same as `lookAt`, and the failed migrations that are not among the pending ones. Throws QuorateError. */
+/** Returns the migration status (`lookAt`), plus failed migrations that it does not list. Throws QuorateError. */
 export async function lookWithFailures(
   database: AnyDatabase,
   namespace: string | undefined,
   options?: CallOptions,
 ): Promise<Look> {
-  // Read the failures first. A running attempt is recorded like a failure, and is pending or applied in the later read.
+  // Read failures before the status. A running attempt is stored like a failure, and the later status filters it out.
   const hasTables = (await database.first(TABLES_EXIST, [], options)) !== undefined;
   const all = hasTables
     ? await database.query<Failure>(FAILURES, [namespace ?? null], options)

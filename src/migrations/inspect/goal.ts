@@ -5,11 +5,11 @@ import type { Migrations } from '../define.ts';
 export interface Goal {
   /** Name of the last migration to apply. Default: all migrations. */
   readonly to?: string | undefined;
-  /** 'expand': only migrations that older code survives, so that every running release continues to work. */
+  /** 'expand' applies only backward-compatible migrations, so older code keeps working. 'all' applies every kind. */
   readonly phase: 'expand' | 'all';
 }
 
-/** Returns the migrations that may be applied on the way to a goal. */
+/** Returns the names of the migrations up to `to` that `phase` permits: all, or only backward-compatible ones. */
 export function allowedNames({ program }: Migrations, { to, phase }: Goal): ReadonlySet<string> {
   const { entries } = program.manifest;
   // Always allow the snapshot (the squashed old migrations): it runs only on an empty database, so it breaks no code.
@@ -22,8 +22,8 @@ export function allowedNames({ program }: Migrations, { to, phase }: Goal): Read
 }
 
 /**
- * Returns whether all migrations up to the goal are applied, according to `report` for the same list. `barred` names
- * an earlier migration that makes `goal.to` unreachable, because `goal.phase` forbids applying it.
+ * Returns whether the database, as `report` describes it, has applied the migrations that `goal` asks for. If `goal.to`
+ * is unreachable, `barred` names the earlier migration that `goal.phase` forbids applying.
  */
 export function goalState(
   migrations: Migrations,
@@ -49,7 +49,7 @@ export function knownEntries({ program }: Migrations): readonly ManifestEntry[] 
   return snapshot === undefined ? manifest.entries : [snapshot, ...manifest.entries];
 }
 
-/** Returns the entries of `knownEntries` that are not applied yet. */
+/** Returns the program's migrations that the database has not applied yet, according to the leader's `report`. */
 export function missingEntries(
   migrations: Migrations,
   report: NamespaceReport,
@@ -63,10 +63,11 @@ export function hasApplied(migrations: Migrations, report: NamespaceReport, name
   const ordinal = program.ordinal(name);
   if (ordinal !== undefined) return ordinal <= report.version;
   const entry = program.entry(name);
-  // A contract has no version. It is applied if its prerequisites are and the leader does not list it as pending.
+  // A `contract` (clean-up) migration has no number. It is applied if it is not pending and its prerequisites are
+  // applied.
   return (
     entry !== undefined &&
-    // For a database older than the squashed history (`base`), the leader lists nothing as pending.
+    // The pending list is meaningless (empty) if the database predates the oldest migration that the program has.
     report.version >= program.base &&
     !report.pending.includes(name) &&
     program.needed(entry).every((needed) => hasApplied(migrations, report, needed))

@@ -16,7 +16,7 @@ import { readTables, type Sight } from './status.ts';
 /** Default timeout of a dry run. It is long because a dry run counts rows and runs all pending migrations. */
 const TIMEOUT_MS = 600_000;
 
-/** What would happen, in one namespace, to a build that started now. */
+/** Predicts, for one namespace of migrations, what would happen if a new build of the application started now. */
 export interface PreflightReport {
   readonly namespace: string;
   /**
@@ -33,11 +33,11 @@ export interface PreflightReport {
   readonly reason: string;
   /** Migrations that the build would apply, in order. */
   readonly pending: readonly { readonly name: string; readonly kind: string }[];
-  /** What the pending migrations would wait for. A waiting contract does not prevent the build from serving. */
+  /** What would block the pending migrations. A blocked `contract` (clean-up) does not stop the build from serving. */
   readonly waits: readonly Wait[];
-  /** Findings about the texts of pending migrations. */
+  /** Lint findings about the SQL of the pending migrations. */
   readonly findings: readonly LintFinding[];
-  /** Results of the pending migrations' `checks.before` on the current data. */
+  /** Results of running the pending migrations' precondition queries (`checks.before`) on the current data. */
   readonly checks: readonly Precheck[];
 }
 
@@ -47,9 +47,9 @@ export interface PlanOptions extends CallOptions {
   readonly members?: ReadonlySet<string> | undefined;
 }
 
-/** Effect of migrations on a database in one namespace. */
+/** What applying the pending migrations of one namespace would do to the database. */
 export interface MigrationPlan extends PreflightReport {
-  /** Findings about pending migrations: from the texts, the history, and the dry run. */
+  /** Problems found in the pending migrations by linting their SQL, comparing with the history, and the dry run. */
   readonly findings: readonly LintFinding[];
   /** Report of the dry run. Set only with `dryRun`, and not if the build would be refused. */
   readonly rehearsal: DryRunReport | undefined;
@@ -100,7 +100,7 @@ export async function planMigrations(
   return await plansOf(database, migrations, elsewhere, dryRun ? given : undefined);
 }
 
-/** `dryRun`: the call options for the dry run; undefined = no dry run. */
+/** Builds a plan for each list of migrations. `dryRun` holds the dry run's request options; undefined skips it. */
 async function plansOf(
   database: AnyDatabase,
   migrations: readonly Migrations[],
@@ -110,7 +110,8 @@ async function plansOf(
   const client = new SchemaClient(schemaAccess(database));
   const sight = await readTables(database, call);
   const statements = dryRun === undefined ? [] : await client.sentStatements(call);
-  // Only checks and dry runs get the long timeout, as they may read all data. An unreachable cluster has failed above.
+  // Checks and dry runs may read all data, so they get a long timeout. The read above fails fast if the cluster is
+  // down.
   const { timeoutMs = TIMEOUT_MS } = call;
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
@@ -135,7 +136,7 @@ async function pretend(
   migrations: Migrations,
   call: CallOptions,
 ): Promise<NamespaceReport | QuorateError> {
-  // A placeholder identity: with `pretend`, the leader answers the registration but stores nothing.
+  // Use a dummy identity: with `pretend`, the leader says how it would treat these migrations, but stores nothing.
   const participant = { id: 'preflight', kind: 'client', boot: 'preflight', release: '' } as const;
   try {
     const options = { ...call, pretend: true };
@@ -178,7 +179,7 @@ function planOf(
     situation && sight ? waitsOf(situation, entry, sight.presence) : [],
   );
   const tried = rehearsal?.migrations ?? [];
-  // If a `checks.before` of the next migration fails, the build must wait until someone corrects the data.
+  // If a precondition (`checks.before`) of the next migration fails, deployment waits until the data is corrected.
   const stops = checks.filter(({ outcome, isNext }) => outcome === 'failed' && isNext);
   const inTheWay = [
     ...[...waits, ...stops].map(({ migration }) => migration),
@@ -205,14 +206,14 @@ function planOf(
   };
 }
 
-/** Whether the build cannot serve without the migration. */
+/** Whether the application needs this migration to be applied before it can use the database. */
 function isNeeded({ program }: Migrations, name: string): boolean {
   return (program.ordinal(name) ?? Number.POSITIVE_INFINITY) <= program.min;
 }
 
 /** Returns findings about the order or the texts of migrations that prevent a build from using the database. */
 function historyFindings(migrations: Migrations, code: string, text: string): LintFinding[] {
-  // The server sends only a message. The first migration named in it is the one at fault.
+  // The error has no field for the offending migration, so take the first migration name in its message.
   const named = text.split(' ').find((word) => migrations.program.entry(word) !== undefined);
   const migration = named ?? migrations.namespace;
   const fix = 'put back what was applied; add what is new at the end';
@@ -235,7 +236,7 @@ export async function dryRunOf(
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
   const request = JSON.stringify({ manifest, steps, statements });
   const answer = await schemaAccess(database).dryRun(request, { readFrom: 'any', ...call });
-  // The report's fields are not validated, because later releases only add fields.
+  // The report's fields are not validated, because newer Quorate releases only add fields to it.
   const report: DryRunReport | null = JSON.parse(answer);
   if (Array.isArray(report?.migrations)) return report;
   throw new QuorateError('PROTOCOL', 'an answer about a dry run has another form than expected');

@@ -5,14 +5,14 @@ import { firstKeyword, formatLiteral, splitStatements } from '../../common/sql/i
 import type { Migrations } from '../define.ts';
 import type { Check } from '../steps.ts';
 
-/** Result of a check of a pending migration (`checks.before`) on the current data. */
+/** Result of running a pending migration's precondition query (`checks.before`) on the current data. */
 export interface Precheck {
   readonly migration: string;
-  /** The message of the check, or its query. */
+  /** Identifies the check to the user: its failure message, or its SQL if it has no message. */
   readonly check: string;
-  /** 'unknown': the check was not tried, or cannot run before earlier migrations. */
+  /** 'unknown': the check is not a single query, or its SQL failed, perhaps because its table does not exist yet. */
   readonly outcome: 'passed' | 'failed' | 'unknown';
-  /** The first offending rows, or why the outcome is unknown; '' if the check passed. */
+  /** The first rows that violate the check, or why its outcome is unknown; '' if the check passed. */
   readonly detail: string;
   /** Whether the check belongs to the next migration to run. If not, earlier migrations may still change the result. */
   readonly isNext: boolean;
@@ -69,7 +69,7 @@ async function tried(
   }
 }
 
-/** Whether the query itself fails, perhaps because an earlier migration has yet to create its table. */
+/** Whether the error comes from the check's SQL (a table that does not exist yet, say), and not from the cluster. */
 function isOfTheQuery({ rawCode, retryable }: QuorateError): boolean {
   return rawCode !== undefined && !retryable;
 }

@@ -33,7 +33,7 @@ const APPLIED_SHOWN = 20;
 const HISTORY = `select ns, name, kind, version, by_participant as "by", release, finished_ms as finishedMs, pages
   from __quorate_schema_history order by seq desc`;
 type AppliedRow = AppliedStatus & { readonly ns: string };
-/** Time limit for asking the leader which participants are present, in ms. */
+/** Timeout in ms for asking the leader when it last heard from each node and client that uses the migrations. */
 const PRESENCE_MS = 2_000;
 const UNKNOWN_PRESENCE = presenceOf(undefined, undefined, () => undefined);
 
@@ -44,20 +44,20 @@ export type ClusterDatabase = Database & { readonly cluster: Cluster };
 export interface Look {
   readonly statuses: readonly NamespaceStatus[];
   readonly waits: readonly Wait[];
-  /** Set only by `lookWithFailures`. */
+  /** Failed migrations that `statuses` does not list. Only `lookWithFailures` fills this in. */
   readonly failures?: readonly Failure[];
 }
 
 /** A migration whose last attempt failed, and which no running program tries again. */
 export type Failure = Pick<PendingStatus, 'name' | 'attempts' | 'error'> & { namespace: string };
 
-/** The tables of migrations and the presence of participants, according to one node. */
+/** Contents of Quorate's migration bookkeeping tables, and when the leader last heard from each running program. */
 export interface Sight {
   readonly tables: SchemaTables;
   readonly presence: Presence;
 }
 
-/** Reads the migration tables ('local' needs no leader); undefined = no program has registered. Throws QuorateError. */
+/** Reads the migration bookkeeping tables; undefined if the database has none yet. Throws QuorateError. */
 export async function readTables(
   database: AnyDatabase,
   options: CallOptions = {},
@@ -65,13 +65,13 @@ export async function readTables(
   const exist = await database.query(TABLES_EXIST, [], options);
   if (exist.length === 0) return undefined;
   if (options.consistency === 'local') {
-    // Read the tables one by one, because a transaction needs a leader. The result may therefore mix two versions.
+    // A local read must work without a leader, so it uses no transaction. The tables may change between the queries.
     const tables = await tablesOf((sql) => database.query(sql, [], options));
     return { tables, presence: UNKNOWN_PRESENCE };
   }
   const { signal, timeoutMs = PRESENCE_MS } = options;
   const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
-  // Errors are ignored: there may be no leader, or its release may not support this request.
+  // Ask the leader which programs are running. Ignore errors: there may be no leader, or one too old to answer this.
   const client = new SchemaClient(schemaAccess(database));
   const presence = await client.presence(call).catch(ignoreFailure);
   const read = { ...options, mode: 'read' } as const;
@@ -79,7 +79,7 @@ export async function readTables(
   return { tables, presence: presence ?? UNKNOWN_PRESENCE };
 }
 
-/** Reads the migration tables. All calls of `ask` must see the same database version, in which the tables exist. */
+/** Reads the migration bookkeeping tables, which must exist. `ask` runs a query, always on the same snapshot. */
 export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promise<SchemaTables> {
   const tables: unknown[][] = [];
   for (const [table, sql] of Object.entries(TABLE_QUERIES)) {
@@ -115,7 +115,7 @@ export async function lookAt(
   return { statuses, waits };
 }
 
-/** Returns the same as `lookAt`, without the waits. */
+/** Returns the migration status of every namespace: version, pending and applied migrations, and participants. */
 export async function schemaStatus(
   database: AnyDatabase,
   options?: CallOptions,
@@ -128,7 +128,7 @@ function activePrograms({ participants, programs }: Situation): Program[] {
   return active.flatMap(({ manifest }) => programs.get(manifest) ?? []);
 }
 
-/** Returns the migrations that can be applied next, taken from the active program with the longest list. */
+/** Returns the next migrations to apply, according to the running program that declares the most migrations. */
 function nextOf(situation: Situation): readonly ManifestEntry[] {
   const size = ({ manifest }: Program): number => manifest.entries.length;
   const [newest] = activePrograms(situation).sort((a, b) => size(b) - size(a));
@@ -157,7 +157,7 @@ function statusOf(
   };
 }
 
-/** Returns backfills that have begun but that no active program knows, because their release was stopped midway. */
+/** Returns half-done backfills (batched updates) that no running program declares, as after a stopped deployment. */
 function leftBehind(situation: Situation, next: readonly ManifestEntry[]): PendingStatus[] {
   const entries = activePrograms(situation).flatMap(({ manifest }) => manifest.entries);
   const known = new Set([...next, ...entries].map(({ name }) => name));
@@ -177,7 +177,7 @@ function pendingStatus(situation: Situation, entry: ManifestEntry): PendingStatu
   return { name, kind, blockedBy, ...open, attempts, error, done, trial: trialOf(situation, name) };
 }
 
-/** A backfill that has begun. */
+/** Whether the migration is a backfill that has changed some rows and has no failed attempts. */
 function isUnderWay({ kind, done, attempts }: PendingStatus): boolean {
   return kind === 'data' && done > 0 && attempts === 0;
 }

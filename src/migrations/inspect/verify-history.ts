@@ -6,8 +6,8 @@ export interface HistoryRow extends RecordedMigration {
 }
 
 /**
- * Returns the inconsistencies of a history. Each link of the hash chain must follow from the previous link, and `state`
- * must match the last one. `rows` are in the order of application.
+ * Checks the applied migrations (`rows`, oldest first) for inconsistencies. Each row's hash must follow from the
+ * previous row's, and the last row must match `state`, the database's current version and hash.
  */
 export function brokenHistory(
   rows: readonly HistoryRow[],
@@ -17,7 +17,7 @@ export function brokenHistory(
   const problems: string[] = [];
   let before: HistoryRow | undefined;
   for (const row of line) {
-    // A history that starts with a snapshot begins after version 1, so its first link cannot be recomputed.
+    // The previous hash is unknown for the first row if the history starts above version 1 (squashed migrations).
     const known = before?.chain ?? (row.version === 1 ? EMPTY_CHAIN : undefined);
     if (before !== undefined && row.version !== before.version + 1) {
       problems.push(`${row.name} has number ${row.version} after ${before.version}`);
@@ -37,7 +37,7 @@ export function brokenHistory(
 /** Where a declared migration differs from what was applied. */
 export interface Difference {
   readonly text: string;
-  /** For an edited migration: arguments of `quorate migrate` that accept the edited text. */
+  /** For a migration edited after it was applied: the `quorate migrate` arguments that record its new checksum. */
   readonly command?: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export function differences(
     if (own === undefined && place !== undefined && place !== version) {
       return { text: `${name} was applied as number ${version} and has moved since` };
     }
-    // `program.at` does not return the snapshot (the squashed old migrations), so look up its checksum separately.
+    // The migration that replaces squashed old ones (`snapshot`) is not in the list, so read its checksum directly.
     const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);
     if (declared === undefined || declared === checksum) return [];
     const [now, then] = [declared, checksum].map((digits) => digits.slice(0, 12));

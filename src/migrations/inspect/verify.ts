@@ -27,9 +27,9 @@ const SHOWN = 10;
 const VERSIONS = 'select ns, version from __quorate_schema_state order by ns';
 
 /**
- * Checks that a database is as its migrations made it: the chain of the history, the declared migrations, drift,
- * foreign keys, the pages (integrity_check, which reads all of them), tasks, and the progress of each node.
- * Changes nothing. Throws QuorateError when the database cannot be asked.
+ * Checks that a database is as its migrations left it: the history is intact and matches the declared migrations, the
+ * schema was not changed by hand, and foreign keys and integrity_check (which reads all pages) pass. Also lists
+ * finished tasks and each node's progress. Changes nothing. Throws QuorateError if the database is unreachable.
  * @example const bad = (await verifySchema(database, { migrations: [migrations] })).filter(({ ok }) => !ok);
  */
 export async function verifySchema(
@@ -39,7 +39,7 @@ export async function verifySchema(
   const ask: Ask = (sql) => database.query(sql, [], call);
   const exist = await ask(TABLES_EXIST);
   const wanted = { migrations, namespace };
-  // All queries read one version, so that a migration in between causes no contradiction.
+  // Run the queries in one read transaction, so that a concurrent migration cannot make their results inconsistent.
   const read = { ...call, mode: 'read' } as const;
   const findings =
     exist.length === 0
@@ -83,7 +83,7 @@ async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
     findings.push(finding('migrations', ns, texts, declaredText(declared, own), commands));
   }
   findings.push(...missing(applied, wanted), drift(tables));
-  // List the finished tasks (`nodeTask`). The database does not record unfinished ones.
+  // Report which nodes have finished each task declared with `nodeTask`. Unfinished tasks are not recorded.
   for (const ns of tables.namespaces) {
     for (const [name, nodes] of tables.of(ns).tasks) {
       findings.push(finding('tasks', ns, [], `${name} was done on ${[...nodes].join(', ')}`));
@@ -92,7 +92,7 @@ async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
   return findings;
 }
 
-/** Reports expected namespaces without any applied migration, since the user may have named the wrong database. */
+/** Reports namespaces that the caller named but that have no applied migration, a sign of the wrong database. */
 function missing(applied: readonly string[], { migrations, namespace }: Wanted): Finding[] {
   const declared = migrations
     .filter((each) => knownEntries(each).length > 0)

@@ -26,7 +26,7 @@ export function unaddable(
     : undefined;
 }
 
-/** Whether a column's default other than NULL passes its CHECK; undefined = not known. */
+/** Whether a column's non-NULL DEFAULT satisfies the column's CHECK constraint; undefined if lint cannot tell. */
 export function keepsCheck(column: string, definition: readonly Word[]): boolean | undefined {
   const value = literalAt(definition, find(definition, ['default']) + 1);
   const check = find(definition, ['check', '(']);
@@ -38,7 +38,7 @@ export function keepsCheck(column: string, definition: readonly Word[]): boolean
 type Literal = number | string | null;
 /** An operand of a comparison in a CHECK constraint; undefined if lint cannot evaluate it. */
 type Operand = number | string | undefined;
-/** Marks a constant, non-NULL DEFAULT whose value lint does not know: a blob, or a name used as a string. */
+/** Stands for a constant, non-NULL DEFAULT that lint does not evaluate, such as `x'00'` or `DEFAULT "abc"`. */
 const UNKNOWN = Symbol('text');
 
 /** Reads the literal at `start`; undefined = it is an expression. */

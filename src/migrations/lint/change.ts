@@ -10,9 +10,9 @@ import {
 
 /** Effect of a statement on one table, in as much detail as the lint rules need. */
 export type Change =
-  /** `definition`: the words after the table's name. */
+  /** CREATE TABLE. `definition` holds the tokens after the table's name. */
   | To<'create-table', { definition: readonly Word[] }>
-  /** `columns`: the columns of an index, without expressions. */
+  /** CREATE INDEX or CREATE TRIGGER. For an index, `columns` lists the indexed columns. */
   | To<'create-object', CreatedObject>
   | { readonly kind: 'drop-object'; readonly name: string }
   | To<'drop-table'>
@@ -23,7 +23,7 @@ export type Change =
   | To<'add-column', { column: string; definition: readonly Word[] }>
   | To<'insert'>
   | To<'delete', { where: boolean }>
-  /** `overwritten`: columns that get the same value in each row. */
+  /** UPDATE. `overwritten` lists the columns that it sets to a constant, and so to the same value in every row. */
   | To<'update', { where: boolean; overwritten: readonly string[] }>
   | { readonly kind: 'pragma'; readonly name: string; readonly on: boolean }
   | { readonly kind: 'other' };
@@ -118,7 +118,7 @@ function creation(words: readonly Word[]): Change {
   return { kind: 'create-table', table: name, definition: words.slice(end) };
 }
 
-/** Returns a name in the case that the statement uses, because a column keeps its capital letters in results. */
+/** Returns a lower-cased name as the statement spells it, since SQLite shows that spelling in result columns. */
 export function asWritten(words: readonly Word[], name: string): string {
   return words.find(({ text }) => text === name)?.written ?? name;
 }

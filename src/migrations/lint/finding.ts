@@ -12,12 +12,12 @@ export type LintCode =
 /** One certain or possible problem. */
 export interface LintFinding {
   readonly code: LintCode;
-  /** 'error': it will fail, lose data or break older code; 'warn': somebody should check it; 'info': nothing to do. */
+  /** 'error': the migration will fail, lose data or break older code; 'warn': review it; 'info': nothing to do. */
   readonly level: 'error' | 'warn' | 'info';
   readonly migration: string;
   /** Number of the statement, from 1; undefined if the finding is about the whole migration. */
   readonly statement: number | undefined;
-  /** Line where the statement begins, from 1, in its file or in the text that a program passes. */
+  /** Line (from 1) on which the statement begins in the migration's file, or in its SQL string if it has no file. */
   readonly line?: number | undefined;
   /** Table of the finding, in lower case. */
   readonly table?: string | undefined;

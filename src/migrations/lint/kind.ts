@@ -11,14 +11,14 @@ import {
 import { type ChangeOf, changeOf } from './change.ts';
 import { hindrance, mayFail, refusesRows } from './older-writes.ts';
 
-/** Kind of a migration according to its statements, and the reason. */
+/** Whether a migration's SQL is backward-compatible (`expand`) or not (`breaking`), and why. */
 export interface JudgedKind {
   readonly kind: 'expand' | 'breaking';
   readonly reason: string;
 }
 
 const NAMES_MAX = 4;
-/** First keywords of statements that cannot affect older code: they only read, or the leader removes them (BEGIN). */
+/** First keywords of statements that cannot affect older code: reads, and BEGIN or COMMIT, which are stripped. */
 const NEUTRAL = new Set(['begin', 'commit', 'end', 'pragma', 'select', 'analyze', 'explain']);
 
 /**
@@ -51,13 +51,13 @@ export function onlyDrops(sql: string): boolean {
 }
 
 interface Effect {
-  /** The object that the statement adds, such as 'table orders', for the explanation of the inferred kind. */
+  /** What the statement creates, such as 'table orders'. Shown to explain why a migration is backward-compatible. */
   readonly adds?: string;
-  /** Why older code may notice the change. */
+  /** Why the statement may break older versions of the application; undefined if it cannot. */
   readonly doubt?: string | undefined;
 }
 
-/** `own`: tables that this migration has certainly created, so that older code cannot know them. */
+/** Judges one statement's effect on older code. `own` has the tables new in this migration, unknown to that code. */
 function effectOf(words: readonly Word[], own: Set<string>): Effect {
   const first = words[0]?.text ?? '';
   if (NEUTRAL.has(first)) return {};
@@ -65,7 +65,7 @@ function effectOf(words: readonly Word[], own: Set<string>): Effect {
   switch (change.kind) {
     case 'create-table': {
       const { table, definition } = change;
-      // With IF NOT EXISTS, the table may be one that older code uses.
+      // Do not count a table created with IF NOT EXISTS as new: it may already exist and be used by older code.
       if (find(words.slice(0, 6), ['if', 'not', 'exists']) < 0) own.add(table);
       return { adds: `table ${table}`, doubt: hindrance(table, partsIn(definition, 0), own) };
     }

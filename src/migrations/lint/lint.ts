@@ -41,7 +41,7 @@ export function lintMigrations(
   return [...findings, ...withoutKind(unkind)];
 }
 
-/** Whether a step comes from a folder. A folder's reader orders the steps, so their numbers need no check. */
+/** Whether a migration was loaded from a directory. Loading sorts them, so lint need not check their numbering. */
 function isOrdered(step: Step | undefined): boolean {
   return step?.origin !== undefined || (step?.step === 'code' && step.source !== undefined);
 }
@@ -52,7 +52,7 @@ function outOfOrder(migration: string, before: string): LintFinding {
   return finding('O1', 'error', migration, text, fix);
 }
 
-/** Whether the text has nothing but option lines. Any other comment shows that the migration is empty on purpose. */
+/** Whether the SQL is empty apart from `-- quorate:` options. Any other comment marks it as empty on purpose. */
 function isBlankText(sql: string): boolean {
   return sql.replaceAll(/^--[ \t]*quorate:.*$/gim, '').trim() === '';
 }
@@ -63,8 +63,8 @@ function empty(migration: string): LintFinding {
 }
 
 /**
- * Returns a single warning that covers all migrations without a declared kind, which count as breaking by default.
- * The warning explains only the last one, because the kind no longer matters once a migration is applied.
+ * Returns one warning for all migrations that declare no `kind`, and so are assumed to break older code. It gives
+ * details only for the newest, since the others are probably applied, and their kind then no longer matters.
  */
 function withoutKind(steps: readonly Step[]): LintFinding[] {
   const last = steps.at(-1);

@@ -20,10 +20,7 @@ export function mayFail(expression: readonly Word[]): boolean {
   );
 }
 
-/**
- * Returns the reason why rows from older code, which does not know the column, may be refused; undefined = all are
- * accepted.
- */
+/** Returns why a newly added column may make inserts by older code, which omit it, fail; undefined if it cannot. */
 export function refusesRows(column: string, definition: readonly Word[]): string | undefined {
   const reason = unaddable(column, definition, false);
   if (reason !== undefined) return reason;
@@ -56,8 +53,8 @@ function isNullWithColumn(column: string, definition: readonly Word[], start: nu
 }
 
 /**
- * Returns how a foreign key may make older code's writes to the referenced table fail; undefined = it cannot. `parts`
- * are the columns and constraints of `child`. `own`: tables that older code does not know.
+ * Returns how a foreign key of the table `child` may make older code's writes to the parent table fail, or undefined.
+ * `parts` are the column and constraint definitions of `child`. `own` has the tables that older code does not know.
  */
 export function hindrance(
   child: string,
@@ -95,8 +92,8 @@ function deletion(part: readonly Word[], at: number, isRequired: boolean): strin
 }
 
 /**
- * Returns why a foreign key can break older code if the key references a column other than an id. Ids are safe because
- * they are unique and do not change.
+ * Returns why a foreign key may break older code's writes if it references a column whose name does not end in "id".
+ * Columns named like an id are assumed to be unique and never to change.
  */
 function naturalKey(parent: string, columns: readonly Word[]): string | undefined {
   const other = columns.find(({ text }) => !text.endsWith('id'))?.text;

@@ -40,7 +40,7 @@ export class SchemaModel {
     }
   }
 
-  /** Returns a table, and adds it if unknown. A table without a definition predates the listed migrations. */
+  /** Looks up a table, adding it if it is unknown. An empty `definition` means that no known migration created it. */
   table(name: string, definition: readonly Word[] = []): Table {
     let table = this.tables.get(name);
     table ??= { definition, objects: new Map(), parents: parentsIn(definition) };
@@ -70,7 +70,7 @@ export class SchemaModel {
   }
 }
 
-/** Whether rebuilding a table lost this trigger or index. Ignores indexes on dropped columns or covered by a key. */
+/** Whether a rebuilt table lost this trigger or index. Ignores an index if a key covers it or its column is gone. */
 export function lacks(
   { definition, objects }: Table,
   { object, name, columns }: TableObject,

@@ -9,7 +9,7 @@ export function placedStatements(text: string, file = text): readonly FoundState
   return all.map(({ sql, line }) => ({ sql, line: (inFile[line] ?? line) + 1 }));
 }
 
-/** Maps each line of the migration's text to its line in the file. Either may have lines that the other lacks. */
+/** Maps each line of `sql` to its line in `file`, from which it was extracted with lines removed or added. */
 function linesIn(sql: string, file: string): readonly number[] {
   if (sql === file) return [];
   const there = file.split('\n');

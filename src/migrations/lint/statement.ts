@@ -44,7 +44,7 @@ function nameRemarks(words: readonly Word[]): Remark[] {
     const fix = 'write down what is to be done: what it finds may be different in another database';
     remarks.push({ code: 'N2', level: 'warn', text: `it looks at ${catalogue.text}`, fix });
   }
-  // Report a double-quoted string only if it could be a column name, which rules out times and paths.
+  // Warn of a "double-quoted" string that SQLite could take for a column name. Times and paths cannot be mistaken.
   const quoted = words.find(
     (word, at) => word.doubleQuoted && /^\w+$/.test(word.text) && isText(words, at),
   );
@@ -55,7 +55,7 @@ function nameRemarks(words: readonly Word[]): Remark[] {
   return remarks;
 }
 
-/** Whether only a string literal, and no name, makes sense at this position. */
+/** Whether the token at `at` is where a string literal is expected: after DEFAULT, LIKE or GLOB, or in VALUES. */
 function isText(words: readonly Word[], at: number): boolean {
   for (const before of ['default', 'like', 'glob']) if (isAt(words, at - 1, before)) return true;
   if (!isAt(words, at - 1, '(') && !isAt(words, at - 1, ',')) return false;

@@ -13,7 +13,7 @@ import type { Program } from './reconciliation.ts';
 
 export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant' | 'onEvent'> {
   readonly random: Random;
-  /** Pauses between two batches; ends early when the program closes. */
+  /** Pauses between two batches of a backfill (a batched table update). Ends early when the program closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
 }
@@ -25,19 +25,19 @@ interface Applied {
   readonly ms: number;
   /** False while a backfill has more batches to run. */
   readonly complete: boolean;
-  /** For a backfill: number of rows changed in this pass. */
+  /** For a backfill (a batched table update): number of rows changed so far in the current scan of the table. */
   readonly done: number;
 }
 
-/** Added to a request's timeout, for the time that the request waits in the queue of writers. */
+/** Extra time in a migration request's timeout, to allow for waiting behind other writes at the leader. */
 const QUEUE_MS = 20_000;
-/** Timeout for telling the leader why a code migration failed. It is short: this program already has the error. */
+/** Timeout for telling the leader why a migration function failed. Short, as this program has the error anyway. */
 const TELL_MS = 2_000;
 const HEX = 16;
 
-/** Errors with which the server ends the transaction of a migration in code. */
+/** Error codes that mean the server has aborted the transaction in which a migration function runs. */
 const ENDED = new Set(['TX_ABORTED', 'TRANSACTION_IDLE', 'TRANSACTION_TOO_LONG']);
-/** Errors that say nothing about the migration: the connection to the leader failed, or the program ends. */
+/** Error codes that do not count as a failure of the migration, such as a lost connection or a shutdown. */
 const ELSEWHERE = new Set([
   'TIMEOUT',
   'CLOSED',
@@ -83,7 +83,7 @@ async function send(
   for (;;) {
     const startedAt = clock.now();
     const answer = await client.access.schemaRequest(request, callFor(step)).catch((error) => {
-      // Leaders of release 1 return the SQLite error of a backfill's step unchanged.
+      // A leader on Quorate release 1 returns a failed batch's raw SQLite error, so wrap it as MIGRATION_FAILED here.
       const plain = error instanceof QuorateError && error.code.startsWith('SQLITE_');
       throw plain ? codeFailure(name, error) : error;
     });
@@ -96,7 +96,7 @@ async function send(
   }
 }
 
-/** Runs code in a transaction that the leader keeps open for it. */
+/** Runs a migration that is written as a function, inside a transaction that the leader keeps open for it. */
 async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim): Promise<Applied> {
   const { client, onEvent } = applier;
   const { namespace, name, run } = claim;
@@ -115,7 +115,7 @@ async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim):
   } catch (error) {
     open.close();
     const failure = codeFailure(name, error);
-    // Report the failure to the leader, which saw only the statements and not the code around them.
+    // Tell the leader that the migration failed. It sees only the SQL, and not an exception in the migration function.
     if (!isElsewhere(failure) && !applier.isClosed()) {
       const reason = failure.message.slice(0, REASON_MAX);
       const isLate = failure.code === 'MIGRATION_STALL';
@@ -144,7 +144,7 @@ function runId(random: Random): string {
   return Array.from({ length: HEX }, () => Math.floor(random.float() * HEX).toString(HEX)).join('');
 }
 
-/** The call's timeout exceeds the migration's own limit, because the migration's error says more than a timeout. */
+/** Returns a request timeout above the migration's time limit, so that MIGRATION_STALL arrives before a TIMEOUT. */
 function callFor(step: Step): { readonly timeoutMs: number } {
   return { timeoutMs: stallLimit(step) + QUEUE_MS };
 }

@@ -5,7 +5,7 @@ import type { Program } from './reconciliation.ts';
 /** The event that reports the end of a hook or task. If that failed, the error is added to the event. */
 export type JobEvent = Extract<SchemaEvent, { readonly kind: 'hook' | 'task' }>;
 
-/** Background functions of the program. Each is repeated until it has succeeded once. */
+/** Runs a program's migration hooks and tasks in the background. Each can be retried until it has succeeded once. */
 export class BackgroundJobs {
   /** State of each background function, by key: running, done, or the error of its last attempt. */
   readonly #states = new Map<string, 'running' | 'done' | QuorateError>();
@@ -19,14 +19,14 @@ export class BackgroundJobs {
     return this.#states.get(key) === 'done';
   }
 
-  /** Marks a function as done, so that it is not run. */
+  /** Marks a hook or task as already done, so that `start` does not run it. */
   markDone(key: string): void {
     this.#states.set(key, 'done');
   }
 
   /**
-   * Runs a function unless it is already running or has succeeded, and reports its success and each new failure.
-   * `isAwaited`: a migration may be waiting for the function, so its success wakes the coordinator.
+   * Runs a hook or task unless it is running or has succeeded, and emits `event` on success and on each new error. With
+   * `isAwaited`, a migration may be waiting for it, so its success wakes the migration loop.
    */
   async start(key: string, run: SchemaHook, event: JobEvent, isAwaited: boolean): Promise<void> {
     const before = this.#states.get(key);

@@ -34,7 +34,7 @@ const POLICY: OptionRules<SchemaPolicy> = {
   undeclaredSessions: oneWord('allow', 'read-only', 'refuse'),
 };
 const OPTIONS: OptionRules<SchemaOptions> = {
-  // `openSchema` checks `migrations` itself, with a more helpful error message.
+  // Accept any value here, because `openSchema` validates `migrations` itself, with a more helpful error message.
   migrations: ANYTHING,
   mode: oneWord('coordinate', 'wait', 'require'),
   release: ['a text', (value) => typeof value === 'string'],
@@ -44,8 +44,8 @@ const OPTIONS: OptionRules<SchemaOptions> = {
 };
 
 /**
- * Throws INVALID_ARGUMENT for invalid option values, which could make a program without type checks wait forever.
- * `warn` is called for unknown option names, which have no effect.
+ * Throws INVALID_ARGUMENT for invalid option values, which plain JavaScript callers can pass and which could make the
+ * program wait forever. Calls `warn` for unknown option names, which have no effect.
  */
 export function checkSchemaOptions(
   options: SchemaOptions,

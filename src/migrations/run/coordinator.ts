@@ -21,24 +21,24 @@ import type { MigrationError, MigrationName } from './reconciliation.ts';
 
 /** How a program takes part in migrations. */
 export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> {
-  /** Clock for the loop's pauses, whose timers must not keep the process alive; default `clock`. */
+  /** Clock for sleeping between migration attempts, with timers that let the process exit. Default `clock`. */
   readonly pauses?: Pick<Clock, 'after'> | undefined;
   /**
-   * Lists of migrations, shared by all parts of the program. The coordinator replaces each by the version that the
-   * database has recorded.
+   * The program's migration lists, shared with its other parts. The coordinator updates the array in place with the
+   * kinds and checksums that the database stored for applied migrations.
    */
   readonly migrations: Migrations[];
   readonly history: Pick<RecordedHistory, 'agree' | 'token'>;
   /**
-   * 'coordinate': applies what may be applied; 'wait': leaves that to others; 'require': fails unless everything is
-   * applied.
+   * 'coordinate': this program applies pending migrations. 'wait': it waits for another program to apply them.
+   * 'require': it fails if a migration that it needs is not applied.
    */
   readonly mode: 'coordinate' | 'wait' | 'require';
-  /** Runs the program's hooks, tasks and policies before a migration and after each iteration of the loop. */
+  /** Runs the application's hooks, tasks and `schema.policy`, before each migration and after each check for work. */
   readonly migrationHooks?: ProgramHooks | undefined;
   /** Finds out what the program waits for while it may not serve. */
   readonly outlook: Pick<CopyOutlook, 'look'>;
-  /** Called when `readiness` has changed. */
+  /** Called when the program's readiness (serving, waiting or not ready) or the reason for it has changed. */
   onReadiness(): void;
 }
 
@@ -48,14 +48,14 @@ export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> 
  */
 const WAITING_MS = 1_000;
 const SERVING_MS = 5_000;
-/** Interval for polling the nearest node's fence token, which shows schema changes at no cost to the leader. */
+/** Interval at which a waiting program polls the nearest node for migration progress, which spares the leader. */
 const WATCH_MS = 150;
 /** Pause after a temporary error. */
 const RETRY_MS = 250;
 const CALL = { timeoutMs: 30_000 };
-/** Delay of a timer that never fires. It only keeps the process alive while a caller awaits `looked`. */
+/** Delay of a timer that never fires. It keeps the process alive while a caller waits for the migration loop. */
 const AWAKE_MS = 2 ** 31;
-/** Timeout of each of the two waits in `close`: for a running registration, and for the request to leave. */
+/** On closing, how long to wait for the request in flight, and then for the leader to deregister this program. */
 const LEAVE_MS = 2_000;
 
 /** Errors that waiting does not solve: they need other code or an operator. */
@@ -65,7 +65,7 @@ const FINAL = new Set([
   'SCHEMA_EPOCH_GAP',
   'BAD_MIGRATIONS',
   'PARTICIPANT_CONFLICT',
-  // Final only at registration, where it means that a new migration was inserted before an applied one.
+  // Permanent only if the leader rejects the whole list with it: a new migration was inserted before an applied one.
   'MIGRATION_OUT_OF_ORDER',
 ]);
 /** Errors for a migration that is blocked for now, and may succeed later. */
@@ -74,7 +74,8 @@ const PASSING = new Set([
   'MIGRATION_HELD',
   'MIGRATION_OUT_OF_ORDER',
   'SCHEMA_UNREGISTERED',
-  // A C dqlite node is a member and cannot keep older code out. An operator can replace the node, or override.
+  // A C dqlite member cannot lock out code that the migration breaks. An operator can replace it or force the
+  // migration.
   'UNSAFE_MIGRATION',
 ]);
 
@@ -91,7 +92,7 @@ const FAILED = new Set([
 /** The name that events use for the repeatable SQL (triggers, views), which has no migration name. */
 const REPEATABLE = 'repeatable';
 
-/** Registration errors that may only mean that the database recorded a migration with another kind or checksum. */
+/** Errors for a rejected migration list that may go away once it uses the kinds and checksums in the database. */
 const OTHERWISE = new Set(['SCHEMA_DIVERGED', 'SCHEMA_TOO_NEW', 'MIGRATION_OUT_OF_ORDER']);
 
 const OLD_LEADER = new QuorateError(
@@ -112,27 +113,27 @@ function keyOf(namespace: string, name: string): string {
 }
 
 /**
- * Runs a program's migration loop. Each iteration, called a "look", registers the program and applies the migrations
- * that may be applied. An iteration relies only on the database's current state, so a lost message, a race or an
- * unknown outcome costs only another iteration (ML1, ML2, ML3).
+ * Runs a program's migration loop. Each iteration (a "look") sends the program's migration list to the leader, and
+ * applies the migrations that may be applied. An iteration relies only on the database's current state, so a lost
+ * message, a race or an unknown outcome costs only another iteration (ML1, ML2, ML3).
  */
 export class Coordinator {
   readonly #options: CoordinatorOptions;
   readonly #applier: Applier;
-  /** Callers that wait for the loop's next verdict: serving, waiting or refused. */
+  /** Callers waiting for the migration loop to decide next whether the program may use the database. */
   readonly #waiters = new Set<() => void>();
-  /** Permanent errors, by `keyOf`. */
+  /** The error of each migration that has failed in a way that waiting cannot fix, keyed by namespace and name. */
   readonly #stuck = new Map<string, QuorateError>();
   /**
-   * True if an operator allowed another attempt during the current iteration. Failures found in the rest of the
-   * iteration may predate that decision, so they are ignored.
+   * True if an operator cleared a migration's failure (`repair`) during the current iteration of the loop. Failures
+   * seen in the rest of that iteration may predate the repair, so they are ignored.
    */
   #isOutdated = false;
-  /** Migrations (by `keyOf`) that `schema.up()` asked for. They are applied even in mode 'wait' or 'require'. */
+  /** Migrations requested with `schema.up()`. They are applied even if this program normally leaves that to others. */
   readonly #granted = new Set<string>();
   /** Migrations that the loop's current iteration found blocked. */
   #blocked: MigrationError[] = [];
-  /** Applied migrations not yet reported to the hooks. Kept across iterations, since an iteration may end early. */
+  /** Migrations applied since the application's hooks last ran. Kept, as a loop iteration may fail before the hooks. */
   readonly #applied: MigrationName[] = [];
   #verdict: Verdict | undefined;
   #readiness: Readiness = NOT_LOOKED;
@@ -163,7 +164,7 @@ export class Coordinator {
     };
   }
 
-  /** The state of each namespace, from the leader's latest response to a registration. */
+  /** The migration state of each namespace, from the leader's latest response to this program's migration list. */
   get reports(): readonly NamespaceReport[] {
     return this.#reports;
   }
@@ -177,7 +178,7 @@ export class Coordinator {
     return this.#readiness;
   }
 
-  /** The error for which the program is refused, if waiting cannot fix it. */
+  /** The permanent error that bars this program from the database; undefined if it serves or only has to wait. */
   get refusal(): QuorateError | undefined {
     return this.#verdict?.kind === 'refused' ? this.#verdict.error : undefined;
   }
@@ -193,7 +194,7 @@ export class Coordinator {
     this.#running ??= this.#run();
   }
 
-  /** Lets the program apply these migrations in any mode. */
+  /** Lets this program apply the named migrations, even if its `mode` normally leaves that to other programs. */
   allow(namespace: string, names: Iterable<string>): void {
     for (const name of names) this.#granted.add(keyOf(namespace, name));
     this.poke();
@@ -203,7 +204,7 @@ export class Coordinator {
   forgive(namespace: string, name: string): void {
     this.#stuck.delete(keyOf(namespace, name));
     this.#isOutdated = true;
-    // Stop refusing the program. If another error still applies, the loop's next iteration refuses it again.
+    // Clear the error that bars this program from the database. If another one applies, the loop sets it again.
     if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
   }
 
@@ -250,14 +251,14 @@ export class Coordinator {
     while (this.#verdict?.kind !== 'serving') await this.looked(signal);
   }
 
-  /** Stops taking part, and removes the participant so that no other program waits for it. */
+  /** Stops the migration loop and deregisters this program at the leader, so that no migration waits for it. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
     this.poke();
     for (const wake of this.#waiters) wake();
     const { client, participant, clock } = this.#options;
-    // Abort a running registration after a while. Without a leader it would delay closing by its whole timeout.
+    // Abort the loop's request to the leader after a while. With no leader, it would delay closing until its timeout.
     const late = clock.after(LEAVE_MS, () => this.#abandon.abort());
     await this.#running;
     late.cancel();
@@ -267,7 +268,7 @@ export class Coordinator {
   async #run(): Promise<void> {
     while (!this.#closed) {
       let waitMs = RETRY_MS;
-      // Read the fence token first, so that a change during this iteration, which may miss it, ends the next pause.
+      // Read the token that tracks migration changes first, so that a change during this iteration ends the next pause.
       const isWaiting = this.#verdict?.kind === 'waiting';
       const token = isWaiting ? await this.#options.history.token() : undefined;
       try {
@@ -281,7 +282,7 @@ export class Coordinator {
           waitMs = SERVING_MS;
         } else {
           this.#settle({ kind: 'waiting', error });
-          // The leader may be only briefly unreachable, so keep a readiness of 'serving' or 'waiting'.
+          // The leader may be only briefly unreachable, so report this error only if the program is already not ready.
           if (this.#readiness.state === 'not-ready') this.#show(notReady(error.message));
         }
       }
@@ -289,9 +290,9 @@ export class Coordinator {
     }
   }
 
-  /** Returns the readiness of a program that cannot serve yet, for the reason `waiting`. Throws QuorateError. */
+  /** Works out whether a program held up by the error `waiting` is ready to replace older ones. Throws QuorateError. */
   async #outlook(waiting: QuorateError): Promise<Readiness> {
-    // The leader's release is too old to run the repeatable SQL, so the program waits for another leader.
+    // The leader's Quorate release is too old to recreate triggers and views, so wait for a newer leader.
     if (waiting === OLD_LEADER) return { state: 'waiting', reason: waiting.message };
     const { migrations, outlook } = this.#options;
     return this.#behind() ? await outlook.look(migrations) : notReady(waiting.message);
@@ -303,7 +304,7 @@ export class Coordinator {
    */
   async #pause(meanMs: number, token: string | undefined): Promise<void> {
     let isOver = false;
-    // Do not watch after a migration has failed, or each change would trigger another attempt at once.
+    // Poll for migration changes only if no migration has failed, or each change would retry the failed one at once.
     if (this.#verdict?.kind === 'waiting' && this.#stuck.size === 0) {
       void this.#watch(token, () => isOver || this.#closed);
     }
@@ -334,7 +335,7 @@ export class Coordinator {
     });
   }
 
-  /** Runs one iteration: registers the program and applies what it can. Returns the pause before the next, in ms. */
+  /** Sends the migration list to the leader and applies what it can. Returns the ms to pause before the next time. */
   async #look(): Promise<number> {
     this.#isOutdated = false;
     for (;;) {
@@ -361,7 +362,7 @@ export class Coordinator {
     return WAITING_MS;
   }
 
-  /** Stores the response to a registration, and reports the namespaces whose state has changed. */
+  /** Stores the leader's response to the migration list, and emits an event for each namespace that has changed. */
   #note({ declaration, namespaces }: Registered): void {
     const { client, onEvent } = this.#options;
     client.access.declare(declaration);
@@ -369,9 +370,9 @@ export class Coordinator {
     this.#reports = namespaces;
     for (const [i, { namespace, version, generation }] of namespaces.entries()) {
       if (before[i]?.generation === generation && before[i]?.version === version) continue;
-      // The state of the database has changed, so an earlier refusal may no longer hold.
+      // The migration state has changed, so the error that barred this program from the database may no longer apply.
       if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
-      // The program that changed the schema may have stopped before it recreated the triggers and views.
+      // Recreate triggers and views, because the program that changed the schema may have stopped before it did so.
       this.#mustRepeat ??= 'again';
       onEvent({ kind: 'registered', namespace, version, generation });
     }
@@ -399,10 +400,11 @@ export class Coordinator {
         if (!(error instanceof QuorateError)) throw error;
         const isOldLeader = error.code === 'SCHEMA_BAD_REQUEST';
         if (error.code === 'DRIFT_DETECTED') {
-          // An operator must resolve the schema drift, but the program can serve meanwhile.
+          // The schema was changed outside of migrations. An operator must resolve that, but the program can serve
+          // meanwhile.
           this.#noteFailure({ namespace, name: REPEATABLE, error });
         } else if (isOldLeader || PASSING.has(error.code)) {
-          // A program that is already serving continues to serve.
+          // Triggers and views cannot be recreated now. A starting program waits, a serving one carries on.
           if (this.#verdict?.kind !== 'serving') {
             return { kind: 'waiting', error: isOldLeader ? OLD_LEADER : error };
           }
@@ -432,9 +434,9 @@ export class Coordinator {
     }
   }
 
-  /** Decides whether waiting helps a program that may not serve. */
+  /** For a program whose needed migrations are not applied, decides whether it keeps waiting or fails for good. */
   #judge({ code, reason, namespace, pending, stuck }: NamespaceReport): Verdict {
-    // The leader reports `stuck`, so a program also learns of a migration that failed in another program.
+    // Use this program's own failure, or else the leader's `stuck`, which reports one that happened in another program.
     const failure =
       this.failure(namespace, pending) ?? (stuck && new QuorateError('MIGRATION_STUCK', stuck));
     if (failure && !this.#isOutdated) return { kind: 'refused', error: failure };
@@ -479,7 +481,7 @@ export class Coordinator {
         onEvent({ kind: 'blocked', namespace, name, error });
         return false;
       }
-      // The outcome may be unknown. The next registration shows whether the migration was applied.
+      // The migration may or may not have been applied. Rethrow, and let the loop's next iteration find out.
       if (!FAILED.has(error.code)) throw error;
       if (!this.#isOutdated) this.#noteFailure({ namespace, name, error });
       return false;

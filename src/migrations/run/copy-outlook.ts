@@ -16,7 +16,7 @@ import { readTables } from '../inspect/status.ts';
 import { claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
 
-/** Data changes, so a dry run is repeated after HOLDS_MS, or after HOLDS_TIMES its duration if that is longer. */
+/** A dry run's result is reused for HOLDS_MS, or HOLDS_TIMES times its duration if longer, as the data changes. */
 const HOLDS_MS = 15_000;
 const HOLDS_TIMES = 9;
 const CALL = { timeoutMs: 10_000 };
@@ -29,7 +29,7 @@ const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
  */
 export class CopyOutlook {
   readonly #program: Program;
-  /** This process's dry-run results, by digest of the migration list, in case the leader is too old to store them. */
+  /** Dry-run results by hash of the migration list. A fallback for leaders whose release is too old to store them. */
   readonly #trials = new Map<string, Trial>();
   #isTrying = false;
 
@@ -37,7 +37,7 @@ export class CopyOutlook {
     this.#program = program;
   }
 
-  /** Returns the readiness of this copy of the program, and starts a trial if one is due. Throws QuorateError. */
+  /** Returns whether this process can replace older ones, and dry-runs its migrations if due. Throws QuorateError. */
   async look(migrations: readonly Migrations[]): Promise<Readiness> {
     const { observer, clock, closing } = this.#program;
     const sight = await readTables(observer, { ...CALL, signal: closing.signal });
@@ -72,7 +72,7 @@ export class CopyOutlook {
       const trial = { ...found, text, ms };
       this.#trials.set(migrations.program.digest, { ...trial, at: clock.wallMs() });
       poke();
-      // Leaders of older releases do not record trials.
+      // Store the dry run's result at the leader. Older Quorate releases reject this request, which is ignored below.
       const claim = claimOf(migrations, blocked, participant, participant.boot);
       await client.ask({ op: 'tried', ...claim, ...trial }, { ...CALL, signal });
     } catch (error) {
@@ -90,7 +90,7 @@ function holds(trial: Trial | undefined, nowMs: number): boolean {
   return nowMs < trial.at + Math.max(HOLDS_MS, trial.ms * HOLDS_TIMES);
 }
 
-/** Returns the duration of the migrations that the program needs, in ms, with the pauses of backfills. */
+/** Estimates the downtime in ms: how long the migrations that the program needs take, with pauses between batches. */
 function outageIn({ migrations }: DryRunReport, declared: Migrations): number {
   const { program } = declared;
   const times = migrations.map(({ name, ms, stallMs, batches }) => {
@@ -102,7 +102,7 @@ function outageIn({ migrations }: DryRunReport, declared: Migrations): number {
   return Math.ceil(times.reduce((sum, each) => sum + each, 0));
 }
 
-/** Returns a trial's outcome from its dry run. Contracts are ignored: they never keep a program from serving. */
+/** Reduces a dry run to passed, failed or unknown. Ignores `contract` (clean-up) migrations, which no program needs. */
 function foundIn({ migrations }: DryRunReport): Found {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
   for (const { name, outcome, message, stallMs, stallLimitMs } of needed) {
@@ -120,8 +120,8 @@ function foundIn({ migrations }: DryRunReport): Found {
 }
 
 /**
- * Turns an error of the dry run itself, such as too much data or a timeout, into the outcome 'unknown'. Temporary
- * errors are rethrown instead, so that the next call of `look` tries again.
+ * Turns an error that prevented the dry run, such as too much data or a timeout, into the outcome 'unknown'. Temporary
+ * errors are rethrown instead, so that the dry run is attempted again soon.
  */
 function notTried(error: unknown): Found {
   if (!(error instanceof QuorateError)) throw error;

@@ -25,7 +25,7 @@ export class EventHub {
   readonly #warned = new Set<string>();
   #closed = false;
 
-  /** `warn` is called once for each different error of a listener, since no other listener may report it. */
+  /** `warn` is called once per distinct error that a listener throws, so that such errors never go unnoticed. */
   constructor(listeners: readonly Listener[], warn: (error: QuorateError) => void) {
     this.#listeners = listeners;
     this.#warn = warn;

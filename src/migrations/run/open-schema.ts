@@ -27,16 +27,16 @@ export interface SchemaPlatform {
   readonly random: Random;
   /** Receives the events of all databases, for tracing. */
   readonly sink?: ((database: string, event: SchemaEvent) => void) | undefined;
-  /** Called once for each different error of a listener. */
+  /** Called for unknown option names, and once for each distinct error that an event listener throws. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
   /** Called when `Schema.readiness` has changed. */
   readonly onReadiness?: (() => void) | undefined;
 }
 
 /**
- * Starts taking part in the migrations of a database, in the background. Once the program is registered, its sessions
- * declare which migrations it knows. Until then they are refused with SCHEMA_UNREGISTERED or SCHEMA_TOO_OLD, so wait
- * for `ready` first. A node takes part while it is a cluster member, a client while it keeps contacting the leader.
+ * Starts applying or awaiting a database's migrations in the background. Queries fail with SCHEMA_UNREGISTERED or
+ * SCHEMA_TOO_OLD until the leader has accepted the program's migration list, so await `ready` first. The leader takes a
+ * node's list into account while the node is a member, and a client's while the client keeps contacting it.
  */
 export function openSchema(
   database: Database,
@@ -51,8 +51,8 @@ export function openSchema(
   const migrations = [options.migrations].flat().map(defined);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
-  // Declare the migrations before the registration is answered. Otherwise a program that does not wait for `ready`
-  // would be mistaken for one that declares nothing.
+  // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise a program that
+  // does not wait for `ready` would be mistaken for one that uses no migrations.
   const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
   access.declare(declarationOf(Object.fromEntries(digests)).id);
   const observer = access.observer();

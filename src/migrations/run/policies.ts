@@ -22,7 +22,7 @@ export class Policies {
     this.#policy = policy;
   }
 
-  /** Writes the program's policies where no operator has decided. Throws QuorateError. */
+  /** Stores the `schema.policy` settings in the database, unless they are already set there. Throws QuorateError. */
   async set(): Promise<void> {
     const { finalize, undeclaredSessions } = this.#policy;
     if (this.#isSet || (finalize === undefined && undeclaredSessions === undefined)) return;
@@ -49,7 +49,7 @@ export class Policies {
     await client.ask({ op: 'control', namespace, action, value, ...decided });
   }
 
-  /** Throws MIGRATION_HELD if a contract has not waited for its `soakMs` yet. */
+  /** Throws MIGRATION_HELD if a clean-up migration has not yet waited `soakMs` after the migrations it depends on. */
   async refuseWhileSoaking({ namespace, program }: Migrations, step: Step): Promise<void> {
     const { soakMs, name } = step;
     const entry = program.entry(name);
@@ -70,7 +70,7 @@ export class Policies {
     throw new QuorateError('MIGRATION_HELD', why);
   }
 
-  /** Reports older code that has blocked a migration for long, and acts as the policy says. Throws QuorateError. */
+  /** Reports, and may exclude, older programs that block a migration longer than `waitMs`. Throws QuorateError. */
   async look({ blocked, serving }: Reconciliation): Promise<QuorateError | undefined> {
     const { lagging, absent } = this.#policy;
     if (lagging === undefined && absent === undefined) return undefined;

@@ -17,7 +17,7 @@ export class ProgramHooks {
   readonly #jobs: BackgroundJobs;
   readonly #work: RecordedWork;
   readonly #policies: Policies;
-  /** Number of coordinator iterations in which this program applied a migration. `afterAll` runs after the latest. */
+  /** Counts the rounds in which this program applied migrations, so that the `afterAll` hook runs anew after each. */
   #series = 0;
 
   constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions) {
@@ -42,7 +42,7 @@ export class ProgramHooks {
     return this.#hasRun(key, step.hooks?.before, 'before', name);
   }
 
-  /** Runs due hooks, tasks and policies. Returns an error if the policy 'fail-start' makes the program give up. */
+  /** Runs due hooks, tasks and policies. Returns an error if `schema.policy` says to stop waiting and fail startup. */
   async afterReconciliation(look: Reconciliation): Promise<QuorateError | undefined> {
     const { onReady, afterAll } = this.#hooks;
     if (look.serving) this.#hasRun('onReady', onReady, 'onReady');

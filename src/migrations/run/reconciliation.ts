@@ -12,12 +12,12 @@ export interface Program {
   readonly migrations: readonly Migrations[];
   /** The application's own database handle. Its calls wait until the needed migrations are applied. */
   readonly database: Database;
-  /** Handle that may read the database even while `database` has to wait. */
+  /** A second database handle for internal use, which can read even before the needed migrations are applied. */
   readonly observer: Database;
   /** Aborted when the program closes. This ends its hooks, tasks and dry runs. */
   readonly closing: AbortController;
   onEvent(event: SchemaEvent): void;
-  /** Wakes the coordinator. Call this after finishing work that a migration may be waiting for. */
+  /** Wakes the migration loop. Call this after finishing work that a migration may be waiting for. */
   poke(): void;
 }
 

@@ -5,14 +5,14 @@ import { hasApplied } from '../inspect/goal.ts';
 import type { BackgroundJobs, JobEvent } from './background-jobs.ts';
 import type { Program, Reconciliation } from './reconciliation.ts';
 
-/** How long a cluster-wide task or hook is reserved for the program that applied the migrations before it. */
+/** A once-per-cluster task or hook is left this long to the program that applied its migration. Then any may run it. */
 const GRACE_MS = 15_000;
 
 interface Work {
   readonly namespace: string;
-  /** Name under which the finished work is recorded in the database. */
+  /** Name under which the database records that this task or hook has finished. */
   readonly name: string;
-  /** Id of the participant that must do the work, or WHOLE_CLUSTER. */
+  /** Id of the node that must run this task or hook, or WHOLE_CLUSTER if it runs once for the whole cluster. */
   readonly node: string;
   /** Migrations that must be applied first. */
   readonly after: readonly string[];
@@ -37,7 +37,7 @@ export class RecordedWork {
     this.#jobs = jobs;
   }
 
-  /** Starts the work that is due. Throws QuorateError if the record cannot be read. */
+  /** Starts the tasks and hooks whose migrations are applied. Throws QuorateError if it cannot read which are done. */
   async look({ reports, applied }: Reconciliation): Promise<void> {
     const { migrations, observer, client } = this.#program;
     for (const { namespace, name } of applied) this.#own.add(`${namespace} ${name}`);

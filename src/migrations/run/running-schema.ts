@@ -74,7 +74,7 @@ export function runningSchema(
     [Symbol.asyncDispose]: close,
 
     async plan() {
-      // The coordinator has no reports until its first iteration has finished.
+      // The migration state is unknown until the background loop has asked the leader once, so wait for that.
       if (coordinator.reports.length === 0) await coordinator.looked();
       const { waits } = await lookAt(observer);
       return migrations.map((each): SchemaPlan => {
@@ -121,7 +121,7 @@ function listsWith(migrations: readonly Migrations[], { to, namespace }: SchemaG
   throw new QuorateError('MIGRATION_UNKNOWN', why);
 }
 
-/** Waits until the goal is reached. Throws MIGRATION_UNKNOWN, and the error of a migration on the way. */
+/** Waits until the migrations up to `wanted.to` are applied. Throws MIGRATION_UNKNOWN, or the error of one of them. */
 async function reached(
   coordinator: Coordinator,
   migrations: readonly Migrations[],
@@ -129,7 +129,7 @@ async function reached(
 ): Promise<void> {
   const goal = { to: wanted.to, phase: 'all' } as const;
   for (;;) {
-    // Read the lists each time, because the coordinator may have replaced them by the database's recorded form.
+    // Look up the lists on each pass, as the migration loop replaces them when it adopts the database's checksums.
     const missing = listsWith(migrations, wanted).filter((each) => {
       const report = coordinator.report(each.namespace);
       return report === undefined || !goalState(each, goal, report).reached;
