@@ -207,7 +207,7 @@ export interface Executor<D extends object = Row> {
   /**
    * Returns rows one after another, all from one version of the database. Memory stays bounded, however many there are.
    * Leaving the loop early ends the statement on the server. The call's `timeoutMs` limits the whole stream; without
-   * it, the database's `timeoutMs` limits each wait for more rows.
+   * it, each wait for more rows may take 30 s, or the database's `timeoutMs` if that is longer.
    * @example for await (const row of db.stream('select * from log')) console.log(row);
    */
   stream<R extends object = D>(statement: Statement): AsyncIterableIterator<R>;

@@ -202,6 +202,16 @@ test('a stream with a time limit waits that long for the first rows of a large s
   expect((await cluster.clock.until(stream.next())).value).toEqual({ n: 1 });
 });
 
+test('a stream waits 30 s for rows even if its database has a shorter time limit', async () => {
+  const cluster = new FakeCluster();
+  cluster.a.onRequest = (request, peer) => {
+    if (request.type !== 'run') return;
+    cluster.clock.after(25_000, () => peer.rows(request.request, ['n'], [[1]]));
+  };
+  const stream = cluster.client.database('d', { timeoutMs: 2_000 }).stream('select n');
+  expect((await cluster.clock.until(stream.next())).value).toEqual({ n: 1 });
+});
+
 test.each([60_000, Number.POSITIVE_INFINITY])(
   'a stream waits longer than 30 s for rows if its database has the time limit %d',
   async (timeoutMs) => {
@@ -216,19 +226,19 @@ test.each([60_000, Number.POSITIVE_INFINITY])(
 );
 
 test.each(['database', 'session', 'transaction'] as const)(
-  'a stream of a %s fails if no rows come within the time limit of the database',
+  'a stream of a %s fails if no rows come within the longer time limit of the database',
   async (kind) => {
     const cluster = new FakeCluster();
     cluster.a.onRequest = (request, peer) => {
       const isBegin = request.type === 'run' && request.statements[0].sql === 'begin';
       if (isBegin) peer.end(request.request, { inTransaction: true });
     };
-    const database = cluster.client.database('d', { timeoutMs: 2_000 });
+    const database = cluster.client.database('d', { timeoutMs: 40_000 });
     const transaction = await cluster.clock.until(database.transaction('read'));
     const stream = { database, session: database.session(), transaction }[kind].stream('select n');
     await expect(cluster.clock.until(stream.next())).rejects.toMatchObject({
       code: 'TIMEOUT',
-      message: expect.stringContaining('no rows within 2000 ms'),
+      message: expect.stringContaining('no rows within 40000 ms'),
     });
   },
 );

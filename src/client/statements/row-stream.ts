@@ -8,7 +8,7 @@ import type { CallOptions, RowForm } from '../types.ts';
 
 /** Time limit of a whole `stream()` called without `timeoutMs`. If the database's `timeoutMs` is longer, it applies. */
 const STREAM_MS = 24 * 60 * 60 * 1000;
-/** Time that a reader waits for the next batch of rows if neither the call nor its database has `timeoutMs`. */
+/** Shortest time that a reader waits for the next batch of rows if its call has no `timeoutMs`. */
 const STREAM_NEXT_MS = 30_000;
 
 interface Arrived {
@@ -107,9 +107,9 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     return this;
   }
 
-  /** The database's `timeoutMs` limits each wait for rows, not the whole stream, whose length depends on its reader. */
+  /** Limit of each wait for rows. A database's `timeoutMs` can only raise it: programs rely on the 30 seconds. */
   get #nextMs(): number {
-    return this.#source.defaults.timeoutMs ?? STREAM_NEXT_MS;
+    return Math.max(STREAM_NEXT_MS, this.#source.defaults.timeoutMs ?? 0);
   }
 
   #start(): Call {
