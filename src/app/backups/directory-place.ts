@@ -215,8 +215,14 @@ async function writeLogFile(directory: string, name: string, bytes: Uint8Array):
 }
 
 /** Writes a new file and syncs its content. Its name is durable only after the caller syncs the directory. */
-export function writeDurable(path: string, content: string | Uint8Array): Promise<void> {
-  return fs.writeFile(path, content, { flag: 'wx', mode: 0o600, flush: true });
+export async function writeDurable(path: string, content: string | Uint8Array): Promise<void> {
+  const file = await fs.open(path, 'wx', 0o600);
+  try {
+    await file.writeFile(content);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 /** Makes the names in a directory durable, if the system can. */

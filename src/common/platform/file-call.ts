@@ -5,7 +5,8 @@ import { isNode } from './runtime.ts';
 
 type Done<T> = (error: NodeJS.ErrnoException | null, value?: T) => void;
 
-const CALLS = { ...fs, syncDirectory };
+const { writev, fdatasync, ftruncate, rename, unlink, utimes } = fs;
+const CALLS = { writev, fdatasync, ftruncate, rename, unlink, utimes, syncDirectory };
 
 function syncDirectory(path: string, done: Done<void>): void {
   fs.open(path, 'r', (error, descriptor) => {
