@@ -67,7 +67,7 @@ export class NestedQuery {
     }
   }
 
-  /** Returns the first column of the current row as an integer, rounded if necessary. */
+  /** Returns the first column of the current row as an integer, without any fraction. */
   integer(): bigint {
     return this.#library.exports.sqlite3_column_int64(this.#at, 0);
   }
