@@ -37,7 +37,7 @@ export const schema = [
     patches: [
       [
         'core/machine/writer/migration-attempts.ts',
-        '/** Applies a migration that is a text. */\n',
+        '/** Applies a migration that is written as an SQL script. */\n',
         'const passed = new WeakMap<object, Set<string>>();\n',
       ],
       [
