@@ -1,15 +1,13 @@
 import type { Value } from '../base/index.ts';
 import { plainText } from './format-values.ts';
 import type { Table } from './table-options.ts';
-import { textWidth, truncateText } from './text-width.ts';
-
-const COLUMN_WIDTH_MIN = 5;
+import { textWidth } from './text-width.ts';
 
 /** The printed cells of a result, and the width of each column. */
 interface Cells {
   readonly names: readonly string[];
   readonly cells: readonly (readonly string[])[];
-  readonly widths: number[];
+  readonly widths: readonly number[];
 }
 
 function cellsOf({ columns, rows, mode, nullText = mode === 'table' ? 'NULL' : '' }: Table): Cells {
@@ -23,11 +21,10 @@ function cellsOf({ columns, rows, mode, nullText = mode === 'table' ? 'NULL' : '
 
 /** Prints a result as a grid, with lines between the columns. */
 export function formatGrid(table: Table): string {
-  const { columns, rows, mode, width } = table;
+  const { columns, rows, mode } = table;
   if (columns.length === 0) return '';
   const isOurs = mode === 'table';
   const { names, cells, widths } = cellsOf(table);
-  if (width !== undefined) shrink(widths, width - (3 * columns.length + 1));
   const [bar, dash] = mode === 'markdown' ? '|-' : '│─';
   const line = ([left, middle, right]: string): string =>
     left + widths.map((w) => dash.repeat(w + 2)).join(middle) + right;
@@ -62,21 +59,9 @@ function isNumber(value: Value | undefined): boolean {
   return typeof value === 'number' || typeof value === 'bigint';
 }
 
-/** Narrows the widest columns until the total width fits, but none below `COLUMN_WIDTH_MIN`. */
-function shrink(widths: number[], available: number): void {
-  let excess = widths.reduce((sum, width) => sum + width, 0) - available;
-  while (excess > 0) {
-    const widest = Math.max(...widths);
-    if (widest <= COLUMN_WIDTH_MIN) return;
-    widths[widths.indexOf(widest)] = widest - 1;
-    excess--;
-  }
-}
-
 function pad(text: string, width: number, isRight: boolean): string {
-  const cut = truncateText(text, width);
-  const blanks = ' '.repeat(Math.max(0, width - textWidth(cut)));
-  return isRight ? blanks + cut : cut + blanks;
+  const blanks = ' '.repeat(Math.max(0, width - textWidth(text)));
+  return isRight ? blanks + text : text + blanks;
 }
 
 function centred(text: string, width: number): string {

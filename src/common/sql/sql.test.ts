@@ -14,7 +14,6 @@ import {
   type TokenKind,
   textWidth,
   tokens,
-  truncateText,
 } from './index.ts';
 
 const kinds = (text: string): [TokenKind, string][] =>
@@ -349,12 +348,6 @@ describe('tables', () => {
     );
   });
 
-  it('fit a width', () => {
-    const text = formatTable(columns, rows, { mode: 'table', width: 24 });
-    for (const line of text.split('\n')) expect(textWidth(line)).toBeLessThanOrEqual(24);
-    expect(text).toContain('…');
-  });
-
   it('are CSV', () => {
     expect(formatTable(columns, [...rows, [0n, ''], [3, 'x']], { mode: 'csv' })).toBe(
       'id,name\n1,é表😀\n1152921504606846976,\n1.5,"a\n\u001b[31m""b"","\n,x\'ff\'\n0,""\n3.0,x',
@@ -383,16 +376,5 @@ describe('tables', () => {
     expect(['abc', 'é', 'e\u0301', '表', '😀', '👩‍👩‍👧', '\u200b', '한'].map(textWidth)).toEqual([
       3, 1, 1, 2, 2, 2, 0, 2,
     ]);
-    expect(truncateText('表表表', 4)).toBe('表…');
-    expect(truncateText('abc', 3)).toBe('abc');
-    fc.assert(
-      fc.property(
-        fc.string({ unit: 'grapheme' }),
-        fc.integer({ min: 1, max: 20 }),
-        (text, width) => {
-          expect(textWidth(truncateText(text, width))).toBeLessThanOrEqual(width);
-        },
-      ),
-    );
   });
 });

@@ -18,8 +18,6 @@ export type TableMode = (typeof TABLE_MODES)[number];
 
 export interface TableOptions {
   readonly mode: TableMode;
-  /** Greatest width of a line in mode 'table'. Wide columns are shortened to fit. Default: unlimited. */
-  readonly width?: number | undefined;
   /** Whether to print the column names. Default: true, except in 'list', 'insert', 'quote' and 'tabs'. */
   readonly headers?: boolean | undefined;
   /** Text printed for NULL, except in 'json', 'insert' and 'quote'. Default: `NULL` in 'table', else empty. */
