@@ -1,11 +1,6 @@
 import type { Executor } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import {
-  anyReference,
-  CHANGED_TABLES,
-  droppedTable,
-  quoteIdentifier,
-} from '../../common/sql/index.ts';
+import { CHANGED_TABLES, droppedTable, quoteIdentifier } from '../../common/sql/index.ts';
 
 /**
  * Throws DROP_CASCADES for a DROP TABLE that would delete or change rows of other tables. SQLite does that silently
@@ -16,13 +11,12 @@ export async function checkDrop(connection: Executor, sql: string): Promise<void
   if (table === undefined) return;
   const setting = await connection.first<{ foreign_keys: number }>('PRAGMA foreign_keys');
   if (setting?.foreign_keys !== 1) return;
-  const referring = await connection.query<{ name: string; column: string }>(CHANGED_TABLES, [
+  const referring = await connection.query<{ name: string; probe: string }>(CHANGED_TABLES, [
     table,
   ]);
   const hit: string[] = [];
-  for (const { name, column } of referring) {
-    const refers = anyReference(name, column);
-    if (!hit.includes(name) && (await connection.first(refers)) !== undefined) hit.push(name);
+  for (const { name, probe } of referring) {
+    if (!hit.includes(name) && (await connection.first(probe)) !== undefined) hit.push(name);
   }
   if (hit.length === 0) return;
   throw new QuorateError(

@@ -89,6 +89,17 @@ describe('a parent table that is made anew where foreign keys cannot be switched
     expect(codes([...all, 'drop table parent', 'commit'])).toEqual(Array(6).fill('done'));
   });
 
+  test('has to be there for a referring table and column with quotes in their names', () => {
+    world.run('delete from child');
+    world.run('delete from note');
+    world.run('create table [a "b" %s]([c "d"] references parent)');
+    world.run('insert into [a "b" %s] values(1)');
+    const drop = ['pragma foreign_keys = 0', 'drop table parent'];
+    expect(batch(drop)).toBe('DROP_CASCADES');
+    world.run('update [a "b" %s] set [c "d"] = null');
+    expect(batch(drop)).toBe('done');
+  });
+
   test('has to be there when a transaction ends that a savepoint has begun', () => {
     const drop = ['savepoint a', 'pragma foreign_keys = 0', 'savepoint b', 'drop table parent'];
     expect(codes([...drop, 'release b', 'release a', 'rollback'])).toEqual([

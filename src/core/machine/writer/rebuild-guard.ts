@@ -1,13 +1,12 @@
 import { QuorateError, SQLITE } from '../../../common/base/index.ts';
 import {
-  anyReference,
   droppedTable,
   quoteIdentifier,
   REFERRING_TABLES,
   statementStart,
 } from '../../../common/sql/index.ts';
 import type { Connection, Statement } from '../../engine/index.ts';
-import { SchemaSql, text } from '../migration/sql.ts';
+import { SchemaSql } from '../migration/sql.ts';
 import { guess } from '../statement/placement.ts';
 import type { WriterSession } from './session.ts';
 
@@ -44,11 +43,10 @@ export function checkReferences(session: WriterSession, connection: Connection):
   const queries = new SchemaSql(connection);
   for (const table of session.droppedAlone) {
     const exists = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1 COLLATE NOCASE";
-    if (queries.first(exists, table) !== undefined) continue;
+    if (queries.has(exists, table)) continue;
     const hit = new Set<string>();
-    for (const row of queries.rows(REFERRING_TABLES, table)) {
-      const [name, column] = row.map(text);
-      if (!hit.has(name) && queries.first(anyReference(name, column)) !== undefined) hit.add(name);
+    for (const [name, probe] of queries.texts(REFERRING_TABLES, table)) {
+      if (!hit.has(name) && queries.has(probe)) hit.add(name);
     }
     if (hit.size === 0) continue;
     throw new QuorateError(
