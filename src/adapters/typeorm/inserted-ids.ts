@@ -1,4 +1,4 @@
-import { isBlank, tokens } from '../../common/sql/index.ts';
+import { findOutside, isAt, partsOf, wordsOf } from '../../common/sql/index.ts';
 import type { AdapterConnection, AdapterResult } from '../connection.ts';
 
 const IDS = 'RETURNING rowid AS "id"';
@@ -33,7 +33,7 @@ async function upserted(
   sql: string,
   values: readonly unknown[],
 ): Promise<ResultWithIds | undefined> {
-  const found = sql.startsWith('INSERT INTO') ? partsOf(sql) : undefined;
+  const found = upsertOf(sql);
   if (found === undefined) return undefined;
   let result: AdapterResult<{ readonly id: number }>;
   try {
@@ -54,25 +54,14 @@ async function upserted(
 }
 
 /** Returns an upsert's SQL before ON CONFLICT, and its number of VALUES rows; undefined if it lacks either. */
-function partsOf(sql: string): { readonly insert: string; readonly rows: number } | undefined {
-  let rows = 0;
-  let depth = 0;
-  let isAfterValues = false;
-  let before = '';
-  let end = 0;
-  for (const token of tokens(sql)) {
-    if (isBlank(token)) continue;
-    const text = sql.slice(token.start, token.end).toUpperCase();
-    if (depth === 0 && text === 'CONFLICT' && before === 'ON') {
-      return rows === 0 ? undefined : { insert: sql.slice(0, end), rows };
-    }
-    if (depth === 0 && text === 'VALUES') isAfterValues = true;
-    if (text === '(' && depth++ === 0 && isAfterValues) rows++;
-    if (text === ')') depth--;
-    if (text === 'ON') end = token.start;
-    before = text;
-  }
-  return undefined;
+function upsertOf(sql: string): { readonly insert: string; readonly rows: number } | undefined {
+  if (!sql.startsWith('INSERT INTO') || !/conflict/i.test(sql)) return undefined;
+  const words = wordsOf(sql);
+  const values = findOutside(words, ['values']);
+  const on = findOutside(words, ['on'], values + 1);
+  if (values < 0 || !isAt(words, on, 'on', 'conflict')) return undefined;
+  const rows = partsOf(words.slice(values + 1, on)).length;
+  return rows === 0 ? undefined : { insert: sql.slice(0, words[on].start), rows };
 }
 
 /** Computes the "last insert id" for TypeORM, which gives inserted entity i of n the id `last - n + i + 1`. */

@@ -1,14 +1,12 @@
 import { CLOSING, closingEnd } from './closing.ts';
-import { statementStart } from './tokenizer.ts';
+import { IN_WORD, PARAMETER, statementStart } from './tokenizer.ts';
 
 /* Facts that a client needs about a statement's text before sending it. */
 
 /** Matches the start of a placeholder, or of a quote or comment, whose content must be skipped. */
 const MARK = /['"`[?$@:#]|--|\/\*/g;
-const NUMBER = /\?[0-9]*/y;
-/** Matches a named placeholder. SQLite allows `::` inside the name and, as in Tcl, a suffix in parentheses. */
-const NAME = /[$@:#](?:[A-Za-z0-9_$\u0080-\uffff]|::)+(?:\([^)\s]*\))?/y;
-const IN_WORD = /[A-Za-z0-9_$\u0080-\uffff]/;
+const PLACEHOLDER = new RegExp(PARAMETER, 'y');
+const WORD_CHARACTER = new RegExp(IN_WORD);
 
 export interface Placeholders {
   /** Number of values that SQLite needs, which is the greatest number of a placeholder. */
@@ -70,13 +68,12 @@ function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
     if (closing !== undefined) {
       at = closingEnd(sql, start + mark.length, closing);
       if (at < 0) return;
-    } else if (mark === '$' && start > 0 && IN_WORD.test(sql[start - 1])) {
+    } else if (mark === '$' && start > 0 && WORD_CHARACTER.test(sql[start - 1])) {
       // This `$` is part of an identifier, not a placeholder.
       at = start + 1;
     } else {
-      const expression = mark === '?' ? NUMBER : NAME;
-      expression.lastIndex = start;
-      const placeholder = expression.exec(sql)?.[0];
+      PLACEHOLDER.lastIndex = start;
+      const placeholder = PLACEHOLDER.exec(sql)?.[0];
       // The character starts no valid placeholder, so SQLite will reject the statement.
       if (placeholder === undefined) return;
       yield placeholder;

@@ -1,5 +1,5 @@
 import { StatementReader } from './statement-reader.ts';
-import { isBlank, statementStart, tokens, wordEnd } from './tokenizer.ts';
+import { isBlank, statementStart, tokenAt, tokens } from './tokenizer.ts';
 
 /** Whether the text has no unfinished statement, so that a shell need not wait for more lines. */
 export function isComplete(text: string): boolean {
@@ -32,6 +32,6 @@ export const TRANSACTION_CONTROL: ReadonlySet<string> = new Set([
 
 /** Returns the first word of a text in capital letters; '' if it begins with something else. */
 export function firstKeyword(text: string): string {
-  const start = statementStart(text);
-  return text.slice(start, wordEnd(text, start)).toUpperCase();
+  const { kind, start, end } = tokenAt(text, statementStart(text));
+  return kind === 'word' ? text.slice(start, end).toUpperCase() : '';
 }

@@ -22,7 +22,10 @@ export interface Token {
   readonly end: number;
 }
 
-const IN_WORD = '[A-Za-z0-9_$\\u0080-\\uffff]';
+/** Pattern of a character that may be part of a name without quotes. */
+export const IN_WORD = '[A-Za-z0-9_$\\u0080-\\uffff]';
+/** Pattern of a parameter. SQLite allows `::` inside its name and, as in Tcl, a suffix in parentheses. */
+export const PARAMETER = `\\?[0-9]*|[$@#:](?:${IN_WORD}|::)+(?:\\([^)\\s]*\\))?`;
 const DIGITS = '[0-9](?:_?[0-9])*';
 const HEX_NUMBER = '0[xX][0-9A-Fa-f](?:_?[0-9A-Fa-f])*';
 const NUMBER = `(?:${DIGITS}(?:\\.(?:${DIGITS})?)?|\\.${DIGITS})(?:[eE][+-]?${DIGITS})?`;
@@ -33,16 +36,15 @@ const PLAIN: readonly (readonly [TokenKind, string])[] = [
   ['word', `(?![xX]')[A-Za-z_\\u0080-\\uffff]${IN_WORD}*`],
   ['operator', '(?!--|/\\*)(?:->>|->|==|<=|<>|<<|>=|>>|!=|\\|\\||[-+*/%=<>|,&~()]|\\.(?![0-9]))'],
   ['semicolon', ';'],
-  // SQLite allows `::` inside the name of a parameter and, as in Tcl, a suffix in parentheses.
-  ['parameter', `\\?[0-9]*|[$@#:](?:${IN_WORD}|::)+(?:\\([^)\\s]*\\))?`],
+  ['parameter', PARAMETER],
   ['number', `(?:${HEX_NUMBER}|${NUMBER})(${IN_WORD}+)?`],
 ];
 const PLAIN_TOKEN = new RegExp(PLAIN.map(([, form]) => `(${form})`).join('|'), 'y');
 const OPENING = /[xX]?'|["`[]|--|\/\*/y;
 const BLOB = /^x'[0-9a-f]*'$/i;
 
-/** Returns the token that begins at `start`, which must be before the end of the text. */
-function tokenAt(text: string, start: number): Token {
+/** Returns the token that begins at `start`. At the end of the text, the result is an illegal token. */
+export function tokenAt(text: string, start: number): Token {
   PLAIN_TOKEN.lastIndex = start;
   const found = PLAIN_TOKEN.exec(text);
   if (found === null) return enclosed(text, start);
@@ -94,12 +96,6 @@ export function* piecesOf(sql: string): Generator<Piece, void, undefined> {
     const { kind, start, end } = token;
     if (!isBlank(token)) yield { kind, start, end, text: sql.slice(start, end) };
   }
-}
-
-/** Returns the end of the word that begins at `start`; `start` if there is none. */
-export function wordEnd(text: string, start: number): number {
-  const { kind, end } = tokenAt(text, start);
-  return kind === 'word' ? end : start;
 }
 
 /** Returns the index of the first character at or after `from` that is neither white space nor part of a comment. */

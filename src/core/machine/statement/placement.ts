@@ -1,11 +1,5 @@
 import { QuorateError, SQLITE } from '../../../common/base/index.ts';
-import {
-  findOutside,
-  isBlank,
-  statementStart,
-  tokens,
-  wordsOf,
-} from '../../../common/sql/index.ts';
+import { findOutside, piecesOf, statementStart, wordsOf } from '../../../common/sql/index.ts';
 import { pragmaMakesState } from '../../engine/index.ts';
 
 /**
@@ -178,13 +172,10 @@ function pragmaPlacement(words: readonly string[]): Placement {
  */
 export function firstTokens(sql: string, count: number): readonly string[] {
   const found: string[] = [];
-  const text = sql.slice(statementStart(sql));
-  for (const token of tokens(text)) {
-    if (found.length === count || token.kind === 'semicolon') break;
-    if (isBlank(token)) continue;
-    const isQuoted = token.kind === 'quoted' || token.kind === 'text';
-    const piece = text.slice(token.start, token.end).toLowerCase();
-    found.push(isQuoted ? piece.slice(1, -1) : piece);
+  for (const { kind, text } of piecesOf(sql.slice(statementStart(sql)))) {
+    if (found.length === count || kind === 'semicolon') break;
+    const isQuoted = kind === 'quoted' || kind === 'text';
+    found.push((isQuoted ? text.slice(1, -1) : text).toLowerCase());
   }
   return found;
 }
