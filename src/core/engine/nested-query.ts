@@ -13,35 +13,34 @@ export class SqlError extends Error {
   }
 }
 
+/** An SQLite connection as a pointer, with the SQLite instance that owns it. */
+export type RawConnection = { readonly library: SqliteLibrary; readonly db: Pointer };
+
 /** A query that an SQL function or virtual table runs on the connection that called it. Methods throw SqlError. */
 export class NestedQuery {
   readonly #at: Pointer;
   readonly #library: SqliteLibrary;
   readonly #db: Pointer;
 
-  constructor(library: SqliteLibrary, db: Pointer, sql: string) {
+  /** Compiles the query, and binds `values` to its parameters 1, 2, and so on. */
+  constructor({ library, db }: RawConnection, sql: string, values: (string | Uint8Array)[]) {
     this.#library = library;
     this.#db = db;
     const code = library.prepare(db, sql);
     if (code !== SQLITE.OK) throw this.#error(code);
     this.#at = library.words[library.out >> 2];
+    for (const [i, value] of values.entries()) {
+      const bound = library.bindCopy(this.#at, i + 1, value);
+      if (bound === SQLITE.OK) continue;
+      const error = this.#error(bound);
+      this.end();
+      throw error;
+    }
   }
 
   #error(code: number): SqlError {
     const { exports } = this.#library;
     return new SqlError(this.#library.text(exports.sqlite3_errmsg(this.#db)), code);
-  }
-
-  /** Binds the values to the parameters 1, 2, and so on. */
-  bind(...values: readonly (string | Uint8Array)[]): this {
-    for (const [i, value] of values.entries()) {
-      const code = this.#library.bindCopy(this.#at, i + 1, value);
-      if (code === SQLITE.OK) continue;
-      const error = this.#error(code);
-      this.end();
-      throw error;
-    }
-    return this;
   }
 
   /** Whether there is another row. */
@@ -55,15 +54,17 @@ export class NestedQuery {
     this.#library.exports.sqlite3_finalize(this.#at);
   }
 
-  /** Returns the first column of all rows as texts, and ends the query. */
-  texts(): string[] {
-    const { exports } = this.#library;
+  /** Runs a query to its end, and returns the first column of all rows as texts. */
+  static texts(connection: RawConnection, sql: string, ...values: string[]): string[] {
+    const { library } = connection;
+    const { exports } = library;
+    const query = new NestedQuery(connection, sql, values);
     try {
       const texts: string[] = [];
-      while (this.step()) texts.push(this.#library.text(exports.sqlite3_column_text(this.#at, 0)));
+      while (query.step()) texts.push(library.text(exports.sqlite3_column_text(query.#at, 0)));
       return texts;
     } finally {
-      this.end();
+      query.end();
     }
   }
 

@@ -111,7 +111,7 @@ export class RowTriggers {
 /** Returns the first column of a query. */
 function run(execution: Execution, sql: string, ...parameters: readonly string[]): string[] {
   try {
-    return new NestedQuery(execution.library, execution.db, sql).bind(...parameters).texts();
+    return NestedQuery.texts(execution, sql, ...parameters);
   } catch (error) {
     throw error instanceof SqlError ? execution.errorOf(error.code) : error;
   }

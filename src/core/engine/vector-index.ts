@@ -1,6 +1,6 @@
 import { nameIn, quoteIdentifier, wordsIn } from '../../common/sql/index.ts';
 import type { Execution, RunningStatement } from './execution.ts';
-import { NestedQuery, SqlError } from './nested-query.ts';
+import { NestedQuery, type RawConnection, SqlError } from './nested-query.ts';
 
 const NAME = '("(?:[^"]|"")*"|`(?:[^`]|``)*`|\\[[^\\]]*\\]|[\\w$\\u0080-\\uffff]+)';
 /** Matches the CREATE INDEX of a vector index, and captures its table, column, settings and WHERE condition. */
@@ -29,14 +29,8 @@ export interface VectorIndex {
   readonly key: string;
 }
 
-type Database = Pick<Execution, 'library' | 'db'>;
-
-function texts({ library, db }: Database, sql: string, ...parameters: string[]): string[] {
-  return new NestedQuery(library, db, sql).bind(...parameters).texts();
-}
-
 /** Parses a CREATE INDEX with `libsql_vector_idx`. Throws SqlError. */
-function vectorIndex(database: Database, sql: string): VectorIndex {
+function vectorIndex(database: RawConnection, sql: string): VectorIndex {
   const found = DEFINITION.exec(sql);
   if (found === null) {
     const rule = 'must contain exactly one column wrapped into the libsql_vector_idx function';
@@ -51,13 +45,13 @@ function vectorIndex(database: Database, sql: string): VectorIndex {
     );
   }
   const type = 'select type from pragma_table_xinfo(?) where name = ? collate nocase';
-  const [declared = ''] = texts(database, type, table, column);
+  const [declared = ''] = NestedQuery.texts(database, type, table, column);
   const dimensions = Number(VECTOR_TYPE.exec(declared)?.[1]);
   if (Number.isNaN(dimensions)) {
     const cure = 'declare it as F32_BLOB(n), n numbers';
     throw new SqlError(`vector index: unexpected vector column type: ${declared}; ${cure}`);
   }
-  const keys = texts(database, KEYS, table);
+  const keys = NestedQuery.texts(database, KEYS, table);
   if (keys.length > 1) {
     const rule = 'unsupported for tables without ROWID and composite primary key';
     throw new SqlError(`vector index: ${rule}`);
@@ -86,10 +80,10 @@ export function wrongVectorIndex(execution: Execution, sql: string): string | un
 }
 
 /** Returns the vector index with a name such as `i` or `main.i`. Throws SqlError. */
-export function findVectorIndex(database: Database, name: string): VectorIndex {
+export function findVectorIndex(database: RawConnection, name: string): VectorIndex {
   const [, schema = 'main', plain] = /^(?:([^.]*)\.)?([\s\S]*)$/.exec(name) ?? [];
   if (schema !== 'main') throw new SqlError(`vector index(search): unknown schema '${schema}'`);
-  const [sql] = texts(database, `${ALL} and name = ? collate nocase`, plain);
+  const [sql] = NestedQuery.texts(database, `${ALL} and name = ? collate nocase`, plain);
   if (sql !== undefined) return vectorIndex(database, sql);
   throw new SqlError(`vector index(search): there is no index ${plain} on libsql_vector_idx(…)`);
 }
@@ -110,7 +104,7 @@ export function indexedDimensions(execution: Execution): ReadonlySet<number> {
   const { compilation, sql } = running;
   const found = known.get(running);
   if (found?.compilation === compilation) return found.dimensions;
-  const all = texts(execution, ALL).map((each) => vectorIndex(execution, each));
+  const all = NestedQuery.texts(execution, ALL).map((each) => vectorIndex(execution, each));
   const names = wordsIn(sql);
   const named = all.filter(({ table }) => names.has(table.toLowerCase()));
   const meant = named.length > 0 ? named : all;

@@ -155,6 +155,6 @@ export class VectorSearch {
     const column = quoteIdentifier(index.column);
     const sql = `select ${key}, vector_distance_${metric}(${column}, ?) from main.${quoteIdentifier(table)}
       where ${column} is not null ${where && `and (${where})`} order by 2 nulls last, 1 limit ${BigInt(count)}`;
-    return new NestedQuery(library, db, sql).bind(bytes);
+    return new NestedQuery({ library, db }, sql, [bytes]);
   }
 }
