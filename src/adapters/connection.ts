@@ -354,7 +354,7 @@ function openSavepoint(outer: Transaction): Promise<Transaction> {
 }
 
 /** Replaces undefined parameters by NULL, as SQLite drivers do, because Quorate's client refuses undefined. */
-function toArguments(values: Parameters): Args {
+export function toArguments(values: Parameters): Args {
   return mapParameters(values, (value) => (value ?? null) as InValue);
 }
 

@@ -2,8 +2,8 @@
  * A connector for db0, and with it for Nitro and Nuxt.
  * @module quorate/db0
  */
-import type { AnyDatabase, InValue, PlainRow } from '../../client/public.ts';
-import { asNumber } from '../connection.ts';
+import type { AnyDatabase, PlainRow } from '../../client/public.ts';
+import { asNumber, toArguments } from '../connection.ts';
 
 type Primitive = string | number | boolean | undefined | null;
 
@@ -70,18 +70,13 @@ function prepared(database: AnyDatabase, sql: string): Statement {
       run: () => statement.run(...params),
       get: () => statement.get(...params),
     }),
-    all: async (...params) => await database.query(sql, toArgs(params), PLAIN),
-    get: async (...params) => await database.first(sql, toArgs(params), PLAIN),
+    all: async (...params) => await database.query(sql, toArguments(params), PLAIN),
+    get: async (...params) => await database.first(sql, toArguments(params), PLAIN),
     run: async (...params) => {
-      const result = await database.execute(sql, toArgs(params), PLAIN);
+      const result = await database.execute(sql, toArguments(params), PLAIN);
       const { rowsAffected: changes, lastInsertRowid, rows } = result;
       return { success: true, changes, lastInsertRowid: asNumber(lastInsertRowid), rows };
     },
   };
   return statement;
-}
-
-/** Replaces undefined by NULL, as the other connectors of db0 do. */
-function toArgs(params: readonly Primitive[]): InValue[] {
-  return params.map((value) => value ?? null);
 }

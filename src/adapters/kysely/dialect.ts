@@ -44,8 +44,8 @@ export class QuorateDialect implements Dialect {
   }
 
   createDriver(): Driver {
-    const { database, transaction = {} } = this.#config;
-    return new QuorateDriver(database, transaction);
+    const { database, transaction } = this.#config;
+    return new QuorateDriver(() => new KyselyConnection(database, transaction));
   }
 
   /** The type of `db` is derived from Kysely's `Dialect` interface, so that this compiles with each Kysely version. */

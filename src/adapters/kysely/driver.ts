@@ -4,27 +4,23 @@ import {
   SqliteDriver,
   type TransactionSettings,
 } from 'kysely';
-import type { TransactionOptions } from '../../client/index.ts';
-import type { AdapterPlace } from '../connection.ts';
 import { KyselyConnection } from './connection.ts';
 
 /** Begins and ends transactions by the same statements as Kysely's driver for SQLite. */
 export class QuorateDriver extends SqliteDriver {
-  readonly #database: AdapterPlace;
-  readonly #options: TransactionOptions;
+  readonly #connect: () => KyselyConnection;
   readonly #connections = new Set<KyselyConnection>();
 
-  constructor(database: AdapterPlace, options: TransactionOptions) {
+  constructor(connect: () => KyselyConnection) {
     super({ database: () => Promise.reject(new Error('Quorate opens no file')) });
-    this.#database = database;
-    this.#options = options;
+    this.#connect = connect;
   }
 
   override async init(): Promise<void> {}
 
   /** Never reuses a connection, so that a query sent after its transaction has ended cannot run in a later one. */
   override async acquireConnection(): Promise<KyselyConnection> {
-    const connection = new KyselyConnection(this.#database, this.#options);
+    const connection = this.#connect();
     this.#connections.add(connection);
     return connection;
   }
