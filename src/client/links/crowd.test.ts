@@ -71,6 +71,20 @@ test('transactions that time out in a long queue of writers get an error with ad
   }
 });
 
+test('a BEGIN that times out does not blame a queue of writers if only read transactions have ended', async () => {
+  const cluster = new FakeCluster();
+  takeTurns(cluster.a);
+  const db = cluster.client.database('d');
+  const { clock } = cluster;
+  await clock.until(db.transaction('write'));
+  const blocked = db.transaction('write').catch((error: unknown) => error);
+  (await clock.until(db.transaction('read'))).close();
+  expect(await clock.until(blocked)).toMatchObject({
+    code: 'TIMEOUT',
+    message: expect.stringContaining('a transaction that was begun here is open'),
+  });
+});
+
 test('transactions on many held connections all finish, even if their BEGIN is not awaited', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 8 });
   takeTurns(cluster.a);
