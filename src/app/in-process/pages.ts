@@ -14,7 +14,8 @@ export interface NodePagesOptions extends Published {
 export class NodePages implements LocalPages {
   readonly #freshness: SharedFreshness;
   readonly #forks: Forks;
-  #view: TurnView | undefined;
+  /** The view of the last statement. Later statements reuse it while its version is the newest. */
+  #view: PinnedView | undefined;
 
   constructor(options: NodePagesOptions) {
     this.#freshness = options.freshness;
@@ -33,11 +34,11 @@ export class NodePages implements LocalPages {
     const freshness = this.#freshness.read();
     if (mode === 'snapshot') {
       requireStack();
-      return new SnapshotView(this.#forks.take(database, declaration), freshness, this.#freshness);
+      return new PinnedView(this.#forks.take(database, declaration), freshness, this.#freshness);
     }
     const pin = this.#forks.newest(database, declaration);
     if (this.#view?.pin === pin) this.#view.freshness = freshness;
-    else this.#view = new TurnView(pin, freshness, this.#freshness);
+    else this.#view = new PinnedView(pin, freshness, this.#freshness);
     return this.#view;
   }
 
@@ -46,8 +47,8 @@ export class NodePages implements LocalPages {
   }
 }
 
-/** A read view of one database version. It stays open after a statement, so that the next statements can reuse it. */
-class TurnView implements LocalView {
+/** A read view of one database version, which stays in memory while it is pinned. */
+class PinnedView implements LocalView {
   readonly pin: PinnedDatabase;
   /** How up to date the replica was when this view was last found to show the newest version of the database. */
   freshness: Freshness;
@@ -74,11 +75,7 @@ class TurnView implements LocalView {
     return this.pin.query(query.sql, (statement) => takeValues(statement, query));
   }
 
-  close(): void {}
-}
-
-class SnapshotView extends TurnView {
-  override close(): void {
+  close(): void {
     this.pin.release();
   }
 }

@@ -51,10 +51,16 @@ export interface LocalResult {
   readonly rows: Value[][];
 }
 
-/** A read-only view of one committed database version. Must be closed before the next turn of the event loop. */
+/** Returns the first integer in the rows that a number cannot hold, which `integers: 'number'` must refuse. */
+export function firstBigint(rows: LocalResult['rows']): bigint | undefined {
+  return rows.flat().find((value) => typeof value === 'bigint');
+}
+
+/** A read-only view of one committed database version. It is valid only until the next turn of the event loop. */
 export interface LocalView {
   readonly state: LocalState;
   query(query: LocalQuery): LocalResult;
+  /** Required after a snapshot. A view of mode 'statement' is shared between statements, and must not be closed. */
   close(): void;
 }
 
@@ -80,44 +86,31 @@ export class DatabaseReader implements LocalReader {
   readonly #open: (mode: LocalMode) => LocalView;
   readonly #defaults: Defaults;
   readonly #watch: Watch;
-  /** Set only in the reader passed to a `snapshot()` callback. Returns its fixed view, or throws after the callback. */
-  readonly #pinned: (() => LocalView) | undefined;
+  /** True in the reader that a `snapshot()` callback gets. Its `#open` always returns the view of that snapshot. */
+  readonly #isSnapshot: boolean;
 
   constructor(
     open: (mode: LocalMode) => LocalView,
     defaults: Defaults,
     watch: Watch = { check: checkOptions },
-    pinned?: () => LocalView,
+    isSnapshot = false,
   ) {
     this.#open = open;
     this.#defaults = defaults;
     this.#watch = watch;
-    this.#pinned = pinned;
-  }
-
-  #use<T>(run: (view: LocalView) => T): T {
-    if (this.#pinned !== undefined) return run(this.#pinned());
-    const view = this.#open('statement');
-    try {
-      return run(view);
-    } finally {
-      view.close();
-    }
+    this.#isSnapshot = isSnapshot;
   }
 
   snapshot<T>(run: (reader: LocalReader) => T): T {
-    if (this.#pinned !== undefined) {
-      this.#pinned();
-      return run(this);
-    }
     const view = this.#open('snapshot');
+    if (this.#isSnapshot) return run(this);
     let isOver = false;
     const pinned = (): LocalView => {
       if (isOver) throw closedError('snapshot');
       return view;
     };
     try {
-      return run(new DatabaseReader(this.#open, this.#defaults, this.#watch, pinned));
+      return run(new DatabaseReader(pinned, this.#defaults, this.#watch, true));
     } finally {
       isOver = true;
       view.close();
@@ -125,7 +118,7 @@ export class DatabaseReader implements LocalReader {
   }
 
   get state(): LocalState {
-    return this.#use((view) => view.state);
+    return this.#open('statement').state;
   }
 
   all<R extends object = Row>(
@@ -148,14 +141,12 @@ export class DatabaseReader implements LocalReader {
     if (options !== NO_OPTIONS) this.#watch.check(options);
     this.#watch.note?.(sql);
     const integers = options.integers ?? this.#defaults.integers ?? 'auto';
-    const { columns, rows } = this.#use((view) => {
-      if (options.maxStaleness !== undefined) refuseStale(view.state, options.maxStaleness);
-      return view.query({ sql, parameters, bigints: integers === 'bigint', rowsMax });
-    });
-    if (integers === 'number') {
-      const value = rows.flat().find((each) => typeof each === 'bigint');
-      if (value !== undefined) throw integerRange(value);
-    }
+    const view = this.#open('statement');
+    if (options.maxStaleness !== undefined) refuseStale(view.state, options.maxStaleness);
+    const bigints = integers === 'bigint';
+    const { columns, rows } = view.query({ sql, parameters, bigints, rowsMax });
+    const tooLarge = integers === 'number' ? firstBigint(rows) : undefined;
+    if (tooLarge !== undefined) throw integerRange(tooLarge);
     return rows.map(factoryFor(columns, options.rows ?? this.#defaults.rows ?? 'indexed'));
   }
 }

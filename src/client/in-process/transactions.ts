@@ -24,7 +24,7 @@ import {
 } from '../links/link.ts';
 import { isRead, transactionEnd } from '../links/statement-effects.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
-import { localQuery } from './local-reader.ts';
+import { firstBigint, localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';
 
 /** A write lock that a finished transaction keeps for the next one. Another writer may take it away. */
@@ -246,8 +246,8 @@ class LocalStream implements LinkStream {
     requireStack();
     try {
       const answer = transaction.run(localQuery(run));
-      const values = isExact ? answer?.taken.rows.flat() : undefined;
-      return values?.some((value) => typeof value === 'bigint') ? undefined : answer;
+      const isTooLarge = isExact && firstBigint(answer?.taken.rows ?? []) !== undefined;
+      return isTooLarge ? undefined : answer;
     } catch (error) {
       this.close();
       throw error instanceof QuorateError ? withoutTransaction(error) : error;
