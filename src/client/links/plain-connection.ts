@@ -1,10 +1,11 @@
-import { type Connection, DecodeError, type QuorateErrorOptions } from '../../common/base/index.ts';
+import { type Connection, DecodeError } from '../../common/base/index.ts';
 import {
   type ClientRequest,
   type ClientResponse,
   decodeClientResponse,
   encodeClientRequest,
   MessageReader,
+  ROWS_MORE,
   type WireMessage,
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
@@ -13,8 +14,6 @@ import { plainFailure } from './plain-failure.ts';
 
 /** Version 1 of dqlite's protocol (client-protocol.md §1). */
 export const HANDSHAKE = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
-/** A batch of rows ends with a marker made of this byte if more batches follow. */
-const ROWS_MORE = 0xee;
 
 interface Waiting {
   readonly afterQuery: boolean;
@@ -114,12 +113,11 @@ export class PlainConnection {
     request: ClientRequest,
     call: Call,
     committing = false,
-    extra?: QuorateErrorOptions,
     onRows?: (body: Uint8Array) => void,
   ): Promise<Extract<ClientResponse, { type: T }>> {
     const response = await this.exchange(request, call, onRows);
     if (response.type === 'failure') {
-      throw plainFailure(response.code, response.message, committing, extra);
+      throw plainFailure(response.code, response.message, committing);
     }
     if (isType<ClientResponse, T>(response, type)) return response;
     const error = new Error(`an unexpected answer ${response.type} to ${request.type}`);

@@ -1,9 +1,4 @@
-import {
-  baseName,
-  extendedName,
-  QuorateError,
-  type QuorateErrorOptions,
-} from '../../common/base/index.ts';
+import { baseName, extendedName, QuorateError } from '../../common/base/index.ts';
 
 /** For error codes that C dqlite does not have, a Quorate node puts the code at the start of the failure's text. */
 const OWN_CODE = /^(SCHEMA_[A-Z_]+|DDL_REFUSED|RESERVED_TABLE): /;
@@ -23,35 +18,32 @@ const LAST_OF_SQLITE = 26;
  * Converts a Failure response of dqlite's protocol to a QuorateError (client-protocol.md §10). Pass `committing` for a
  * request that may commit: a loss of leadership then makes its outcome unknown.
  */
-export function plainFailure(
-  code: number,
-  message: string,
-  committing: boolean,
-  extra: QuorateErrorOptions = {},
-): QuorateError {
-  const failure = (name: string, options: QuorateErrorOptions = {}, text = message): QuorateError =>
-    new QuorateError(name, text, { ...options, ...extra });
+export function plainFailure(code: number, message: string, committing: boolean): QuorateError {
   const undone = { retryable: true, outcome: 'rolled-back' } as const;
-  if (NOT_LEADER.has(code)) return failure('NOT_LEADER', undone);
+  if (NOT_LEADER.has(code)) return new QuorateError('NOT_LEADER', message, undone);
   const isLost = LEADERSHIP_LOST.has(code);
   if (isLost || (committing && (code === IO_ERROR || message === RAN_TO_ITS_END))) {
     const options = committing ? ({ retryable: false, outcome: 'unknown' } as const) : undone;
-    return failure(code === IO_ERROR ? 'SQLITE_IOERR' : 'LEADERSHIP_LOST', options);
+    return new QuorateError(
+      code === IO_ERROR ? 'SQLITE_IOERR' : 'LEADERSHIP_LOST',
+      message,
+      options,
+    );
   }
   if (code === NOT_FOUND) {
-    return failure('CONNECTION_LOST', undone, `the server forgot the session: ${message}`);
+    return new QuorateError('CONNECTION_LOST', `the server forgot the session: ${message}`, undone);
   }
-  if (code === 0) return failure('EMPTY_STATEMENT');
-  if (code === 1002) return failure('DATABASE_NOT_FOUND');
+  if (code === 0) return new QuorateError('EMPTY_STATEMENT', message);
+  if (code === 1002) return new QuorateError('DATABASE_NOT_FOUND', message);
   const own = code === ERROR ? OWN_CODE.exec(message) : null;
   if (own !== null) {
     const [prefix, name = ''] = own;
-    return failure(name, { outcome: 'rolled-back' }, message.slice(prefix.length));
+    return new QuorateError(name, message.slice(prefix.length), { outcome: 'rolled-back' });
   }
   const base = code & 255;
   if (code > 0xffff || base > LAST_OF_SQLITE || code === 1005) {
-    return failure('NOT_SUPPORTED', {}, `${message} (code ${code})`);
+    return new QuorateError('NOT_SUPPORTED', `${message} (code ${code})`);
   }
   const known = { rawCode: code, extendedCode: extendedName(code) };
-  return failure(baseName(code), base === BUSY ? { ...known, ...undone } : known);
+  return new QuorateError(baseName(code), message, base === BUSY ? { ...known, ...undone } : known);
 }

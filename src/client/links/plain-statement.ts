@@ -75,7 +75,7 @@ async function runStatement(
     rows?.(statementIndex, columns, batch, () => undefined);
   };
   try {
-    await connection.expect('rows', request, call, committing, undefined, take);
+    await connection.expect('rows', request, call, committing, take);
   } catch (error) {
     // C dqlite refuses a Query request for a pragma without result columns, so resend it as an Exec request.
     const isWithoutColumns = error instanceof QuorateError && error.message === NO_COLUMNS;
@@ -107,9 +107,10 @@ export async function runPlain(
   }
   if (run.kind === 'statement') return [await runStatement(plain, first)];
   if (run.kind !== 'script') return runBatch({ ...plain, inTransaction: true });
-  // Report a failed script's outcome as unknown: the server does not say how many of its statements took effect.
-  const extra = { outcome: 'unknown', retryable: false } as const;
-  await connection.expect('result', execSql(first.sql), call, true, extra);
+  await connection.expect('result', execSql(first.sql), call, true).catch((error: unknown) => {
+    // Report a failed script's outcome as unknown: the server does not say how many of its statements took effect.
+    throw error instanceof QuorateError ? withOutcome(error, 'unknown', false) : error;
+  });
   return [];
 }
 

@@ -10,6 +10,8 @@ import {
 import {
   type IntegerReader,
   ROWS_BATCH_BYTES,
+  ROWS_END,
+  ROWS_MORE,
   RowsWriter,
   readIntegerAuto,
   typesBytes,
@@ -18,8 +20,6 @@ import { MESSAGE_HEADER_BYTES, ROWS_MESSAGE } from '../message.ts';
 import { listOf, TEXT } from '../message-table.ts';
 import { takeBlob, WIRE_VALUE } from './tuple.ts';
 
-const MARKER_DONE = 0xff;
-const MARKER_MORE = 0xee;
 const COLUMN_NAMES = listOf(TEXT);
 
 type ColumnKind = 'plain' | 'time' | 'boolean';
@@ -160,12 +160,12 @@ export class RowSetReader {
     const reader = this.#reader;
     if (reader.remaining < 8) throw new DecodeError('a row set without end marker');
     const first = reader.bytes[reader.offset];
-    if (first === MARKER_DONE || first === MARKER_MORE) {
+    if (first === ROWS_END || first === ROWS_MORE) {
       const word = reader.take(8);
       if (reader.remaining !== 0 || word.some((byte) => byte !== first)) {
         throw new DecodeError('a malformed end of a row set');
       }
-      this.end = first === MARKER_DONE ? 'done' : 'more';
+      this.end = first === ROWS_END ? 'done' : 'more';
       return undefined;
     }
     const count = this.columns.length;

@@ -12,8 +12,9 @@ import {
 import { readCount } from '../message-table.ts';
 import { isInteger, readName, writeBytes, writeString } from './value.ts';
 
-const ROWS_END = 0xff;
-const ROWS_MORE = 0xee;
+/** In both protocols, a batch of rows ends with eight such bytes: the statement's last batch, or more to follow. */
+export const ROWS_END = 0xff;
+export const ROWS_MORE = 0xee;
 /** Result rows are sent in batches of about this size, which is large enough to keep the overhead per batch small. */
 export const ROWS_BATCH_BYTES = 32 * 1024;
 

@@ -4,13 +4,11 @@ import {
   type ExtensionResponse,
   encodeExtensionResponse,
   encodeMessageHeader,
+  ROWS_END,
   type SentEnd,
 } from '../../../common/wire/index.ts';
 import type { AnswerSink, RequestResult, RunningRequest } from '../../node/index.ts';
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../context.ts';
-
-/** A batch of rows ends with this byte if it is the last batch of its statement. */
-const STATEMENT_END = 0xff;
 
 /** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
 const AHEAD = 4;
@@ -74,7 +72,7 @@ export class ExtensionCall implements AnswerSink {
   rows(batch: Uint8Array): void {
     assert(!this.#done, 'rows after the end of a request');
     this.#sendRows(batch);
-    if (batch[batch.length - 1] === STATEMENT_END) this.#statement++;
+    if (batch[batch.length - 1] === ROWS_END) this.#statement++;
     if (this.#asked > 0) this.#asked--;
     this.drained();
   }
