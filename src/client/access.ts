@@ -2,6 +2,7 @@ import { QuorateError } from '../common/base/index.ts';
 import type { StatementResult } from '../common/wire/index.ts';
 import { DatabaseHandle, TransactionalHandle } from './database.ts';
 import type { DatabaseRequest } from './links/link.ts';
+import { NO_OPTIONS } from './options.ts';
 import { ExecutorBase } from './statements/executor.ts';
 import type {
   AnyDatabase,
@@ -27,12 +28,16 @@ export function schemaAccess(database: AnyDatabase): DatabaseHandle {
  * Runs statements for a front end such as the HTTP server: values keep their exact types, and rows are forwarded as
  * they arrive. Returns one result per statement, or none for a multi-statement script. Throws QuorateError.
  */
-export function runRaw(
+export async function runRaw(
   place: Database | DatabaseConnection,
   request: DatabaseRequest,
-  options?: CallOptions,
+  options: CallOptions = NO_OPTIONS,
 ): Promise<readonly StatementResult[]> {
-  return ours(place, ExecutorBase).runRaw(request, options);
+  const executor = ours(place, ExecutorBase);
+  const end = await executor.within(options, (call) =>
+    executor.carryOut(executor.runOf(request, options), call),
+  );
+  return end.results;
 }
 
 /** Returns the database handle behind a session or connection, for example to take a lock (`Database.lock`). */

@@ -77,15 +77,12 @@ export function checkOptions(options: CallOptions): void {
     if (rule !== undefined && value !== undefined) checkOption(name, value, rule);
   }
   const { readFrom, key } = options;
-  if (key !== undefined) throw keyMisplaced();
+  if (key !== undefined) {
+    throw invalidArgument(
+      'key: only execute, query, first and batch of a database, session or connection take one, outside of transactions',
+    );
+  }
   if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader') checkPlace(readFrom);
-}
-
-/** Returns the error for an idempotency `key` that was passed to a method which does not support one. */
-export function keyMisplaced(): QuorateError {
-  return invalidArgument(
-    'key: only execute, query, first and batch of a database, session or connection take one, outside of transactions',
-  );
 }
 
 const OF_BACKUP = ['signal', 'timeoutMs', 'readFrom', 'consistency', 'progress'];

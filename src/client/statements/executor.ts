@@ -1,6 +1,5 @@
 import { checkOption, QuorateError } from '../../common/base/index.ts';
 import { surelyReadOnly } from '../../common/sql/index.ts';
-import type { StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
 import type { DatabaseRequest, RowsHandler, Run, RunEnd, StatementText } from '../links/link.ts';
@@ -34,7 +33,8 @@ export abstract class ExecutorBase implements Executor {
   abstract begin(options: CallOptions, timeoutMs?: number): Call;
   /** Stops watching the deadline and abort signal of a `Call` from `begin`, once its operation is over. */
   abstract finish(call: Call): void;
-  protected abstract keyed(
+  /** Runs a write with an idempotency key. Transactions lack this method, so `begin` refuses their option `key`. */
+  protected keyed?(
     key: string,
     texts: readonly StatementText[],
     options: CallOptions,
@@ -63,7 +63,7 @@ export abstract class ExecutorBase implements Executor {
     options: CallOptions = NO_OPTIONS,
     mode?: TransactionMode,
   ): Promise<ResultSet[]> {
-    if (kind !== 'script' && options.key !== undefined) {
+    if (kind !== 'script' && options.key !== undefined && this.keyed !== undefined) {
       return this.keyed(options.key, statements, options);
     }
     const call = this.begin(options);
@@ -149,15 +149,6 @@ export abstract class ExecutorBase implements Executor {
     return this.given(sql, async () => {
       await this.collect('script', [toScript(sql)], options);
     });
-  }
-
-  /** Runs a request whose rows go to its `rows` handler instead of being collected. Returns its statements' results. */
-  async runRaw(
-    request: DatabaseRequest,
-    options: CallOptions = NO_OPTIONS,
-  ): Promise<readonly StatementResult[]> {
-    const run = (call: Call): Promise<RunEnd> => this.carryOut(this.runOf(request, options), call);
-    return (await this.within(options, run)).results;
   }
 
   /** Sends a request about schema migrations and returns the answer. Both are JSON, defined in `migration-rules`. */

@@ -9,7 +9,7 @@ import {
 } from '../errors.ts';
 import type { DatabaseRequest, Run, RunEnd } from '../links/link.ts';
 import { transactionEnd } from '../links/statement-effects.ts';
-import { keyMisplaced, NO_OPTIONS } from '../options.ts';
+import { NO_OPTIONS } from '../options.ts';
 import { toStatements } from '../rows/values.ts';
 import { ExecutorBase } from '../statements/executor.ts';
 import type {
@@ -68,10 +68,6 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   runOf(request: DatabaseRequest, options: CallOptions): Run {
     const { settings } = this.#server;
     return settings.owner.runOf(request, options, settings);
-  }
-
-  protected async keyed(): Promise<never> {
-    throw keyMisplaced();
   }
 
   finish(call: Call): void {
