@@ -90,8 +90,8 @@ export const schema = [
       ],
       [
         'core/machine/migration/transaction.ts',
-        '  transaction.run();\n',
-        '  transaction.run();\n  between();\n',
+        '  return transaction.finish();\n',
+        '  between();\n  return transaction.finish();\n',
       ],
       [
         'core/machine/writer/migration-attempts.ts',

@@ -2,21 +2,20 @@ import { QuorateError } from '../../../common/base/index.ts';
 import {
   DRIFTED,
   type Presence,
-  Program,
   type SchemaRequest,
   schemaScript,
   sqlChecksum,
   waitsOf,
   waitText,
 } from '../../../common/migration-rules/index.ts';
+import { watchSafety } from './safety.ts';
 import type { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { SchemaTransaction, type Turn } from './transaction.ts';
+import { runScript } from './transaction.ts';
 
 const REPEATABLE = 'repeatable';
 /** Error codes which mean that the SQL does not fit the schema. */
 const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
-const OPTIONS = { mayLoseRows: [], before: [], after: [], stallMs: 0 };
 
 /**
  * Runs repeatable SQL (triggers, views and the like) if it or the schema has changed: a rebuilt table may have lost its
@@ -25,9 +24,8 @@ const OPTIONS = { mayLoseRows: [], before: [], after: [], stallMs: 0 };
  */
 export function repeat(
   sql: SchemaSql,
-  { namespace, sql: text, by, again }: SchemaRequest<'repeat'>,
+  { namespace, sql: text, again }: SchemaRequest<'repeat'>,
   presence: Presence,
-  clock: Turn['clock'],
 ): { readonly outcome: 'applied' | 'already' } {
   const store = new SchemaStore(sql, namespace);
   const entry = { name: REPEATABLE, kind: 'expand', checksum: sqlChecksum(text) } as const;
@@ -46,22 +44,12 @@ export function repeat(
     const code = wait.obstacle === 'drift' ? 'DRIFT_DETECTED' : 'MIGRATION_HELD';
     throw new QuorateError(code, waitText(wait));
   }
-  const program = new Program({ namespace, entries: [] });
-  const request = {
-    namespace,
-    name: REPEATABLE,
-    manifest: '',
-    run: '',
-    by,
-    release: '',
-    ...OPTIONS,
-  };
-  const turn = { store, program, entry, request, clock, startedMs: clock.wallMs() };
-  const transaction = new SchemaTransaction(turn, schemaScript(text));
+  const script = schemaScript(text);
+  const checkSafety = watchSafety(sql, script, []);
   try {
     // SQL that has run before may rely on double-quoted strings, which earlier releases allowed, so allow them for it.
-    transaction.run(isSameText ? 'names-and-texts' : 'names');
-    transaction.check();
+    runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names');
+    checkSafety();
   } catch (error) {
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
     const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);

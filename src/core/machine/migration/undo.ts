@@ -1,27 +1,19 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import {
-  type Presence,
-  type SchemaRequest,
-  schemaScript,
-} from '../../../common/migration-rules/index.ts';
+import { type SchemaRequest, schemaScript } from '../../../common/migration-rules/index.ts';
 import { countHeldData } from './held-data.ts';
 import { forgetJob } from './job.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
-/** The cluster's members and running programs. Undo is refused if there is a second member or a running program. */
-export interface Others {
-  readonly members: Presence['members'];
-  isHeard(id: string): boolean;
-}
-
 /**
  * Undoes the newest migration of a development database, and removes it from the history if the earlier schema is
  * restored exactly. Changed rows are not restored. Dropping tables or columns that hold data requires `loseRows`.
+ * Refuses if the cluster has a second member, or if a program that takes part is still running.
  */
 export function undo(
   store: SchemaStore,
   { namespace, name, sql: text, loseRows }: SchemaRequest<'undo'>,
-  others: Others,
+  memberCount: number | undefined,
+  isRunning: (id: string) => boolean,
 ): { readonly version: number } {
   const { sql } = store;
   const newest = SchemaStore.exist(sql)
@@ -32,7 +24,15 @@ export function undo(
     const last = newest === undefined ? 'none is applied' : `the newest one is ${newest[1]}`;
     throw refused(`${name} is not the newest migration of '${namespace}': ${last}`);
   }
-  refuseOthers(store, others);
+  if (memberCount !== 1) {
+    const why = `the cluster has ${memberCount ?? 'unknown'} members: a migration can only be undone on a single node`;
+    throw refused(why);
+  }
+  const running = store.participants().find(({ id, state }) => state === 'active' && isRunning(id));
+  if (running !== undefined) {
+    const why = `${running.kind} ${running.id} is still running and would apply it again: stop that program first`;
+    throw refused(why);
+  }
   const [sequence = null, , number, before] = newest;
   const version = Number(number);
   const state = store.state();
@@ -68,19 +68,6 @@ export function undo(
   store.acceptSchema(String(before));
   SchemaStore.touch(sql);
   return { version: store.state().version };
-}
-
-function refuseOthers(store: SchemaStore, { members, isHeard }: Others): void {
-  if (members?.size !== 1) {
-    throw refused(
-      `the cluster has ${members?.size ?? 'unknown'} members: a migration can only be undone on a single node`,
-    );
-  }
-  const running = store.participants().find(({ id, state }) => state === 'active' && isHeard(id));
-  if (running === undefined) return;
-  throw refused(
-    `${running.kind} ${running.id} is still running and would apply it again: stop that program first`,
-  );
 }
 
 function refused(why: string): QuorateError {

@@ -2,7 +2,6 @@ import { assert, LIMITS, QuorateError } from '../../../common/base/index.ts';
 import {
   parseSchemaRequest,
   type SchemaRequest,
-  SILENT_MS,
   silentNodes,
 } from '../../../common/migration-rules/index.ts';
 import { baseline, control } from '../migration/control.ts';
@@ -137,7 +136,7 @@ export class MigrationExecutor {
 }
 
 function perform(work: SchemaWork, request: Single): object {
-  const { state, participants } = work;
+  const { participants } = work;
   switch (request.op) {
     case 'register':
       return write(work, (sql) => answerRegistration(work, sql, request), !request.pretend);
@@ -159,7 +158,7 @@ function perform(work: SchemaWork, request: Single): object {
       });
     case 'repeat':
       return writeWithin(work, LIMITS.schemaStallMs, (sql) =>
-        repeat(sql, request, participants.presence(), state.clock),
+        repeat(sql, request, participants.presence()),
       );
     case 'migrate':
       participants.hear(request.by);
@@ -225,9 +224,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       store.job(entry).tried(manifest, { outcome, text, at: nowMs, ms, outageMs });
       return { noted: true };
     }
-    case 'undo': {
-      const isHeard = (id: string): boolean => participants.wasHeard(id, SILENT_MS);
-      return undo(store, request, { members: participants.presence().members, isHeard });
-    }
+    case 'undo':
+      return undo(store, request, state.members.all?.length, (id) => participants.wasHeard(id));
   }
 }

@@ -4,6 +4,7 @@ import {
   type Presence,
   presenceOf,
   type SentStatement,
+  SILENT_MS,
   type ToldStatements,
 } from '../../../common/migration-rules/index.ts';
 import type { MachineState } from './state.ts';
@@ -81,9 +82,9 @@ export class SchemaParticipants {
     };
   }
 
-  /** Whether a program has contacted this node during its current leadership, less than `silentMs` ago. */
-  wasHeard(id: string, silentMs: number): boolean {
-    return this.#heard.has(id) && this.#silentMs(id) < silentMs;
+  /** Whether a program has contacted this node during its current leadership, less than `SILENT_MS` ago. */
+  wasHeard(id: string): boolean {
+    return this.#heard.has(id) && this.#silentMs(id) < SILENT_MS;
   }
 
   /** Stores the SQL that a program reports, if any. False = it sent only an update, and must send its full list. */
