@@ -1,8 +1,8 @@
-import type { AnyDatabase, CallOptions } from '../client/index.ts';
+import { type AnyDatabase, type CallOptions, schemaAccess } from '../client/index.ts';
 import { ignore, QuorateError } from '../common/base/index.ts';
 import { TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations } from './define.ts';
-import type { SchemaClient } from './schema-client.ts';
+import { SchemaClient } from './schema-client.ts';
 
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';
@@ -16,12 +16,11 @@ const CORRECTED = `${BEGUN} and exists (select 1 from __quorate_schema_manifest 
  */
 export async function refuseToForgetProgress(
   database: AnyDatabase,
-  client: SchemaClient,
   namespace: string,
   name: string,
   options?: CallOptions,
 ): Promise<void> {
-  if (!(await isOfRelease1(client, options))) return;
+  if (!(await isOfRelease1(database, options))) return;
   const exist = await database.first(TABLES_EXIST, [], options);
   if (!exist || !(await database.first(BEGUN, [namespace, name], options))) return;
   throw blocked(`forgets with a repair how far ${name} is, and would change rows a second time`);
@@ -33,18 +32,18 @@ export async function refuseToForgetProgress(
  */
 export async function refuseToGoOnInTheMiddle(
   database: AnyDatabase,
-  client: SchemaClient,
   { namespace, program }: Migrations,
   name: string,
 ): Promise<void> {
-  if (!(await isOfRelease1(client))) return;
+  if (!(await isOfRelease1(database))) return;
   const { checksum = '' } = program.entry(name) ?? {};
   if ((await database.first(CORRECTED, [namespace, name, checksum])) === undefined) return;
   throw blocked(`would let ${name} go on in the middle, although its text was corrected`);
 }
 
 /** Whether the leader runs Quorate release 1, detected by sending a `presence` request, which that release rejects. */
-async function isOfRelease1(client: SchemaClient, options?: CallOptions): Promise<boolean> {
+async function isOfRelease1(database: AnyDatabase, options?: CallOptions): Promise<boolean> {
+  const client = new SchemaClient(schemaAccess(database));
   return !(await client.presence(options).catch(ignore('SCHEMA_BAD_REQUEST')));
 }
 

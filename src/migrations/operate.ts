@@ -39,8 +39,6 @@ export async function operate(
   if (value === '' && !WITHOUT_VALUE.has(action)) {
     throw new QuorateError('INVALID_ARGUMENT', `${action} needs to be told what: see --help`);
   }
-  const client = new SchemaClient(schemaAccess(database));
-  if (action === 'repair')
-    await refuseToForgetProgress(database, client, namespace, value, options);
-  await client.ask({ op: 'control', ...decision }, options);
+  if (action === 'repair') await refuseToForgetProgress(database, namespace, value, options);
+  await new SchemaClient(schemaAccess(database)).ask({ op: 'control', ...decision }, options);
 }

@@ -1,16 +1,16 @@
-import type { AnyDatabase, CallOptions, PlainRow } from '../client/index.ts';
+import type { AnyDatabase, CallOptions, Executor, PlainRow } from '../client/index.ts';
 import { ignoreFailure } from '../common/base/index.ts';
 import { MIGRATION_KINDS, TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations, RecordedMigration } from './define.ts';
 
-/** Columns that `recordedMigration` reads. */
-export const RECORDED = `name, kind, version, checksum, json_extract(x, '$.bare."' || checksum || '"') as bare`;
-const HISTORY = `select seq, ${RECORDED} from __quorate_schema_history where ns = ?1 and seq > ?2 order by seq`;
-
+const HISTORY = `select seq, name, kind, version, checksum, chain,
+  json_extract(x, '$.bare."' || checksum || '"') as bare
+  from __quorate_schema_history where ns = ?1 and seq > ?2 order by seq`;
 const TOKEN = 'select hex(token) as token from __quorate_schema_fence';
 const TOKEN_MS = 1_000;
 
-type NumberedMigration = RecordedMigration & { readonly seq: number };
+/** An applied migration. `chain` is the combined hash of all migrations up to it. */
+export type HistoryRow = RecordedMigration & { readonly chain: string };
 
 /** Reads a database's history of applied migrations incrementally. */
 export class RecordedHistory {
@@ -51,23 +51,20 @@ export class RecordedHistory {
 
 /** Returns the applied migrations of a namespace whose `seq` is above `after`, in order. Throws QuorateError. */
 export async function historyOf(
-  database: AnyDatabase,
+  database: Executor<PlainRow>,
   namespace: string,
   after = 0,
   call?: CallOptions,
-): Promise<readonly NumberedMigration[]> {
+): Promise<readonly (HistoryRow & { readonly seq: number })[]> {
   if (after === 0 && (await database.first(TABLES_EXIST, [], call)) === undefined) return [];
   const rows = await database.query(HISTORY, [namespace, after], call);
-  return rows.map((row) => ({ ...recordedMigration(row), seq: Number(row.seq) }));
-}
-
-export function recordedMigration(row: PlainRow): RecordedMigration {
-  const { name, kind, version, checksum, bare } = row;
-  return {
+  return rows.map(({ seq, name, kind, version, checksum, chain, bare }) => ({
+    seq: Number(seq),
     name: String(name),
     kind: MIGRATION_KINDS.find((each) => each === kind) ?? 'breaking',
     version: Number(version),
     checksum: String(checksum),
-    ...(bare === null ? {} : { bare: String(bare) }),
-  };
+    chain: String(chain),
+    bare: bare === null ? undefined : String(bare),
+  }));
 }

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { chainOf, EMPTY_CHAIN } from '../../common/migration-rules/index.ts';
 import { defineMigrations } from '../define.ts';
+import type { HistoryRow } from '../recorded.ts';
 import { sqlMigration } from '../steps.ts';
-import { brokenHistory, differences, type HistoryRow } from './verify-history.ts';
+import { brokenHistory, differences } from './verify-history.ts';
 
 const declared = [
   sqlMigration('1', 'create table a (x)', { kind: 'expand' }),

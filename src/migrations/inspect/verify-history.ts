@@ -1,9 +1,6 @@
 import { chainOf, EMPTY_CHAIN } from '../../common/migration-rules/index.ts';
-import type { Migrations, RecordedMigration } from '../define.ts';
-
-export interface HistoryRow extends RecordedMigration {
-  readonly chain: string;
-}
+import type { Migrations } from '../define.ts';
+import type { HistoryRow } from '../recorded.ts';
 
 /**
  * Checks the applied migrations (`rows`, oldest first) for inconsistencies. Each row's hash must follow from the

@@ -4,15 +4,16 @@ import type {
   Cluster,
   Finding,
   FindingKind,
-  Row,
+  PlainRow,
+  Transaction,
 } from '../../client/index.ts';
 import { type Member, QuorateError } from '../../common/base/index.ts';
 import { DRIFTED, type SchemaTables, TABLES_EXIST } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { RECORDED, recordedMigration } from '../recorded.ts';
+import { type HistoryRow, historyOf } from '../recorded.ts';
 import { knownEntries } from './goal.ts';
 import { lookAt, tablesOf } from './status.ts';
-import { brokenHistory, differences, type HistoryRow } from './verify-history.ts';
+import { brokenHistory, differences } from './verify-history.ts';
 
 export interface VerifyOptions extends CallOptions {
   /** Migrations to compare with the applied ones. */
@@ -44,7 +45,7 @@ export async function verifySchema(
   const findings =
     exist.length === 0
       ? missing([], wanted)
-      : await database.transaction((tx) => inTables((sql) => tx.query(sql), wanted), read);
+      : await database.transaction((tx) => inTables(tx, wanted), read);
   const { waits } = await lookAt(database, namespace, call);
   const members = (await cluster?.members(call)) ?? [];
   for (const { obstacle, namespace: subject, migration, why, commands } of waits) {
@@ -57,22 +58,19 @@ export async function verifySchema(
   return [...findings, ...(await Promise.all(nodes))];
 }
 
-type Ask = (sql: string) => Promise<Row[]>;
+type Ask = (sql: string) => Promise<PlainRow[]>;
 
 type Wanted = Pick<VerifyOptions, 'namespace'> & { readonly migrations: readonly Migrations[] };
 
-async function inTables(ask: Ask, wanted: Wanted): Promise<Finding[]> {
-  const tables = await tablesOf(ask);
-  const history = await ask(
-    `select ns, chain, ${RECORDED} from __quorate_schema_history order by seq`,
-  );
-  const applied = tables.namespaces.filter((each) => history.some(({ ns }) => ns === each));
+async function inTables(tx: Transaction<PlainRow>, wanted: Wanted): Promise<Finding[]> {
+  const tables = await tablesOf((sql) => tx.query(sql));
+  const applied: string[] = [];
   const findings: Finding[] = [];
-  for (const ns of applied) {
+  for (const ns of tables.namespaces) {
+    const own = await historyOf(tx, ns);
+    if (own.length === 0) continue;
+    applied.push(ns);
     if (wanted.namespace !== undefined && wanted.namespace !== ns) continue;
-    const own = history
-      .filter((row) => row.ns === ns)
-      .map((row): HistoryRow => ({ ...recordedMigration(row), chain: String(row.chain) }));
     const broken = brokenHistory(own, tables.of(ns).state);
     findings.push(finding('history', ns, broken, `${own.length} migrations, each follows`));
     const declared = wanted.migrations.find(({ namespace }) => namespace === ns);

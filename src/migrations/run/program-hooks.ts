@@ -34,10 +34,8 @@ export class ProgramHooks {
     await this.#policies.refuseWhileSoaking(migrations, step);
     if (!this.#hasRun('beforeAll', this.#hooks.beforeAll, 'beforeAll')) return false;
     const { name } = step;
-    if (step.step === 'batch') {
-      const { observer, client } = this.#program;
-      await refuseToGoOnInTheMiddle(observer, client, migrations, name);
-    }
+    const { observer } = this.#program;
+    if (step.step === 'batch') await refuseToGoOnInTheMiddle(observer, migrations, name);
     const key = `before ${migrations.namespace} ${name}`;
     return this.#hasRun(key, step.hooks?.before, 'before', name);
   }
