@@ -17,7 +17,7 @@ import type { Step } from '../steps.ts';
 import { type Applier, applyMigration } from './applier.ts';
 import type { CopyOutlook } from './copy-outlook.ts';
 import type { ProgramHooks } from './program-hooks.ts';
-import type { MigrationError, MigrationName } from './reconciliation.ts';
+import { type MigrationError, migrationKey } from './reconciliation.ts';
 
 /** How a program takes part in migrations. */
 export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> {
@@ -107,11 +107,6 @@ type Verdict =
   | { readonly kind: 'serving'; readonly error?: undefined }
   | { readonly kind: 'waiting' | 'refused'; readonly error: QuorateError };
 
-/** Returns a migration's key in maps. It includes the namespace, because names are unique only within one. */
-function keyOf(namespace: string, name: string): string {
-  return `${namespace} ${name}`;
-}
-
 /**
  * Runs a program's migration loop. Each iteration (a "look") sends the program's migration list to the leader, and
  * applies the migrations that may be applied. An iteration relies only on the database's current state, so a lost
@@ -133,8 +128,8 @@ export class Coordinator {
   readonly #granted = new Set<string>();
   /** Migrations that the loop's current iteration found blocked. */
   #blocked: MigrationError[] = [];
-  /** Migrations applied since the application's hooks last ran. Kept, as a loop iteration may fail before the hooks. */
-  readonly #applied: MigrationName[] = [];
+  /** Keys of the migrations that this program has applied. */
+  readonly #applied: string[] = [];
   #verdict: Verdict | undefined;
   #readiness: Readiness = NOT_LOOKED;
   #reports: readonly NamespaceReport[] = [];
@@ -196,13 +191,13 @@ export class Coordinator {
 
   /** Lets this program apply the named migrations, even if its `mode` normally leaves that to other programs. */
   allow(namespace: string, names: Iterable<string>): void {
-    for (const name of names) this.#granted.add(keyOf(namespace, name));
+    for (const name of names) this.#granted.add(migrationKey(namespace, name));
     this.poke();
   }
 
   /** Forgets the error of a migration, because an operator allowed another attempt. */
   forgive(namespace: string, name: string): void {
-    this.#stuck.delete(keyOf(namespace, name));
+    this.#stuck.delete(migrationKey(namespace, name));
     this.#isOutdated = true;
     // Clear the error that bars this program from the database. If another one applies, the loop sets it again.
     if (this.#verdict?.kind === 'refused') this.#verdict = undefined;
@@ -210,7 +205,8 @@ export class Coordinator {
 
   /** Returns the first permanent error recorded for these pending migrations. */
   failure(namespace: string, names: Iterable<string>): QuorateError | undefined {
-    return Array.from(names, (name) => this.#stuck.get(keyOf(namespace, name))).find(Boolean);
+    const errors = Array.from(names, (name) => this.#stuck.get(migrationKey(namespace, name)));
+    return errors.find(Boolean);
   }
 
   /**
@@ -354,7 +350,7 @@ export class Coordinator {
     }
     // Let the program use the database now, without waiting for its hooks and tasks.
     if (serving) this.#settle({ kind: 'serving' });
-    const applied = this.#applied.splice(0);
+    const applied = this.#applied;
     const look = { reports: this.#reports, serving, blocked: this.#blocked, applied };
     const refusal = await this.#options.migrationHooks?.afterReconciliation(look);
     if (serving) return SERVING_MS;
@@ -392,7 +388,7 @@ export class Coordinator {
     let isDone = true;
     for (const { namespace, program, repeatable: sql } of migrations) {
       if (sql === '' || (this.report(namespace)?.version ?? 0) > program.max) continue;
-      const key = keyOf(namespace, REPEATABLE);
+      const key = migrationKey(namespace, REPEATABLE);
       try {
         await client.ask({ op: 'repeat', namespace, sql, by: participant.id, again }, CALL);
         this.#stuck.delete(key);
@@ -452,7 +448,7 @@ export class Coordinator {
     for (const each of migrations) {
       for (const name of this.report(each.namespace)?.pending ?? []) {
         const step = each.step(name);
-        const may = mode === 'coordinate' || this.#granted.has(keyOf(each.namespace, name));
+        const may = mode === 'coordinate' || this.#granted.has(migrationKey(each.namespace, name));
         if (step === undefined || this.#closed || !may) continue;
         if (await this.#tryOne(each, step)) any = true;
       }
@@ -464,12 +460,12 @@ export class Coordinator {
     const { onEvent, migrationHooks } = this.#options;
     const { namespace } = migrations;
     const { name } = step;
-    const key = keyOf(namespace, name);
+    const key = migrationKey(namespace, name);
     if (this.#readiness === NOT_LOOKED) this.#show(notReady(`${name} is being applied`));
     try {
       if ((await migrationHooks?.prepare(migrations, step)) === false) return false;
       const isOwn = await applyMigration(this.#applier, migrations, step);
-      if (isOwn) this.#applied.push({ namespace, name });
+      if (isOwn) this.#applied.push(key);
       this.#stuck.delete(key);
       this.#mustRepeat ??= 'again';
       return true;
@@ -492,7 +488,7 @@ export class Coordinator {
   #noteFailure(failed: MigrationError): void {
     const { onEvent } = this.#options;
     const { code } = failed.error;
-    const key = keyOf(failed.namespace, failed.name);
+    const key = migrationKey(failed.namespace, failed.name);
     const isKnown = this.#stuck.get(key)?.code === code;
     this.#stuck.set(key, failed.error);
     if (isKnown) return;

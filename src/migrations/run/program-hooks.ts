@@ -17,8 +17,6 @@ export class ProgramHooks {
   readonly #jobs: BackgroundJobs;
   readonly #work: RecordedWork;
   readonly #policies: Policies;
-  /** Counts the rounds in which this program applied migrations, so that the `afterAll` hook runs anew after each. */
-  #series = 0;
 
   constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions) {
     this.#program = program;
@@ -44,8 +42,9 @@ export class ProgramHooks {
   async afterReconciliation(look: Reconciliation): Promise<QuorateError | undefined> {
     const { onReady, afterAll } = this.#hooks;
     if (look.serving) this.#hasRun('onReady', onReady, 'onReady');
-    if (look.applied.length > 0) this.#series++;
-    if (this.#series > 0) this.#hasRun(`afterAll ${this.#series}`, afterAll, 'afterAll');
+    // The key contains the number of applied migrations, so that the hook runs anew whenever that has grown.
+    if (look.applied.length > 0)
+      this.#hasRun(`afterAll ${look.applied.length}`, afterAll, 'afterAll');
     try {
       await this.#policies.set();
       await this.#work.look(look);

@@ -21,12 +21,16 @@ export interface Program {
   poke(): void;
 }
 
-export interface MigrationName {
+export interface MigrationError {
   readonly namespace: string;
   readonly name: string;
+  readonly error: QuorateError;
 }
 
-export type MigrationError = MigrationName & { readonly error: QuorateError };
+/** Returns a migration's key in maps. It includes the namespace, because names are unique only within one. */
+export function migrationKey(namespace: string, name: string): string {
+  return `${namespace} ${name}`;
+}
 
 /** Results of one iteration of the coordinator's loop. */
 export interface Reconciliation {
@@ -34,6 +38,6 @@ export interface Reconciliation {
   readonly serving: boolean;
   /** Migrations that the database refused to start. */
   readonly blocked: readonly MigrationError[];
-  /** Migrations that this program applied. */
-  readonly applied: readonly MigrationName[];
+  /** Migrations that this program has applied since it started, each as its `migrationKey`. */
+  readonly applied: readonly string[];
 }

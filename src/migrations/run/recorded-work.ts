@@ -3,7 +3,7 @@ import { WHOLE_CLUSTER } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { hasApplied } from '../inspect/goal.ts';
 import type { BackgroundJobs, JobEvent } from './background-jobs.ts';
-import type { Program, Reconciliation } from './reconciliation.ts';
+import { migrationKey, type Program, type Reconciliation } from './reconciliation.ts';
 
 /** A once-per-cluster task or hook is left this long to the program that applied its migration. Then any may run it. */
 const GRACE_MS = 15_000;
@@ -29,8 +29,6 @@ export class RecordedWork {
   readonly #program: Program;
   readonly #jobs: BackgroundJobs;
   readonly #dueSince = new Map<string, number>();
-  /** Migrations that this program applied. */
-  readonly #own = new Set<string>();
 
   constructor(program: Program, jobs: BackgroundJobs) {
     this.#program = program;
@@ -40,7 +38,6 @@ export class RecordedWork {
   /** Starts the tasks and hooks whose migrations are applied. Throws QuorateError if it cannot read which are done. */
   async look({ reports, applied }: Reconciliation): Promise<void> {
     const { migrations, observer, client } = this.#program;
-    for (const { namespace, name } of applied) this.#own.add(`${namespace} ${name}`);
     const due = migrations.flatMap((each) => {
       const report = reports.find(({ namespace }) => namespace === each.namespace);
       return [...tasksOf(each, this.#program), ...hooksOf(each)]
@@ -58,15 +55,15 @@ export class RecordedWork {
       };
       const key = keyOf(work);
       if (recorded.has(key)) this.#jobs.markDone(key);
-      else if (this.#isMine(work)) void this.#jobs.start(key, runAndRecord, event, true);
+      else if (this.#isMine(work, applied)) void this.#jobs.start(key, runAndRecord, event, true);
     }
   }
 
-  #isMine(work: Work): boolean {
+  #isMine(work: Work, applied: readonly string[]): boolean {
     const { namespace, node, after } = work;
     if (node !== WHOLE_CLUSTER) return true;
     const last = after.at(-1);
-    if (last === undefined || this.#own.has(`${namespace} ${last}`)) return true;
+    if (last === undefined || applied.includes(migrationKey(namespace, last))) return true;
     const now = this.#program.clock.now();
     const since = this.#dueSince.get(keyOf(work)) ?? now;
     this.#dueSince.set(keyOf(work), since);
