@@ -1,25 +1,16 @@
-export type {
-  Finding,
-  FindingKind,
-  NamespaceStatus,
-  ParticipantStatus,
-  Wait,
-} from '../client/index.ts';
+export type { Finding, NamespaceStatus, ParticipantStatus, Wait } from '../client/index.ts';
 export { type ControlAction, isSilent } from '../common/migration-rules/index.ts';
 export { readFolder } from './import/folder.ts';
 export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';
-export {
-  FOLDER_FORMATS,
-  type FolderMigration,
-} from './import/types.ts';
+export { FOLDER_FORMATS, type FolderMigration } from './import/types.ts';
 export { migrateLine, type Where, withWhere } from './inspect/command-line.ts';
 export { lookWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';
 export { type ClusterDatabase, type Look, lookAt, schemaStatus } from './inspect/status.ts';
 export { verifySchema } from './inspect/verify.ts';
 export { judgedKind } from './lint/kind.ts';
-export { asOperator, type Decision, operate } from './operate.ts';
+export { asOperator, operate } from './operate.ts';
 export * from './public.ts';
 export { RecordedHistory } from './recorded.ts';
 export { openSchema } from './run/open-schema.ts';

@@ -26,7 +26,7 @@ import {
 } from './common.ts';
 import { eventJson, eventText } from './display/event.ts';
 import { standardScreen, View } from './display/view.ts';
-import { EXIT, EXIT_TEXT, follow, type Step } from './follow.ts';
+import { EXIT, EXIT_TEXT, type Following, follow, type Step } from './follow.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 /** When --database is a pattern, this many final output lines are shown to explain each database's failure. */
@@ -111,15 +111,12 @@ function goalOf(input: CommandInput): Goal {
   return { phase, to: input.text('to') };
 }
 
-interface Run {
+interface Run extends Pick<Following, 'view' | 'timeoutMs' | 'signal'> {
   readonly input: CommandInput;
   /** Separate connection for reading the status, since the migrating connection refuses queries until it is done. */
   readonly database: ClusterDatabase;
   readonly declared: readonly Migrations[];
   readonly goal: Goal;
-  readonly view: View;
-  readonly timeoutMs: number | undefined;
-  readonly signal: AbortSignal;
 }
 
 class Up {
