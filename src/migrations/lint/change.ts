@@ -25,7 +25,6 @@ export type Change =
   | To<'delete', { where: boolean }>
   /** UPDATE. `overwritten` lists the columns that it sets to a constant, and so to the same value in every row. */
   | To<'update', { where: boolean; overwritten: readonly string[] }>
-  | { readonly kind: 'pragma'; readonly name: string; readonly on: boolean }
   | { readonly kind: 'other' };
 
 type To<K extends string, More = unknown> = {
@@ -49,7 +48,6 @@ export interface Parent {
 
 const ENDS_OF_SET = 'where from returning'.split(' ');
 const OTHER: Change = { kind: 'other' };
-const ON = new Set(['on', '1', 'true', 'yes']);
 
 /** Reads one statement. Returns 'other' for unknown statements, and never throws. */
 export function changeOf(words: readonly Word[]): Change {
@@ -59,10 +57,6 @@ export function changeOf(words: readonly Word[]): Change {
     return { kind: 'drop-object', name: nameAt(words, 2).name };
   }
   if (isAt(words, 0, 'alter', 'table')) return alteration(words);
-  if (isAt(words, 0, 'pragma')) {
-    const on = words.slice(2).some(({ text }) => ON.has(text.toLowerCase()));
-    return { kind: 'pragma', name: nameAt(words, 1).name, on };
-  }
   const verbs = ['delete', 'update', 'insert', 'replace'];
   const start = isAt(words, 0, 'with') ? findOutside(words, verbs) : 0;
   if (isAt(words, start, 'delete')) {

@@ -84,8 +84,6 @@ function effectOf(words: readonly Word[], own: Set<string>): Effect {
     }
     case 'drop-object':
       return { doubt: `it drops ${change.name}, which older code may rely on` };
-    case 'pragma':
-      return {};
     case 'create-view':
       return { adds: `view ${change.name}` };
     case 'other':

@@ -265,6 +265,18 @@ describe('the effect of earlier migrations', () => {
     expect(history(parents, anew)).toEqual(['V1 c 4']);
     expect(history(parents, `pragma legacy_alter_table = on;\n${anew}`)).toEqual([]);
   });
+
+  it('legacy_alter_table holds for the whole migration, as it does on the leader', () => {
+    const parents = 'create table p(id integer primary key); create table c(p references p);';
+    const anew =
+      'alter table p rename to old; create table p(id integer primary key); insert into p select id from old; drop table old';
+    expect(history(parents, `${anew}; pragma legacy_alter_table = on`)).toEqual([]);
+  });
+
+  it("mayLoseRows with '*' means all tables, as it does on the leader", () => {
+    const step = sqlMigration('1_x', 'delete from t', { kind: 'breaking', mayLoseRows: ['*'] });
+    expect(lintMigrations(defineMigrations({ entries: [step] }))).toEqual([]);
+  });
 });
 
 it.each([
