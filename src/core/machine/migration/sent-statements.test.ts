@@ -33,11 +33,11 @@ function judged(statement: string, migration: string): string | undefined {
     connection.execute('pragma foreign_keys = off; pragma legacy_alter_table = on; begin');
     const findBroken = watchStatements(
       new SchemaSql(connection),
-      [shape],
+      [{ sql: shape, release: '', declaration: '', by: '', ageMs: 0 }],
       schemaScript(migration).names,
     );
     connection.execute(migration);
-    return findBroken().get(shape);
+    return findBroken()[0]?.reason;
   } finally {
     connection.close();
   }

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../common/base/index.ts';
+import type { BrokenStatement, SentStatement } from '../../../common/migration-rules/index.ts';
 import { insertTarget, wordsIn } from '../../../common/sql/index.ts';
 import { ACTION, type AuthorizerQuestion, type Connection } from '../../engine/index.ts';
 import type { SchemaSql } from './sql.ts';
@@ -37,21 +38,21 @@ interface Tables {
  */
 export function watchStatements(
   sql: SchemaSql,
-  statements: Iterable<string>,
+  sent: readonly SentStatement[],
   names: ReadonlySet<string> | undefined,
-): () => ReadonlyMap<string, string> {
+): () => readonly BrokenStatement[] {
   const tables = tablesOf(sql);
   const meanings = new Map<string, Meaning>();
   const touched = names && touchedBy(sql, names);
-  for (const statement of statements) {
+  for (const statement of new Set(sent.map((each) => each.sql))) {
     // Skip statements that the change cannot affect: compiling all of them would keep writers waiting.
     if (touched !== undefined && !mentions(statement, touched)) continue;
     const meaning = meaningOf(sql.connection, statement);
     if (typeof meaning !== 'string') meanings.set(statement, meaning);
   }
   return () => {
-    const broken = new Map<string, string>();
-    if (meanings.size === 0) return broken;
+    if (meanings.size === 0) return [];
+    const reasons = new Map<string, string>();
     const tablesNow = tablesOf(sql);
     for (const [statement, before] of meanings) {
       const after = meaningOf(sql.connection, statement);
@@ -63,9 +64,12 @@ export function watchStatements(
             newJoin(statement, tables, tablesNow) ??
             refusedRow(statement, after, tables, tablesNow) ??
             lostRows(statement, after, tables, tablesNow));
-      if (reason !== undefined) broken.set(statement, reason);
+      if (reason !== undefined) reasons.set(statement, reason);
     }
-    return broken;
+    return sent.flatMap((each) => {
+      const reason = reasons.get(each.sql);
+      return reason === undefined ? [] : { ...each, reason };
+    });
   };
 }
 
