@@ -1,6 +1,5 @@
-import type { NamespaceReport } from '../../client/index.ts';
+import type { NamespaceReport, SchemaOptions } from '../../client/index.ts';
 import {
-  type Clock,
   ignoreFailure,
   notReady,
   onAbort,
@@ -17,29 +16,23 @@ import type { Step } from '../steps.ts';
 import { type Applier, applyMigration } from './applier.ts';
 import type { CopyOutlook } from './copy-outlook.ts';
 import type { ProgramHooks } from './program-hooks.ts';
-import { type MigrationError, migrationKey } from './reconciliation.ts';
+import { type MigrationError, migrationKey, type SchemaPlatform } from './reconciliation.ts';
 
 /** How a program takes part in migrations. */
-export interface CoordinatorOptions extends Omit<Applier, 'sleep' | 'isClosed'> {
-  /** Clock for sleeping between migration attempts, with timers that let the process exit. Default `clock`. */
-  readonly pauses?: Pick<Clock, 'after'> | undefined;
+export interface CoordinatorOptions
+  extends Pick<SchemaPlatform, 'pauses' | 'onReadiness'>,
+    Omit<Applier, 'sleep' | 'isClosed'> {
   /**
    * The program's migration lists, shared with its other parts. The coordinator updates the array in place with the
    * kinds and checksums that the database stored for applied migrations.
    */
   readonly migrations: Migrations[];
   readonly history: Pick<RecordedHistory, 'agree' | 'token'>;
-  /**
-   * 'coordinate': this program applies pending migrations. 'wait': it waits for another program to apply them.
-   * 'require': it fails if a migration that it needs is not applied.
-   */
-  readonly mode: 'coordinate' | 'wait' | 'require';
+  readonly mode: NonNullable<SchemaOptions['mode']>;
   /** Runs the application's hooks, tasks and `schema.policy`, before each migration and after each check for work. */
   readonly migrationHooks?: ProgramHooks | undefined;
   /** Finds out what the program waits for while it may not serve. */
   readonly outlook: Pick<CopyOutlook, 'look'>;
-  /** Called when the program's readiness (serving, waiting or not ready) or the reason for it has changed. */
-  onReadiness(): void;
 }
 
 /**
@@ -182,7 +175,7 @@ export class Coordinator {
     const { state, reason } = this.#readiness;
     if (readiness.state === state && readiness.reason === reason) return;
     this.#readiness = readiness;
-    this.#options.onReadiness();
+    this.#options.onReadiness?.();
   }
 
   start(): void {
@@ -214,7 +207,6 @@ export class Coordinator {
    * signal's reason, or an error that retrying cannot fix.
    */
   async looked(signal?: AbortSignal): Promise<void> {
-    this.start();
     const refuse = (): void => {
       signal?.throwIfAborted();
       if (this.#verdict?.kind === 'refused') throw this.#verdict.error;

@@ -5,7 +5,7 @@ import {
   type SchemaOptions,
   schemaAccess,
 } from '../../client/index.ts';
-import { type Clock, QuorateError, type Random } from '../../common/base/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
 import { declarationOf, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import { Migrations } from '../define.ts';
 import { asOperator } from '../operate.ts';
@@ -17,21 +17,8 @@ import { Coordinator } from './coordinator.ts';
 import { CopyOutlook } from './copy-outlook.ts';
 import { EventHub } from './event-hub.ts';
 import { ProgramHooks } from './program-hooks.ts';
+import type { SchemaPlatform } from './reconciliation.ts';
 import { type RunningSchema, runningSchema } from './running-schema.ts';
-
-/** What this module needs from the process. */
-export interface SchemaPlatform {
-  readonly clock: Clock;
-  /** Clock for pauses that must not keep a process alive; default `clock`. */
-  readonly pauses?: Clock | undefined;
-  readonly random: Random;
-  /** Receives the events of all databases, for tracing. */
-  readonly sink?: ((database: string, event: SchemaEvent) => void) | undefined;
-  /** Called for unknown option names, and once for each distinct error that an event listener throws. */
-  readonly warn?: ((error: QuorateError) => void) | undefined;
-  /** Called when `Schema.readiness` has changed. */
-  readonly onReadiness?: (() => void) | undefined;
-}
 
 /**
  * Starts applying or awaiting a database's migrations in the background. Queries fail with SCHEMA_UNREGISTERED or
@@ -44,7 +31,7 @@ export function openSchema(
   identity: Pick<ParticipantClaim, 'id' | 'kind'>,
   platform: SchemaPlatform,
 ): RunningSchema {
-  const { clock, pauses, random, sink, warn = () => undefined } = platform;
+  const { clock, random, sink, warn = () => undefined } = platform;
   checkSchemaOptions(options, warn);
   const { mode = 'coordinate', release = '', onEvent } = options;
   const boot = `${clock.wallMs().toString(36)}-${Math.floor(random.float() * 2 ** 32).toString(36)}`;
@@ -77,14 +64,12 @@ export function openSchema(
     poke: () => coordinator.poke(),
   };
   const coordinator: Coordinator = new Coordinator({
+    ...platform,
     ...program,
-    pauses,
-    random,
     mode,
     history: new RecordedHistory(observer),
     migrationHooks: new ProgramHooks(program, options),
     outlook: new CopyOutlook(program),
-    onReadiness: () => platform.onReadiness?.(),
   });
   coordinator.start();
   return runningSchema(program, coordinator, hub, meter);

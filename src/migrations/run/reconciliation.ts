@@ -1,8 +1,22 @@
 import type { Database, NamespaceReport, SchemaEvent } from '../../client/index.ts';
-import type { Clock, QuorateError } from '../../common/base/index.ts';
+import type { Clock, QuorateError, Random } from '../../common/base/index.ts';
 import type { ParticipantClaim } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import type { SchemaClient } from '../schema-client.ts';
+
+/** What migrations need from the process. */
+export interface SchemaPlatform {
+  readonly clock: Clock;
+  /** Clock for pauses that must not keep a process alive; default `clock`. */
+  readonly pauses?: Clock | undefined;
+  readonly random: Random;
+  /** Receives the events of all databases, for tracing. */
+  readonly sink?: ((database: string, event: SchemaEvent) => void) | undefined;
+  /** Called for unknown option names, and once for each distinct error that an event listener throws. */
+  readonly warn?: ((error: QuorateError) => void) | undefined;
+  /** Called when `Schema.readiness` has changed. */
+  readonly onReadiness?: (() => void) | undefined;
+}
 
 /** A program that takes part in the migrations of a database. */
 export interface Program {
