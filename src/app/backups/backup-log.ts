@@ -210,8 +210,7 @@ export class BackupLog {
     file.writtenAs = name;
     if (writtenAs !== undefined) {
       // Delete the file's previous, shorter version. If that fails, the backup merely has some entries twice.
-      const old = { name: this.folder, files: new Map([[writtenAs, 0]]) };
-      await unlessAborted(place.remove(old, signal), signal).catch(() => {
+      await unlessAborted(place.remove(this.folder, [writtenAs], signal), signal).catch(() => {
         this.#isAllKept = true;
       });
     }

@@ -23,7 +23,7 @@ import {
 import { LogKeeper } from './log-keeper.ts';
 import { type BackupParts, makeBackup, savedDatabases } from './make-backup.ts';
 import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
-import { readManifest } from './place.ts';
+import { foldersOfCluster, readManifest } from './place.ts';
 import { removeOld } from './retention.ts';
 import { isSealed } from './sealed-files.ts';
 
@@ -346,12 +346,10 @@ export class BackupTask {
   /** Finds a complete backup for this scheduled time, left by a member that stopped before recording it as done. */
   async #find(period: number, cluster: string, signal: AbortSignal): Promise<Manifest | undefined> {
     const { place } = this.#options;
-    for (const folder of await place.folders(signal).catch(() => [])) {
-      const { name, files } = folder;
-      const { time = 0, cluster: its } = parseBackupName(name) ?? {};
-      if (its !== cluster || time < period || !files.has(MANIFEST)) continue;
+    for (const folder of foldersOfCluster(await place.folders(signal).catch(() => []), cluster)) {
+      if (folder.time < period || !folder.files.has(MANIFEST)) continue;
       // A backup with an unreadable manifest does not count.
-      const manifest = await readManifest(place, name, signal).catch(() => undefined);
+      const manifest = await readManifest(place, folder.name, signal).catch(() => undefined);
       if (manifest?.period === period && !missingFile(folder, manifest)) return manifest;
     }
     return undefined;

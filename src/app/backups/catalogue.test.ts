@@ -101,7 +101,7 @@ test.each([1, 2, 5])(
     const place: Pick<BackupPlace, 'folders' | 'text' | 'remove' | 'removeStaged'> = {
       folders: () => Promise.resolve([...left]),
       text: () => Promise.resolve('damaged'),
-      remove: async ({ name }) => {
+      remove: async (name) => {
         for (const folder of left) if (folder.name === name) left.delete(folder);
       },
       removeStaged: async (prefix) => void staged.push(prefix),

@@ -13,7 +13,12 @@ import {
   parseManifest,
 } from './manifest.ts';
 import { openPlace } from './open-place.ts';
-import type { BackupFolder, BackupPlace } from './place.ts';
+import {
+  type BackupFolder,
+  type BackupPlace,
+  foldersOfCluster,
+  type NamedFolder,
+} from './place.ts';
 import { S3_URL } from './s3-options.ts';
 
 /** Number of manifests that are read at the same time. */
@@ -42,10 +47,6 @@ export interface ChosenBackup {
   readonly other: BackupFolder | undefined;
   /** Folders that are not complete backups, with the reason. */
   readonly skipped: readonly string[];
-}
-
-interface Named extends BackupName {
-  readonly folder: BackupFolder;
 }
 
 /** What to restore from: a directory or bucket with many backups, or one backup that the user has named. */
@@ -86,7 +87,7 @@ export async function openSource(
       const folders = await place.folders(signal);
       if (one === undefined) return folders;
       if (at === undefined) return folders.filter((folder) => folder.name === name);
-      return folders.filter((folder) => parseBackupName(folder.name)?.cluster === one.cluster);
+      return foldersOfCluster(folders, one.cluster);
     },
   };
 }
@@ -138,12 +139,13 @@ export function chooseBackup(
   at = Number.POSITIVE_INFINITY,
 ): ChosenBackup {
   const skipped: string[] = [];
-  const clusters = new Map<string, Named[]>();
+  const clusters = new Map<string, NamedFolder[]>();
   for (const folder of folders) {
     const problem = problemOf(folder);
     const name = parseBackupName(folder.name);
     if (problem !== undefined || name === undefined) skipped.push(`${folder.name} ${problem}`);
-    else clusters.set(name.cluster, [...(clusters.get(name.cluster) ?? []), { ...name, folder }]);
+    else
+      clusters.set(name.cluster, [...(clusters.get(name.cluster) ?? []), { ...folder, ...name }]);
   }
   const rest = skipped.splice(SKIPPED_MAX).length;
   if (rest > 0) skipped.push(`and ${rest} more, which --list shows`);
@@ -168,7 +170,7 @@ export function chooseBackup(
   for (const other of series.slice(0, -1)) {
     const last = other.at(-1);
     if (last === undefined || last.time <= newest[0].time) continue;
-    const [one, two] = [last, chosen].map(({ folder }) => withItsLog(from, folder, at));
+    const [one, two] = [last, chosen].map((folder) => withItsLog(from, folder, at));
     throw new QuorateError(
       'OPTIONS',
       `two clusters have made backups there at the same time: name a backup of the one that is meant, and the moment: ${one} or ${two}`,
@@ -177,8 +179,8 @@ export function chooseBackup(
   const [next] = later
     .filter(({ cluster, index }) => cluster === chosen.cluster && index > chosen.index)
     .sort((one, other) => one.index - other.index);
-  const other = series.at(-2)?.at(-1)?.folder;
-  return { name: chosen.folder.name, previous: newest.at(-2)?.folder.name, next, other, skipped };
+  const other = series.at(-2)?.at(-1);
+  return { name: chosen.name, previous: newest.at(-2)?.name, next, other, skipped };
 }
 
 /**
@@ -198,7 +200,7 @@ export function withItsLog(
 }
 
 /** Leaves out backups made while a clock was wrong: their timestamps are out of order with their log indexes. */
-function withRightClocks(backups: readonly Named[]): Named[] {
+function withRightClocks(backups: readonly NamedFolder[]): NamedFolder[] {
   const isRight = steadyTimes(backups.map(({ time }) => time));
   const last = isRight.lastIndexOf(true);
   return backups.filter((_, i) => isRight[i] || i > last);

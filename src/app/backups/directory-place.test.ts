@@ -44,7 +44,7 @@ test('nothing is removed from an unreadable folder', async () => {
   const name = backupName({ time: 3_000, index: 3, cluster: 'one' });
   mkdirSync(join(root, name));
   writeFileSync(join(root, name, MANIFEST), '1');
-  await new DirectoryPlace(root).remove({ name, files: new Map() });
+  await new DirectoryPlace(root).remove(name, []);
   expect(readdirSync(join(root, name))).toEqual([MANIFEST]);
 });
 

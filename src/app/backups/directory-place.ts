@@ -6,7 +6,7 @@ import process from 'node:process';
 import { codeOf, ignore, isDiskFull, QuorateError } from '../../common/base/index.ts';
 import { isLogFile } from './log-files.ts';
 import { backupName, type Manifest, parseBackupName } from './manifest.ts';
-import { type BackupFolder, type BackupPlace, manifestFirst } from './place.ts';
+import type { BackupFolder, BackupPlace } from './place.ts';
 import { sealed } from './sealed-files.ts';
 
 const STAGED = '.partial';
@@ -144,13 +144,11 @@ export class DirectoryPlace implements BackupPlace {
     });
   }
 
-  async remove({ name, files }: BackupFolder): Promise<void> {
-    const path = join(this.url, name);
+  async remove(folder: string, files: readonly string[]): Promise<void> {
+    const path = join(this.url, folder);
     await this.#run('written', async () => {
       // Delete file by file, never recursively, so that files which the caller has not named are left alone.
-      for (const file of manifestFirst(files)) {
-        await fs.unlink(join(path, file)).catch(ignore('ENOENT'));
-      }
+      for (const file of files) await fs.unlink(join(path, file)).catch(ignore('ENOENT'));
       await fs.rmdir(path).catch(ignore('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     });
   }

@@ -1,5 +1,11 @@
 import type { BackupSchedule } from '../options.ts';
-import { MANIFEST, type Manifest, parseManifest } from './manifest.ts';
+import {
+  type BackupName,
+  MANIFEST,
+  type Manifest,
+  parseBackupName,
+  parseManifest,
+} from './manifest.ts';
 
 export type PlaceOptions = Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'>;
 
@@ -11,6 +17,9 @@ export interface BackupFolder {
   /** True if this user may not read the folder, so that its content is unknown. */
   readonly isForbidden?: boolean;
 }
+
+/** A folder that is named like a backup, with the parts of that name. The backup may be incomplete. */
+export type NamedFolder = BackupFolder & BackupName;
 
 /** Where backups are kept: a directory, or a part of a bucket. Methods throw QuorateErrors that say what to do. */
 export interface BackupPlace {
@@ -53,8 +62,8 @@ export interface BackupPlace {
     confirm: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void>;
-  /** Removes the files of a folder, the manifest first. Removes the folder too, unless it contains other files. */
-  remove(folder: BackupFolder, signal?: AbortSignal): Promise<void>;
+  /** Removes files of a folder, the first one before all others. Removes the folder too, if it is empty then. */
+  remove(folder: string, files: readonly string[], signal?: AbortSignal): Promise<void>;
   /** Removes the directories of unfinished backups that `stage` created for a key beginning with `keyPrefix`. */
   removeStaged(keyPrefix: string): Promise<void>;
 }
@@ -68,8 +77,10 @@ export async function readManifest(
   return parseManifest(await place.text(folder, MANIFEST, signal), folder);
 }
 
-/** Orders a backup's files for deletion, manifest first, so that a half-deleted folder never counts as a backup. */
-export function manifestFirst(files: BackupFolder['files']): readonly string[] {
-  const others = [...files.keys()].filter((name) => name !== MANIFEST);
-  return files.has(MANIFEST) ? [MANIFEST, ...others] : others;
+/** Returns the folders that are named like backups of this cluster. */
+export function foldersOfCluster(folders: readonly BackupFolder[], cluster: string): NamedFolder[] {
+  return folders.flatMap((folder) => {
+    const name = parseBackupName(folder.name);
+    return name?.cluster === cluster ? [{ ...folder, ...name }] : [];
+  });
 }

@@ -7,8 +7,7 @@ import {
   withItsLog,
 } from './catalogue.ts';
 import { logOf } from './log-files.ts';
-import { parseBackupName } from './manifest.ts';
-import { readManifest } from './place.ts';
+import { foldersOfCluster, readManifest } from './place.ts';
 import { type LoggedBackup, type Mark, markAt } from './replay-log.ts';
 
 /** What a restore uses: a backup, and how far to replay the Raft log that is stored with it. */
@@ -46,10 +45,8 @@ export async function findRestorePoint(
   const load = async (wanted: string): Promise<LoggedBackup> => {
     const manifest = await readManifest(place, wanted, signal);
     const folder = must(folders.find((each) => each.name === wanted));
-    const logFolders = folders.filter((each) => {
-      const { cluster, index = 0 } = parseBackupName(each.name) ?? {};
-      return cluster === manifest.cluster && index >= manifest.index;
-    });
+    const own = foldersOfCluster(folders, manifest.cluster);
+    const logFolders = own.filter(({ index }) => index >= manifest.index);
     return { place, folder, manifest, temporary, signal, ...logOf(logFolders, manifest) };
   };
   const backup = await load(name);

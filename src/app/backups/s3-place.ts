@@ -2,7 +2,7 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inParallel } from '../in-parallel.ts';
 import { backupName, MANIFEST, type Manifest } from './manifest.ts';
-import { type BackupFolder, type BackupPlace, manifestFirst, type PlaceOptions } from './place.ts';
+import type { BackupFolder, BackupPlace, PlaceOptions } from './place.ts';
 import { S3Client, type S3Object } from './s3-client.ts';
 import { s3Settings } from './s3-options.ts';
 import { sealed } from './sealed-files.ts';
@@ -101,11 +101,11 @@ export class S3Place implements BackupPlace {
     await rm(staged, { recursive: true, force: true });
   }
 
-  async remove({ name, files }: BackupFolder, signal?: AbortSignal): Promise<void> {
-    const [first, ...rest] = manifestFirst(files);
+  async remove(folder: string, files: readonly string[], signal?: AbortSignal): Promise<void> {
+    const [first, ...rest] = files;
     if (first === undefined) return;
-    await this.#client.delete(`${name}/${first}`, signal);
-    await inParallel(rest, PARALLEL, (file) => this.#client.delete(`${name}/${file}`, signal));
+    await this.#client.delete(`${folder}/${first}`, signal);
+    await inParallel(rest, PARALLEL, (file) => this.#client.delete(`${folder}/${file}`, signal));
   }
 
   async removeStaged(keyPrefix: string): Promise<void> {
