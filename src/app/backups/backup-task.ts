@@ -1,16 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeStatusReport } from '../../client/index.ts';
-import {
-  type BackupReport,
-  type Logger,
-  messageOf,
-  namesText,
-  QuorateError,
-} from '../../common/base/index.ts';
+import { type BackupReport, messageOf, namesText, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import type { BackupSchedule } from '../options.ts';
 import { missingFile } from './catalogue.ts';
 import {
   besidesPeriod,
@@ -61,14 +54,9 @@ const NOBODY =
 const PLAIN =
   'this member writes backups that everybody can read beside encrypted ones: start it with --backup-key-file, as the others. To keep backups without a key from now on, move the encrypted ones to another place';
 
-export interface BackupTaskOptions extends BackupParts {
-  readonly schedule: BackupSchedule;
-  readonly log: Logger;
-}
-
 /** Makes the scheduled backups of a cluster. Several members may run this task; one of them makes each backup. */
 export class BackupTask {
-  readonly #options: BackupTaskOptions;
+  readonly #options: BackupParts;
   readonly #claims: Claims;
   readonly #log: LogKeeper | undefined;
   readonly #abort = new AbortController();
@@ -97,7 +85,7 @@ export class BackupTask {
   /** The record of a backup that another member is making, and when its heartbeat was last seen to advance. */
   #seen: { readonly claim: Claim; readonly since: number } | undefined;
 
-  constructor(options: BackupTaskOptions) {
+  constructor(options: BackupParts) {
     const { client, node, place, schedule } = options;
     this.#options = options;
     this.#claims = new Claims(client.database(CLAIMS_DATABASE), String(node.id), node.address);
@@ -164,17 +152,16 @@ export class BackupTask {
     const { began: period, now } = await this.#claims.period(everyMs, signal);
     this.#compareClocks(askedAt, now);
     let taken = await this.#claims.take(period, this.#staleClaim(), signal);
-    let making = period;
     const { last, claim } = taken;
     const needsExtra = isLogLost && !taken.isOurs && claim.state === 'done';
     if (needsExtra && last !== undefined && Math.abs(now - timeOf(last.name)) >= BESIDES_MS) {
-      making = besidesPeriod(last);
-      taken = await this.#claims.take(making, this.#staleClaim(), signal, [last.name, keep]);
+      const extra = besidesPeriod(last);
+      taken = await this.#claims.take(extra, this.#staleClaim(), signal, [last.name, keep]);
     }
     this.#last = last;
     if (taken.isOurs) {
       this.#seen = undefined;
-      return await this.#make(making, taken, signal);
+      return await this.#make(taken, signal);
     }
     this.#note(taken.claim);
     const isMade = taken.claim.state === 'done';
@@ -262,8 +249,8 @@ export class BackupTask {
     return systemClock.now() - since > STALE_MS ? claim : undefined;
   }
 
-  async #make(period: number, taken: Taken, closing: AbortSignal): Promise<number> {
-    const { cluster, claim, last, index } = taken;
+  async #make(taken: Taken, closing: AbortSignal): Promise<number> {
+    const { period, cluster, claim, last } = taken;
     const { log, node } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
@@ -275,7 +262,7 @@ export class BackupTask {
       if (missing !== '') throw new QuorateError('FILE_FAILED', missing);
       const earlier = claim.beat === 0 ? undefined : await this.#find(period, cluster, signal);
       const confirm = (): Promise<void> => this.#confirm(period, signal);
-      const job = { cluster, period, index, keeper: this.#log, confirm };
+      const job = { ...taken, keeper: this.#log, confirm };
       made = earlier ?? (await makeBackup(this.#options, job, signal));
     } catch (error) {
       this.#making = undefined;

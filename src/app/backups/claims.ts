@@ -89,6 +89,8 @@ export interface LastBackup {
 export interface Taken {
   /** True if this node has won the right to make the backup that it asked for, and must make it now. */
   readonly isOurs: boolean;
+  /** Key of the backup that this node asked for: the start of its schedule period, in ms since 1970. */
+  readonly period: number;
   readonly claim: Claim;
   /** The cluster's name, as used in backup names. */
   readonly cluster: string;
@@ -157,6 +159,7 @@ export class Claims {
     const [{ node, address, beat, state }] = claims.rows;
     return {
       isOurs: taken.rowsAffected === 1,
+      period: periodMs,
       claim: {
         node: String(node),
         address: String(address),

@@ -2,13 +2,14 @@ import { stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, type FilePlace, wholeDatabase } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { type Logger, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { inParallel } from '../in-parallel.ts';
 import type { RunningServer } from '../node-server/node-server.ts';
+import type { BackupSchedule } from '../options.ts';
 import { checkFiles } from './check-files.ts';
-import { CLAIMS_DATABASE } from './claims.ts';
+import { CLAIMS_DATABASE, type Taken } from './claims.ts';
 import { writeDurable } from './directory-place.ts';
 import type { LogKeeper } from './log-keeper.ts';
 import { backupName, fileNames, MANIFEST, type Manifest, manifestText } from './manifest.ts';
@@ -24,7 +25,7 @@ const PARALLEL = 8;
 const BEHIND_MS = 10_000;
 const BEHIND_POLL_MS = 100;
 
-/** Everything that making a backup needs: the node with the databases, and the destination. */
+/** Everything that scheduled backups need, such as the node with the databases and the destination. */
 export interface BackupParts {
   /** A database client that is used only for backups. `BackupTask` owns and closes it. */
   readonly client: Client;
@@ -32,15 +33,12 @@ export interface BackupParts {
   /** Data directory of this node. */
   readonly dataDirectory: string;
   readonly node: RunningServer;
+  readonly schedule: BackupSchedule;
+  readonly log: Logger;
 }
 
 /** A backup that this node has reserved in the cluster and is now to make. */
-export interface BackupJob {
-  /** The cluster's name, as used in backup names. */
-  readonly cluster: string;
-  readonly period: number;
-  /** Raft index at which this node reserved the backup. The backup includes all databases that existed then. */
-  readonly index: number;
+export interface BackupJob extends Taken {
   /** Copies later Raft entries into the backup, for point-in-time restores; undefined = that is switched off. */
   readonly keeper: LogKeeper | undefined;
   /** Called just before the finished backup becomes visible. Throws if another member has taken the backup over. */
@@ -49,8 +47,8 @@ export interface BackupJob {
 
 /**
  * Copies all databases from this node, checks each copy, and publishes them together as one backup. Resolves to its
- * manifest. Each copy is a consistent snapshot. A database that is deleted before it is copied is left out, and the
- * manifest names it. A failed backup leaves nothing behind.
+ * manifest. The backup has all databases that existed at `job.index`, each as a consistent snapshot. A database that
+ * is deleted before it is copied is left out, and the manifest names it. A failed backup leaves nothing behind.
  */
 export async function makeBackup(
   parts: BackupParts,
