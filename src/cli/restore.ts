@@ -112,13 +112,10 @@ function isPlace(positional: string): boolean {
 async function showBackups(input: CommandInput, from: string | undefined): Promise<number> {
   if (from === undefined) throw new UsageError('--list needs a directory or s3://BUCKET/PREFIX');
   const backups = await listBackups(await openSource(from, s3Of(input)));
-  const plain = backups.map(({ name, problem, manifest, loggedTo }) => ({
-    name,
-    time: isoOf(manifest?.time),
-    loggedTo: isoOf(loggedTo),
-    problem,
-    node: manifest?.node,
-    databases: manifest?.databases,
+  const plain = backups.map((backup) => ({
+    ...backup,
+    time: isoOf(backup.time),
+    loggedTo: isoOf(backup.loggedTo),
   }));
   const rows = plain.map(({ name, time, loggedTo, problem, databases }) => {
     const bytes = databases?.reduce((sum, database) => sum + database.bytes, 0);

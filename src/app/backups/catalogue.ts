@@ -28,11 +28,10 @@ const AT_ONCE = 16;
 const SKIPPED_MAX = 10;
 
 /** A backup folder, as it is listed for a user who wants to restore. */
-export interface ListedBackup {
+export interface ListedBackup extends Partial<Pick<Manifest, 'time' | 'node' | 'databases'>> {
   readonly name: string;
   /** Latest time that the Raft entries stored with this backup can restore, in ms since 1970; undefined = none. */
   readonly loggedTo?: number | undefined;
-  readonly manifest?: Manifest;
   /** Reason why the backup cannot be restored; undefined = it can. */
   readonly problem: string | undefined;
 }
@@ -93,12 +92,9 @@ export async function openSource(
 }
 
 /** Lists all backups, the oldest first. Reads only manifests, not databases. */
-export async function listBackups({
-  place,
-  folders,
-}: BackupSource): Promise<readonly ListedBackup[]> {
-  const found = (await folders()).toSorted((one, other) => (one.name < other.name ? -1 : 1));
-  return await inParallel(found, AT_ONCE, (folder) => look(place, folder));
+export async function listBackups(source: BackupSource): Promise<readonly ListedBackup[]> {
+  const found = (await source.folders()).toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  return await inParallel(found, AT_ONCE, (folder) => look(source.place, folder));
 }
 
 async function look(place: BackupPlace, folder: BackupFolder): Promise<ListedBackup> {
@@ -108,7 +104,8 @@ async function look(place: BackupPlace, folder: BackupFolder): Promise<ListedBac
   try {
     const manifest = parseManifest(await place.text(name, MANIFEST), MANIFEST);
     const loggedTo = logOf([folder], manifest).chain.at(-1)?.time;
-    return { name, manifest, loggedTo, problem: missingFile(folder, manifest) };
+    const { time, node, databases } = manifest;
+    return { name, time, loggedTo, problem: missingFile(folder, manifest), node, databases };
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== 'BACKUP_DAMAGED') throw error;
     return { name, problem: error.message };
