@@ -11,7 +11,7 @@ export {
   type EachDatabaseResult,
   forEachDatabase,
 } from './each-database.ts';
-export { type FileKind, fileKind, isPacked, shellQuoted, UNPACKING } from './files/file-kind.ts';
+export { fileKind, shellQuoted } from './files/file-kind.ts';
 export { importModule } from './files/import-module.ts';
 export { migrationFiles, migrationsFromFolder } from './files/migration-files.ts';
 export { recordText } from './logging.ts';

@@ -8,7 +8,7 @@ import {
   LOCK_BYTE_PAGE,
   pageOneProblem,
 } from '../../core/pages/index.ts';
-import { fileKind, isPacked, shellQuoted, UNPACKING } from './file-kind.ts';
+import { fileKind, shellQuoted } from './file-kind.ts';
 
 const CHUNK_BYTES = 64 * PAGE_SIZE_BYTES;
 const HEADER_BYTES = 100;
@@ -167,8 +167,8 @@ function otherKind(path: string, head: Uint8Array, sizeBytes: number): string {
   }
   const kind = fileKind(head);
   const file = shellQuoted(path);
-  if (isPacked(kind)) {
-    return `it is packed with ${kind}: unpack it first, with ${UNPACKING[kind]} ${file} > copy.sqlite`;
+  if (typeof kind === 'object') {
+    return `it is packed with ${kind.name}: unpack it first, with ${kind.command} ${file} > copy.sqlite`;
   }
   if (kind === 'text') {
     return `it is no SQLite database but a text; if it is a dump, convert it with sqlite3 copy.sqlite < ${file}`;

@@ -1,24 +1,14 @@
-/** Kind of a file by its first bytes, for files that people pass as a database or a script. */
-export type FileKind = 'database' | 'text' | PackedKind | 'unknown';
-export type PackedKind = 'gzip' | 'bzip2' | 'xz' | 'zstd' | 'zip';
+/** Archive formats. `command`, followed by a path, unpacks that file to standard output. */
+const ARCHIVES = [
+  { name: 'gzip', magic: '\x1f\x8b', command: 'gunzip -c' },
+  { name: 'bzip2', magic: 'BZh', command: 'bunzip2 -c' },
+  { name: 'xz', magic: '\xfd7zXZ\0', command: 'xz -dc' },
+  { name: 'zstd', magic: '\x28\xb5\x2f\xfd', command: 'zstd -dc' },
+  { name: 'zip', magic: 'PK\x03\x04', command: 'unzip -p' },
+] as const;
 
-const MAGIC: readonly (readonly [kind: FileKind, begin: string])[] = [
-  ['database', 'SQLite format 3\0'],
-  ['gzip', '\x1f\x8b'],
-  ['bzip2', 'BZh'],
-  ['xz', '\xfd7zXZ\0'],
-  ['zstd', '\x28\xb5\x2f\xfd'],
-  ['zip', 'PK\x03\x04'],
-];
-
-/** For each archive format, the shell command that, followed by a path, unpacks that file to standard output. */
-export const UNPACKING: Readonly<Record<PackedKind, string>> = {
-  gzip: 'gunzip -c',
-  bzip2: 'bunzip2 -c',
-  xz: 'xz -dc',
-  zstd: 'zstd -dc',
-  zip: 'unzip -p',
-};
+/** Kind of a file by its first bytes, for files that people pass as a database or a script. Objects are archives. */
+export type FileKind = 'database' | 'text' | 'unknown' | (typeof ARCHIVES)[number];
 
 /** Control characters that occur in texts: tab to carriage return, and escape. */
 const IN_TEXT: ReadonlySet<number> = new Set([9, 10, 11, 12, 13, 27]);
@@ -27,16 +17,13 @@ const UTF16_MARK = /^(?:\xff\xfe|\xfe\xff)/;
 /** `head` is the beginning of the file; some hundred bytes are enough. */
 export function fileKind(head: Uint8Array): FileKind {
   const letters = Buffer.from(head).toString('latin1');
-  const found = MAGIC.find(([, begin]) => letters.startsWith(begin));
-  if (found !== undefined) return found[0];
+  if (letters.startsWith('SQLite format 3\0')) return 'database';
+  const archive = ARCHIVES.find(({ magic }) => letters.startsWith(magic));
+  if (archive !== undefined) return archive;
   const isText =
     letters !== '' &&
     (UTF16_MARK.test(letters) || head.every((byte) => byte >= 32 || IN_TEXT.has(byte)));
   return isText ? 'text' : 'unknown';
-}
-
-export function isPacked(kind: FileKind): kind is PackedKind {
-  return kind in UNPACKING;
 }
 
 /** Quotes a path so that it can be pasted into a command line. */

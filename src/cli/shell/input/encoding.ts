@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
-import { fileKind, isPacked, shellQuoted, UNPACKING } from '../../../app/index.ts';
+import { fileKind, shellQuoted } from '../../../app/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import { UsageError } from '../../command.ts';
 
@@ -77,9 +77,9 @@ function notUtf8(bytes: Uint8Array, name: string, first: number): QuorateError {
 
 function refuseOtherFiles(head: Uint8Array, name: string): void {
   const kind = fileKind(head);
-  if (isPacked(kind)) {
-    const command = `${UNPACKING[kind]} ${shellQuoted(name)} | quorate shell …`;
-    const message = `${name} is packed with ${kind}: ${command} reads it`;
+  if (typeof kind === 'object') {
+    const command = `${kind.command} ${shellQuoted(name)} | quorate shell …`;
+    const message = `${name} is packed with ${kind.name}: ${command} reads it`;
     throw new QuorateError('TEXT_UNREADABLE', message);
   }
   if (kind === 'database') {
