@@ -27,11 +27,7 @@ export interface LoggedBackup extends StoredLog {
 }
 
 /** A point in the log: all entries up to `last` were committed before `time`. */
-export interface Mark {
-  readonly last: number;
-  /** In ms since 1970. */
-  readonly time: number;
-}
+export type Mark = Pick<LogFile, 'last' | 'time'>;
 
 /**
  * Replays a backup's log on its databases, up to the point `stop`. `files` are local copies of the databases, in the

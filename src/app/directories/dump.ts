@@ -6,6 +6,7 @@ import type { DirectoryOptions } from '../../common/platform/index.ts';
 import {
   type DirectoryPicture,
   databaseImages,
+  type Replay,
   readDirectory,
   type StoredDatabase,
 } from '../../core/offline/index.ts';
@@ -58,7 +59,7 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
     );
   }
   const check = (): void => checkAborted(signal, 'the dump');
-  return await withStoredDirectory(options, check, async ({ picture, owner }) => {
+  return await withStoredDirectory(options, check, async (picture, owner) => {
     const { replay, ...extent } = await contentOf(picture, owner?.id, options);
     const database = wanted(picture, replay, options);
     const { pages } = database;
@@ -83,8 +84,6 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
     }
   });
 }
-
-type Replay = Awaited<ReturnType<typeof readDirectory>>['replay'];
 
 /** Replays the log to its end, or as far as `committedOnly` and `untilDamage` allow. */
 async function contentOf(

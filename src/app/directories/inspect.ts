@@ -1,3 +1,4 @@
+import { directoryUser } from '../../common/platform/index.ts';
 import { type DirectoryReport, inspectDirectory as inspect } from '../../core/offline/index.ts';
 import { type ReadProgress, withStoredDirectory } from './stored-directory.ts';
 
@@ -18,9 +19,11 @@ export async function inspectDirectory(
   progress?: ReadProgress,
   encryptionKey?: string,
 ): Promise<InspectedDirectory> {
+  const options = { dir, encryptionKey };
   for (let look = 1; ; look++) {
-    const report = await withStoredDirectory({ dir, encryptionKey }, progress, async (stored) => {
-      return { ...(await inspect(stored.picture, stored.owner)), usedBy: stored.usedBy };
+    const report = await withStoredDirectory(options, progress, async (picture, owner) => {
+      const usedBy = await directoryUser(picture.path);
+      return { ...(await inspect(picture, owner)), usedBy };
     });
     if (report.ok || report.usedBy === undefined || look === LOOKS) return report;
   }

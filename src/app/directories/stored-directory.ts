@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { codeOf, DiskError, QuorateError } from '../../common/base/index.ts';
-import { type DirectoryOptions, directoryUser, openDisk } from '../../common/platform/index.ts';
+import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
 import { type DirectoryOwner, DirectoryPicture } from '../../core/offline/index.ts';
 import { readFlags } from '../start/flags.ts';
 import { readIdentity } from '../start/identity.ts';
@@ -11,13 +11,6 @@ import { refuseUnfinished } from '../start/unfinished-restore.ts';
 /** Called with the progress of reading a directory. The callback may throw to stop the reading. */
 export type ReadProgress = (doneBytes: number, totalBytes: number) => void;
 
-export interface StoredDirectory {
-  readonly picture: DirectoryPicture;
-  readonly owner: DirectoryOwner | undefined;
-  /** Description of the process that uses the directory. */
-  readonly usedBy: string | undefined;
-}
-
 /**
  * Calls `run` with a read-only view of a data directory, which is neither changed nor locked. Throws
  * DIRECTORY_UNUSABLE, DISK_FAILED, IDENTITY_DAMAGED.
@@ -25,7 +18,7 @@ export interface StoredDirectory {
 export async function withStoredDirectory<T>(
   { dir, encryptionKey }: DirectoryOptions,
   progress: ReadProgress | undefined,
-  run: (directory: StoredDirectory) => Promise<T>,
+  run: (picture: DirectoryPicture, owner: DirectoryOwner | undefined) => Promise<T>,
 ): Promise<T> {
   const path = resolve(dir);
   await checkDirectory(path);
@@ -44,7 +37,7 @@ export async function withStoredDirectory<T>(
     const { joining, fresh } = await readFlags(picture);
     const isSpare = identity !== undefined && (await wasSpareOfC(picture, identity.id));
     const owner = identity && { ...identity, isWaiting: joining || fresh || isSpare };
-    return await run({ picture, owner, usedBy: await directoryUser(path) });
+    return await run(picture, owner);
   } catch (error) {
     if (error instanceof DiskError) throw unreadable(path, error);
     throw error;

@@ -72,13 +72,12 @@ export async function inspectDirectory(
   const listing = sortListing(await disk.list());
   const { replay } = content;
   const isDamaged = 'damage' in content;
-  const sound = isDamaged ? undefined : content.loaded.snapshot?.file.name;
-  const snapshots = await examineSnapshots(disk, listing, sound);
+  const loaded = isDamaged ? undefined : content.loaded;
+  const snapshots = await examineSnapshots(disk, listing, loaded?.snapshot?.file.name);
   const segments = isDamaged
     ? await examineSegments(disk, listing, replay.snapshot?.index ?? 0)
     : soundSegments(content);
   const members = replay.configurations.at(-1)?.members ?? [];
-  const told = isDamaged ? undefined : content.loaded;
   const problems = isDamaged
     ? [content.damage.message]
     : await problemsOf(disk, content, owner, members);
@@ -92,11 +91,11 @@ export async function inspectDirectory(
     isDamaged,
     owner,
     cluster: await loadClusterName(disk),
-    term: told?.term ?? 0,
-    vote: told?.vote ?? 0n,
-    firstIndex: told?.firstIndex ?? segments[0]?.first ?? 0,
-    lastIndex: told?.lastIndex ?? replay.applied,
-    lastTerm: told?.lastTerm ?? 0,
+    term: loaded?.term ?? 0,
+    vote: loaded?.vote ?? 0n,
+    firstIndex: loaded?.firstIndex ?? segments[0]?.first ?? 0,
+    lastIndex: loaded?.lastIndex ?? replay.applied,
+    lastTerm: loaded?.lastTerm ?? 0,
     committed: isDamaged
       ? Math.min(replay.snapshot?.index ?? 0, replay.applied)
       : content.committed,
@@ -106,7 +105,7 @@ export async function inspectDirectory(
     members,
     databases: replay.databases.map(({ name, pages }) => ({ name, pages })),
     problems,
-    notes: told?.notes ?? [],
+    notes: loaded?.notes ?? [],
   };
 }
 
