@@ -73,8 +73,8 @@ test('entries that cannot be stored wait in the Raft log, and are all backed up 
       if (!isWell) throw new Error('the place is away');
       files.add(name);
     },
-    remove: async (folder) => {
-      for (const name of folder.files.keys()) files.delete(name);
+    remove: async (_, names) => {
+      for (const name of names) files.delete(name);
     },
   };
   const written = new BackupLog(10, (after) => log.read(after));

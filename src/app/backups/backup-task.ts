@@ -4,7 +4,7 @@ import type { NodeStatusReport } from '../../client/index.ts';
 import { type BackupReport, messageOf, namesText, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import { missingFile } from './catalogue.ts';
+import { foldersOfCluster, missingFile } from './catalogue.ts';
 import {
   besidesPeriod,
   CLAIMS_DATABASE,
@@ -16,7 +16,7 @@ import {
 import { LogKeeper } from './log-keeper.ts';
 import { type BackupParts, makeBackup, savedDatabases } from './make-backup.ts';
 import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
-import { foldersOfCluster, readManifest } from './place.ts';
+import { readManifest } from './place.ts';
 import { removeOld } from './retention.ts';
 import { isSealed } from './sealed-files.ts';
 

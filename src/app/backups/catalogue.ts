@@ -13,12 +13,7 @@ import {
   parseManifest,
 } from './manifest.ts';
 import { openPlace } from './open-place.ts';
-import {
-  type BackupFolder,
-  type BackupPlace,
-  foldersOfCluster,
-  type NamedFolder,
-} from './place.ts';
+import type { BackupFolder, BackupPlace } from './place.ts';
 import { S3_URL } from './s3-options.ts';
 
 /** Number of manifests that are read at the same time. */
@@ -47,6 +42,9 @@ export interface ChosenBackup {
   /** Folders that are not complete backups, with the reason. */
   readonly skipped: readonly string[];
 }
+
+/** A folder that is named like a backup, with the parts of that name. The backup may be incomplete. */
+type NamedFolder = BackupFolder & BackupName;
 
 /** What to restore from: a directory or bucket with many backups, or one backup that the user has named. */
 export interface BackupSource {
@@ -121,6 +119,14 @@ function problemOf({ name, files, isForbidden }: BackupFolder): string | undefin
   return files.has(MANIFEST) ? undefined : 'is being made, or was interrupted';
 }
 
+/** Returns the folders that are named like backups of this cluster. */
+export function foldersOfCluster(folders: readonly BackupFolder[], cluster: string): NamedFolder[] {
+  return folders.flatMap((folder) => {
+    const name = parseBackupName(folder.name);
+    return name?.cluster === cluster ? [{ ...folder, ...name }] : [];
+  });
+}
+
 export function missingFile({ files }: BackupFolder, manifest: Manifest): string | undefined {
   const lacking = manifest.databases.find(({ file, bytes }) => files.get(file) !== bytes);
   return lacking === undefined ? undefined : `is damaged: ${lacking.file} is missing or cut off`;
@@ -140,9 +146,9 @@ export function chooseBackup(
   for (const folder of folders) {
     const problem = problemOf(folder);
     const name = parseBackupName(folder.name);
-    if (problem !== undefined || name === undefined) skipped.push(`${folder.name} ${problem}`);
-    else
-      clusters.set(name.cluster, [...(clusters.get(name.cluster) ?? []), { ...folder, ...name }]);
+    const named = name && { ...folder, ...name };
+    if (problem !== undefined || named === undefined) skipped.push(`${folder.name} ${problem}`);
+    else clusters.set(named.cluster, [...(clusters.get(named.cluster) ?? []), named]);
   }
   const rest = skipped.splice(SKIPPED_MAX).length;
   if (rest > 0) skipped.push(`and ${rest} more, which --list shows`);

@@ -1,11 +1,5 @@
 import type { BackupSchedule } from '../options.ts';
-import {
-  type BackupName,
-  MANIFEST,
-  type Manifest,
-  parseBackupName,
-  parseManifest,
-} from './manifest.ts';
+import { MANIFEST, type Manifest, parseManifest } from './manifest.ts';
 
 export type PlaceOptions = Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'>;
 
@@ -17,9 +11,6 @@ export interface BackupFolder {
   /** True if this user may not read the folder, so that its content is unknown. */
   readonly isForbidden?: boolean;
 }
-
-/** A folder that is named like a backup, with the parts of that name. The backup may be incomplete. */
-export type NamedFolder = BackupFolder & BackupName;
 
 /** Where backups are kept: a directory, or a part of a bucket. Methods throw QuorateErrors that say what to do. */
 export interface BackupPlace {
@@ -75,12 +66,4 @@ export async function readManifest(
   signal: AbortSignal | undefined,
 ): Promise<Manifest> {
   return parseManifest(await place.text(folder, MANIFEST, signal), folder);
-}
-
-/** Returns the folders that are named like backups of this cluster. */
-export function foldersOfCluster(folders: readonly BackupFolder[], cluster: string): NamedFolder[] {
-  return folders.flatMap((folder) => {
-    const name = parseBackupName(folder.name);
-    return name?.cluster === cluster ? [{ ...folder, ...name }] : [];
-  });
 }

@@ -3,11 +3,12 @@ import {
   type BackupSource,
   type ChosenBackup,
   chooseBackup,
+  foldersOfCluster,
   missingFile,
   withItsLog,
 } from './catalogue.ts';
 import { logOf } from './log-files.ts';
-import { foldersOfCluster, readManifest } from './place.ts';
+import { readManifest } from './place.ts';
 import { type LoggedBackup, type Mark, markAt } from './replay-log.ts';
 
 /** What a restore uses: a backup, and how far to replay the Raft log that is stored with it. */

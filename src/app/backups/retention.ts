@@ -1,7 +1,8 @@
 import { ignore } from '../../common/base/index.ts';
+import { foldersOfCluster } from './catalogue.ts';
 import { isLogFile } from './log-files.ts';
 import { type BackupName, MANIFEST, type Manifest } from './manifest.ts';
-import { type BackupFolder, type BackupPlace, foldersOfCluster, readManifest } from './place.ts';
+import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';
 
 /** Matches the `-journal`, `-wal` and `-shm` files that appear if somebody opens a backup's file with SQLite. */
 const JOURNAL = /-(journal|wal|shm)$/;
