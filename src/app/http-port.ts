@@ -39,13 +39,6 @@ export class HttpPort {
     const port = new HttpPort();
     // The import is dynamic, so that programs without an HTTP port never load the HTTP server's code.
     const room = await import('../http/index.ts');
-    const { dashboard = 'read' } = http;
-    const page = {
-      canWrite: dashboard === 'write',
-      files: new room.PageFiles((name) => shippedFile(`../dashboard/page/${name}`)),
-      nodeAddress: () => port.#node.address,
-      startingWork: (address: string) => startingWork(address, tls),
-    };
     port.#server = await room.HttpServer.start({
       ...http,
       secure: tls === undefined ? undefined : new Credentials(tls).options,
@@ -53,7 +46,9 @@ export class HttpPort {
       clock: systemClock,
       logger,
       client: () => port.#node.client,
-      page: dashboard === 'off' ? undefined : page,
+      nodeAddress: () => port.#node.address,
+      startingWork: (address) => startingWork(address, tls),
+      pageFile: (name) => shippedFile(`../dashboard/page/${name}`),
       readiness: () => port.#readiness(),
       measurements,
       names: [http.address, options.address, http.url ?? ''],

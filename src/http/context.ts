@@ -1,8 +1,10 @@
 import type { Client, Database } from '../client/index.ts';
 import type { Clock, Limits, Logger, Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
+import type { AskStarting } from '../health/index.ts';
 import type { Access } from './access.ts';
 import type { Memory } from './budget.ts';
+import type { HttpOptions } from './options.ts';
 import type { Places } from './places.ts';
 
 /** The parts of a node that its HTTP server uses. */
@@ -12,12 +14,16 @@ export interface NodeAccess {
   readonly logger: Logger;
   /** Returns the client through which requests reach the cluster. Throws QuorateError while the node is starting. */
   readonly client: () => Client;
+  /** HOST:PORT under which the members know this node. Throws QuorateError while the node starts. */
+  readonly nodeAddress: () => string;
+  /** Asks another node, which is still starting up, for the progress of its startup tasks. */
+  readonly startingWork: AskStarting;
   readonly readiness: () => Promise<Readiness>;
   /** Returns the node's measurements promptly, even if the node is busy. */
   readonly measurements: () => Promise<NodeMeasurements>;
 }
 
-export interface HttpContext extends NodeAccess {
+export interface HttpContext extends NodeAccess, Pick<HttpOptions, 'dashboard'> {
   readonly access: Access;
   readonly memory: Memory;
   readonly streams: Places;

@@ -9,7 +9,7 @@ import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
 import { changesService } from './changes.ts';
 import type { HttpContext, NodeAccess } from './context.ts';
-import type { DashboardOptions } from './dashboard/call.ts';
+import { pageService } from './dashboard/page-files.ts';
 import { recordPast } from './dashboard/past.ts';
 import { dashboardService } from './dashboard/service.ts';
 import { Exchange } from './exchange.ts';
@@ -53,8 +53,8 @@ export interface HttpServerOptions extends HttpOptions, NodeAccess {
   readonly secure: SecureContextOptions | undefined;
   /** Host names under which clients may reach this server, each given as HOST, HOST:PORT or a URL. */
   readonly names: readonly string[];
-  /** Options of the dashboard; undefined = the port serves no dashboard. */
-  readonly page?: DashboardOptions | undefined;
+  /** Returns the location of a file of the dashboard page. */
+  readonly pageFile: (name: string) => URL;
 }
 
 /** The HTTP port of a node: services that answer requests, and WebSockets. */
@@ -70,7 +70,7 @@ export class HttpServer {
   readonly #connections = new Set<Socket>();
 
   private constructor(options: HttpServerOptions, createTlsServer: CreateTlsServer | undefined) {
-    const { limits, client, secure, url, page } = options;
+    const { limits, client, secure, url } = options;
     const defaultDatabase = options.database ?? DEFAULT_DATABASE;
     let tokens: Database | undefined;
     const find = (token: string): ReturnType<typeof findToken> => {
@@ -95,7 +95,12 @@ export class HttpServer {
       locksService(this.#context),
       hranaService(this.#streams),
     ];
-    if (page !== undefined) this.#services.push(dashboardService(page, this.#past, this.#context));
+    if (options.dashboard !== 'off') {
+      this.#services.push(
+        pageService(options.pageFile),
+        dashboardService(this.#context, this.#past),
+      );
+    }
     const settings = {
       noDelay: true,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -129,7 +134,7 @@ export class HttpServer {
     const tls = options.secure && (await import('node:https'));
     const server = new HttpServer(options, tls?.createServer);
     await server.#listen(options.address);
-    if (options.page !== undefined) server.#stopRecording = recordPast(options, server.#past);
+    if (options.dashboard !== 'off') server.#stopRecording = recordPast(options, server.#past);
     return server;
   }
 

@@ -1,3 +1,2 @@
-export { PageFiles } from './dashboard/page-files.ts';
 export { HttpServer, type HttpServerOptions } from './http-server.ts';
 export type { HttpOptions } from './options.ts';

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { logIndex, QuorateError, term } from '../../common/base/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
 import { ALL_RIGHTS } from '../access.ts';
+import type { HttpContext } from '../context.ts';
 import { Question } from '../question.ts';
-import type { Dashboard, DashboardOptions } from './call.ts';
 import { clusterReporter } from './cluster.ts';
 
 const [OWN, LEADER, THIRD] = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
@@ -23,8 +23,8 @@ async function status(address: string): Promise<object> {
 }
 
 async function report(measured: object): Promise<ClusterReport> {
-  const options: Partial<DashboardOptions> = {
-    canWrite: false,
+  const options: Partial<HttpContext> = {
+    dashboard: 'read',
     nodeAddress: () => OWN,
     startingWork: async () => undefined,
   };
@@ -35,7 +35,7 @@ async function report(measured: object): Promise<ClusterReport> {
   const ask = clusterReporter();
   return (await ask(
     new Question(new Map(), ALL_RIGHTS),
-    { ...options, ...context } as Dashboard,
+    { ...options, ...context } as HttpContext,
     new AbortController().signal,
   )) as ClusterReport;
 }

@@ -2,9 +2,10 @@ import type { CallOptions } from '../../client/index.ts';
 import type { Role } from '../../common/base/index.ts';
 import type { ActivityReport, ClusterReport, MemberReport } from '../../dashboard/public.ts';
 import { askMembers, judge, type MemberHealth, statesOf } from '../../health/index.ts';
+import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import type { Question } from '../question.ts';
-import type { Call, Dashboard } from './call.ts';
+import { type Call, mayChange } from './call.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
 /** For each state of a node, the summary line that the dashboard shows while the node's Raft status is unknown. */
@@ -20,23 +21,24 @@ const CHANGE_MS = 20_000;
 /** Matches SQL that names Quorate's internal tables, as dashboard and migration queries do, to hide it from users. */
 const OWN = /__quorate_|\\_\\_quorate\\_/;
 
+/** The part of the report that does not depend on the caller's token. */
+type SharedReport = Omit<ClusterReport, 'canWrite'>;
+
 /** Health and progress of all members. Pages that ask at the same time get the same answer. */
 export function clusterReporter(): Call {
-  let looking: Promise<ClusterReport> | undefined;
-  return async ({ rights }, dashboard) => {
-    looking ??= lookAtCluster(dashboard).finally(() => {
+  let looking: Promise<SharedReport> | undefined;
+  return async (question, context) => {
+    looking ??= lookAtCluster(context).finally(() => {
       looking = undefined;
     });
-    const report = await looking;
-    return { ...report, canWrite: report.canWrite && !rights.readOnly };
+    return { ...(await looking), canWrite: mayChange(question, context) };
   };
 }
 
-async function lookAtCluster(dashboard: Dashboard): Promise<ClusterReport> {
-  const { nodeAddress, startingWork, canWrite, client, measurements } = dashboard;
+async function lookAtCluster(context: HttpContext): Promise<SharedReport> {
+  const { nodeAddress, startingWork, client, measurements } = context;
   const { events: _events, slowStatements: _slow, ...node } = await measurements();
-  const { at, address } = node;
-  const shared = { at, address, canWrite, node };
+  const shared = { at: node.at, address: node.address, node };
   if (node.raft === undefined) {
     return { ...shared, ok: false, summary: SILENT[node.state], members: [], databases: [] };
   }
@@ -87,18 +89,18 @@ function plain({ id, address, role, answers, leader, lag, logBytes, problem }: M
   return { id: name, address, role: role ?? '', answers, leader, lag, logBytes, problem } as const;
 }
 
-export const transferLeadership: Call = async (question, dashboard, signal) => {
-  requireWriting(question, dashboard);
-  await dashboard.client().cluster.transfer(question.id('id'), { signal, timeoutMs: CHANGE_MS });
+export const transferLeadership: Call = async (question, context, signal) => {
+  requireWriting(question, context);
+  await context.client().cluster.transfer(question.id('id'), { signal, timeoutMs: CHANGE_MS });
   return {};
 };
 
-export const assignRole: Call = async (question, dashboard, signal) => {
-  requireWriting(question, dashboard);
+export const assignRole: Call = async (question, context, signal) => {
+  requireWriting(question, context);
   const wanted = question.text('role');
   const role = ROLES.find((each) => each === wanted);
   if (role === undefined) throw new HttpError(400, 'BAD_REQUEST', `a role is ${ROLES.join(', ')}`);
-  const { cluster } = dashboard.client();
+  const { cluster } = context.client();
   await cluster.assign(question.id('id'), role, { signal, timeoutMs: CHANGE_MS });
   return {};
 };
@@ -106,7 +108,7 @@ export const assignRole: Call = async (question, dashboard, signal) => {
 const READ_ONLY =
   'this dashboard only reads: start the node with --http-dashboard write to change something here';
 
-function requireWriting({ rights }: Question, { canWrite }: Dashboard): void {
-  if (!canWrite) throw new HttpError(403, 'READ_ONLY', READ_ONLY);
+function requireWriting({ rights }: Question, { dashboard }: HttpContext): void {
+  if (dashboard !== 'write') throw new HttpError(403, 'READ_ONLY', READ_ONLY);
   if (rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token only reads');
 }

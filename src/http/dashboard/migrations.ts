@@ -6,9 +6,9 @@ import type { Call } from './call.ts';
 const LOOK_MS = 5_000;
 
 /** Reports a database's migrations and what blocks them, with the same wording as `quorate migrate status`. */
-export const reportMigrations: Call = async (question, dashboard, signal) => {
-  const where = { database: question.database, servers: dashboard.nodeAddress(), tls: [] };
-  const { statuses, waits } = await withDatabase(dashboard, where.database, (database) =>
+export const reportMigrations: Call = async (question, context, signal) => {
+  const where = { database: question.database, servers: context.nodeAddress(), tls: [] };
+  const { statuses, waits } = await withDatabase(context, where.database, (database) =>
     lookAt(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: where.servers }),
   );
   const lines = statuses.map((status): MigrationsReport => {

@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../common/base/index.ts';
 import { HttpError } from '../http-error.ts';
-import type { Endpoint } from '../service.ts';
+import type { Endpoint, Service } from '../service.ts';
 
+const ROOT = '/dashboard/';
 const TYPES: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
   'page.js': 'text/javascript; charset=utf-8',
@@ -35,35 +36,34 @@ const HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
-export class PageFiles {
-  readonly #find: (name: string) => URL;
-  readonly #read = new Map<string, Uint8Array>();
+const toPage: Endpoint = {
+  needs: 'public',
+  answer: async (exchange) => exchange.send(302, { location: ROOT }, ''),
+};
 
-  /** `find` returns the location of the file with this name. */
-  constructor(find: (name: string) => URL) {
-    this.#find = find;
-  }
-
-  /** Returns the endpoint that serves a static file of the dashboard ('' = index.html); undefined for unknown names. */
-  endpoint(asked: string): Endpoint | undefined {
-    const name = asked === '' ? 'index.html' : asked;
-    if (!Object.hasOwn(TYPES, name)) return undefined;
+/** Serves the static files of the dashboard. `locate` returns the location of the file with a given name. */
+export function pageService(locate: (name: string) => URL): Service {
+  const cache = new Map<string, Uint8Array>();
+  return (method, path) => {
+    if (method !== 'GET') return undefined;
+    if (path === '/' || path === '/dashboard') return toPage;
+    const name = path.slice(ROOT.length) || 'index.html';
+    if (!path.startsWith(ROOT) || !Object.hasOwn(TYPES, name)) return undefined;
     return {
       needs: 'public',
       answer: async (exchange) => {
-        const bytes = this.#read.get(name) ?? (await this.#load(name));
-        this.#read.set(name, bytes);
+        const bytes = cache.get(name) ?? (await load(locate, name));
+        cache.set(name, bytes);
         exchange.send(200, { ...HEADERS, 'content-type': TYPES[name] }, bytes);
       },
     };
-  }
+  };
+}
 
-  async #load(name: string): Promise<Uint8Array> {
-    try {
-      return await readFile(this.#find(`${name}.gz`));
-    } catch (error) {
-      const reason = messageOf(error);
-      throw new HttpError(404, 'NOT_FOUND', `the dashboard was not installed: ${reason}`);
-    }
+async function load(locate: (name: string) => URL, name: string): Promise<Uint8Array> {
+  try {
+    return await readFile(locate(`${name}.gz`));
+  } catch (error) {
+    throw new HttpError(404, 'NOT_FOUND', `the dashboard was not installed: ${messageOf(error)}`);
   }
 }

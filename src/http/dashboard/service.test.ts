@@ -6,18 +6,13 @@ import { Access } from '../access.ts';
 import { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import type { DashboardOptions } from './call.ts';
 import { dashboardService } from './service.ts';
 
 test('answers that wait for slow clients use no more memory than the port may have', async () => {
   const access = new Access(undefined, async () => undefined, []);
   const context: Partial<HttpContext> = { access, clock: systemClock, limits: LIMITS };
   const past: object = ['x'.repeat(600)];
-  const service = dashboardService(
-    {} as DashboardOptions,
-    past as PastMeasurements[],
-    context as HttpContext,
-  );
+  const service = dashboardService(context as HttpContext, past as PastMeasurements[]);
   const memory = { left: 1_000 };
   const sent: number[] = [];
   const ask = async (): Promise<Exchange> => {

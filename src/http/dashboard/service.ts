@@ -4,31 +4,25 @@ import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { parseQuestion } from '../question.ts';
-import type { Endpoint, Service } from '../service.ts';
-import type { Call, DashboardOptions } from './call.ts';
+import type { Service } from '../service.ts';
+import type { Call } from './call.ts';
 import { assignRole, clusterReporter, reportActivity, transferLeadership } from './cluster.ts';
 import { reportMigrations } from './migrations.ts';
 import { reportSql } from './sql.ts';
 import { reportSizes, reportTables } from './tables.ts';
 import { Tickets } from './tickets.ts';
 
-const ROOT = '/dashboard/';
-const API = `${ROOT}api/`;
+const API = '/dashboard/api/';
 
 type Reply = (exchange: Exchange) => Promise<object>;
 
-/** Serves the dashboard: its static files, and the JSON API that the page calls. */
-export function dashboardService(
-  options: DashboardOptions,
-  past: readonly PastMeasurements[],
-  context: HttpContext,
-): Service {
-  const dashboard = { ...context, ...options };
+/** Serves the JSON API that the dashboard page calls. */
+export function dashboardService(context: HttpContext, past: readonly PastMeasurements[]): Service {
   const tickets = new Tickets(context.clock);
   const calling = (call: Call): Reply => {
     return async (exchange) => {
       const question = await parseQuestion(exchange);
-      return await exchange.whileWaiting((signal) => call(question, dashboard, signal));
+      return await exchange.whileWaiting((signal) => call(question, context, signal));
     };
   };
   const replies: Readonly<Record<string, Reply>> = {
@@ -49,26 +43,17 @@ export function dashboardService(
     },
   };
   return (method, path) => {
-    if (method === 'POST' && path.startsWith(API)) {
-      const name = path.slice(API.length);
-      if (!Object.hasOwn(replies, name)) return undefined;
-      // The call `enter` needs no token: it is how the browser gets one, in exchange for a one-time ticket.
-      const needs = name === 'enter' ? 'public' : 'node';
-      return { needs, answer: (exchange) => answerCall(exchange, replies[name], context.access) };
-    }
-    if (method !== 'GET') return undefined;
-    if (path === '/' || path === '/dashboard') return toPage;
-    return path.startsWith(ROOT) ? options.files.endpoint(path.slice(ROOT.length)) : undefined;
+    const name = path.slice(API.length);
+    if (method !== 'POST' || !path.startsWith(API) || !Object.hasOwn(replies, name))
+      return undefined;
+    // The call `enter` needs no token: it is how the browser gets one, in exchange for a one-time ticket.
+    const needs = name === 'enter' ? 'public' : 'node';
+    return { needs, answer: (exchange) => answerCall(exchange, replies[name], context.access) };
   };
 }
 
 const OLD_TICKET =
   'this link was used before, or is older than a minute: run quorate dashboard again';
-
-const toPage: Endpoint = {
-  needs: 'public',
-  answer: async (exchange) => exchange.send(302, { location: ROOT }, ''),
-};
 
 /** Accepts calls only from the page itself. Browsers do not let other pages send JSON here, or read the answer. */
 async function answerCall(exchange: Exchange, reply: Reply, access: Access): Promise<void> {

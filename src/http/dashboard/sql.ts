@@ -12,7 +12,7 @@ import type { Cell, SqlReport, StatementReport } from '../../dashboard/public.ts
 import { withDatabase } from '../context.ts';
 import { failureOf } from '../hrana/failure.ts';
 import { reading } from '../hrana/read-only.ts';
-import type { Call } from './call.ts';
+import { type Call, mayChange } from './call.ts';
 
 /** Maximum number of rows shown. A person reads no more, and a query can use LIMIT and OFFSET. */
 const ROWS_MAX = 1_000;
@@ -34,8 +34,8 @@ const READ = { kind: 'batch', mode: 'read' } as const;
 const WRITE = { kind: 'statement', mode: 'write' } as const;
 const NO_VALUES = { kind: 'positional', values: [], exact: true } as const;
 
-export const reportSql: Call = async (question, dashboard, signal): Promise<SqlReport> => {
-  const canWrite = dashboard.canWrite && !question.rights.readOnly;
+export const reportSql: Call = async (question, context, signal): Promise<SqlReport> => {
+  const canWrite = mayChange(question, context);
   const texts = splitStatements(question.text('sql'));
   const isPlan = question.flag('isPlan');
   const mayWrite = canWrite && !isPlan && question.flag('mayWrite');
@@ -43,11 +43,11 @@ export const reportSql: Call = async (question, dashboard, signal): Promise<SqlR
   const limits = { signal, timeoutMs: QUERY_MS };
   // Reads are sent to this node's replica, which is opened read-only and so refuses any other statement.
   const consistency = question.flag('local') ? 'local' : undefined;
-  const here: CallOptions = { ...limits, readFrom: dashboard.nodeAddress(), consistency };
+  const here: CallOptions = { ...limits, readFrom: context.nodeAddress(), consistency };
   if (texts.length > STATEMENTS_MAX) {
     return { statements: [], error: `more than ${STATEMENTS_MAX} statements: use quorate shell` };
   }
-  return await withDatabase(dashboard, question.database, async (database) => {
+  return await withDatabase(context, question.database, async (database) => {
     if (!mayWrite || texts.every(isPlainRead)) {
       return await runAll(texts, (sql, rows) => {
         const asked = isPlan ? `EXPLAIN QUERY PLAN ${sql}` : sql;

@@ -1,7 +1,7 @@
 import { type CallOptions, heldLocks } from '../../client/index.ts';
 import type { ColumnReport, TableReport, TableSize, TablesReport } from '../../dashboard/public.ts';
-import { withDatabase } from '../context.ts';
-import type { Call, Dashboard } from './call.ts';
+import { type HttpContext, withDatabase } from '../context.ts';
+import type { Call } from './call.ts';
 
 const TABLES_MAX = 5_000;
 const COLUMNS_MAX = 50_000;
@@ -41,9 +41,9 @@ const SIZES = `
 type Column = ColumnReport & { readonly tbl: string };
 
 /** Lists tables and columns, read from this node's replica. */
-export const reportTables: Call = (question, dashboard, signal): Promise<TablesReport> => {
-  const look = looking(dashboard, signal);
-  return withDatabase(dashboard, question.database, async (database) => {
+export const reportTables: Call = (question, context, signal): Promise<TablesReport> => {
+  const look = looking(context, signal);
+  return withDatabase(context, question.database, async (database) => {
     const [tables, [{ n: count }], columns, [{ bytes }], locks] = await Promise.all([
       database.query<Omit<TableReport, 'columns'>>(TABLES, [], look),
       database.query<{ n: number }>(COUNT, [], look),
@@ -63,13 +63,13 @@ export const reportTables: Call = (question, dashboard, signal): Promise<TablesR
 };
 
 /** Reports the rows and bytes of each table, computed from its b-tree pages. */
-export const reportSizes: Call = (question, dashboard, signal) => {
-  const look = looking(dashboard, signal);
-  return withDatabase(dashboard, question.database, async (database) => {
+export const reportSizes: Call = (question, context, signal) => {
+  const look = looking(context, signal);
+  return withDatabase(context, question.database, async (database) => {
     return { sizes: await database.query<TableSize>(SIZES, [], look) };
   });
 };
 
-function looking({ nodeAddress }: Dashboard, signal: AbortSignal): CallOptions {
+function looking({ nodeAddress }: HttpContext, signal: AbortSignal): CallOptions {
   return { signal, timeoutMs: LOOK_MS, consistency: 'local', readFrom: nodeAddress() };
 }

@@ -10,7 +10,7 @@ import {
   SERVING,
 } from '../../common/base/index.ts';
 import { SystemRandom, systemClock, TcpNetwork } from '../../common/platform/index.ts';
-import { HttpServer, type HttpServerOptions, PageFiles } from '../index.ts';
+import { HttpServer, type HttpServerOptions } from '../index.ts';
 
 /** Made by the build. */
 const PAGE = new URL('../../../dist/dashboard/page/', import.meta.url);
@@ -109,12 +109,9 @@ export class TestPort {
       readiness: async () => SERVING,
       measurements: () => Promise.reject(new Error('nothing is measured')),
       names: [],
-      page: {
-        canWrite: options.dashboard === 'write',
-        files: new PageFiles((name) => new URL(name, PAGE)),
-        nodeAddress: () => node.listening,
-        startingWork: async () => undefined,
-      },
+      pageFile: (name) => new URL(name, PAGE),
+      nodeAddress: () => node.listening,
+      startingWork: async () => undefined,
       ...options,
     });
     place.port = new TestPort(node, client, server);
