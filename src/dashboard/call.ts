@@ -1,5 +1,3 @@
-import type { Refusal } from './public.ts';
-
 /** sessionStorage key of the API access token. That storage survives a reload, and other tabs cannot read it. */
 const TOKEN = 'quorate-token';
 /** Default timeout of an API call, since a node answers quickly or never. The node itself times out SQL queries. */
@@ -36,7 +34,7 @@ export async function call<T>(name: string, question: object, signal?: AbortSign
     if (signal?.aborted === true) throw error;
     throw new CallError('no answer');
   }
-  const refusal: Refusal | null = await response.json().catch(() => null);
+  const refusal: Partial<CallError> | null = await response.json().catch(() => null);
   if (refusal === null) throw new CallError(`the port answers with status ${response.status}`);
   throw new CallError(String(refusal.message), refusal.code);
 }

@@ -1,17 +1,16 @@
 // JSON messages between the dashboard page and a node's HTTP port. Ids and 64-bit integers are strings.
-import type { BackupReport, LogRecord } from '../common/base/public.ts';
+import type { BackupReport, Role } from '../common/base/public.ts';
 import type {
   LatencyHistogram,
   NodeMeasurements,
   ProfileReport,
-  SlowStatement,
 } from '../common/metrics/public.ts';
 
 /** A member of the cluster, with the same health assessment as `quorate status` shows. */
 export interface MemberReport {
   readonly id: string;
   readonly address: string;
-  readonly role: 'voter' | 'stand-by' | 'spare' | '';
+  readonly role: Role | '';
   readonly answers: boolean;
   readonly leader: boolean;
   /** Log entries that the leader has and this member lacks; missing if unknown. */
@@ -46,8 +45,9 @@ export interface ClusterReport {
   readonly node: OwnMeasurements;
 }
 
-/** A node's measurements without events and slow statements, which are long and come in `ActivityReport`. */
-export type OwnMeasurements = Omit<NodeMeasurements, 'events' | 'slowStatements'>;
+/** The long parts of a node's measurements, which the page requests separately. */
+export type ActivityReport = Pick<NodeMeasurements, 'events' | 'slowStatements'>;
+export type OwnMeasurements = Omit<NodeMeasurements, keyof ActivityReport>;
 
 export interface PastMeasurements {
   readonly at: number;
@@ -60,12 +60,6 @@ export interface PastMeasurements {
   readonly freeBytes?: number | undefined;
   /** Whether the node was leader, and so ran all writes. */
   readonly leads: boolean;
-}
-
-export interface ActivityReport {
-  /** The node's recent log messages, the newest last. */
-  readonly events: readonly LogRecord[];
-  readonly slowStatements: readonly SlowStatement[];
 }
 
 export interface ColumnReport {
@@ -151,7 +145,6 @@ export interface WaitReport {
 
 export interface ParticipantReport {
   readonly name: string;
-  readonly kind: string;
   readonly release: string;
   readonly state: string;
   readonly knows: number;
@@ -170,13 +163,6 @@ export interface MigrationsReport {
   readonly applied: readonly {
     readonly name: string;
     readonly kind: string;
-    readonly version: number;
     readonly finishedMs: number;
   }[];
-}
-
-/** The error response to a request of the dashboard. `code` is one of the error codes in docs/errors.md. */
-export interface Refusal {
-  readonly code: string;
-  readonly message: string;
 }

@@ -9,10 +9,12 @@ const TEXT_MAX = 1024 * 1024;
 export class Question {
   readonly #fields: ReadonlyMap<string, unknown>;
   readonly rights: Rights;
+  readonly token: string | undefined;
 
-  constructor(fields: ReadonlyMap<string, unknown>, rights: Rights) {
+  constructor(fields: ReadonlyMap<string, unknown>, rights: Rights, token?: string) {
     this.#fields = fields;
     this.rights = rights;
+    this.token = token;
   }
 
   /** The database that the request names. Throws HttpError unless the token grants access to it. */
@@ -61,7 +63,7 @@ export async function parseQuestion(exchange: Exchange): Promise<Question> {
     throw bad('this is no JSON');
   }
   if (typeof json !== 'object' || json === null) throw bad('this is no JSON object');
-  return new Question(new Map(Object.entries(json)), exchange.rights);
+  return new Question(new Map(Object.entries(json)), exchange.rights, exchange.token);
 }
 
 function bad(message: string): HttpError {

@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../client/index.ts';
 import type { Role } from '../../common/base/index.ts';
 import type { ActivityReport, ClusterReport, MemberReport } from '../../dashboard/public.ts';
-import { askMembers, judge, type MemberHealth, statesOf } from '../../health/index.ts';
+import { askMembers, judge, statesOf } from '../../health/index.ts';
 import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import type { Question } from '../question.ts';
@@ -62,7 +62,9 @@ async function lookAtCluster(context: HttpContext): Promise<SharedReport> {
   const reports = judged.map((member): MemberReport => {
     const state = states.find((each) => each.address === member.address);
     return {
-      ...plain(member),
+      ...member,
+      id: member.id?.toString() ?? '',
+      role: member.role ?? '',
       transactions: state?.counters.transactionsProposed,
       term: state?.term,
       applied: state?.applied,
@@ -83,11 +85,6 @@ export const reportActivity: Call = async (_, { measurements }): Promise<Activit
   const { events, slowStatements } = await measurements();
   return { events, slowStatements: slowStatements.filter(({ sql }) => !OWN.test(sql)) };
 };
-
-function plain({ id, address, role, answers, leader, lag, logBytes, problem }: MemberHealth) {
-  const name = id === undefined ? '' : String(id);
-  return { id: name, address, role: role ?? '', answers, leader, lag, logBytes, problem } as const;
-}
 
 export const transferLeadership: Call = async (question, context, signal) => {
   requireWriting(question, context);

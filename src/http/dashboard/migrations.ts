@@ -12,22 +12,17 @@ export const reportMigrations: Call = async (question, context, signal) => {
     lookAt(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: where.servers }),
   );
   const lines = statuses.map((status): MigrationsReport => {
-    const { namespace, version, floor, phase, participants, pending, applied } = status;
+    const { namespace, participants } = status;
     const own = waits.filter((wait) => wait.namespace === namespace);
     return {
-      namespace,
-      version,
-      floor,
-      phase,
+      ...status,
       participants: participants.map((each) => ({ ...each, name: nameOf(each) })),
-      pending: pending.map(({ name, kind }) => ({ name, kind })),
       waits: own.map((wait) => ({
         migration: wait.migration,
         why: withWhere(wait.why, namespace, where),
         who: wait.participants.map(nameOf),
         commands: wait.commands.map((words) => migrateLine(words, namespace, where)),
       })),
-      applied,
     };
   });
   return { lines };
