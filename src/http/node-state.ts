@@ -1,4 +1,4 @@
-import { CONTENT_TYPES, exposition, formatFor, metricFamilies } from '../common/metrics/index.ts';
+import { CONTENT_TYPES, exposition, formatFor, nodeMetrics } from '../common/metrics/index.ts';
 import type { NodeAccess } from './context.ts';
 import type { Endpoint, Service } from './service.ts';
 
@@ -26,7 +26,7 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
       needs: 'node',
       answer: async (exchange) => {
         const format = formatFor(exchange.request.headers.accept ?? '');
-        const text = exposition(metricFamilies(await node.measurements()), format);
+        const text = exposition(nodeMetrics(await node.measurements()), format);
         exchange.answer(200, CONTENT_TYPES[format], text);
       },
     },

@@ -1,6 +1,6 @@
 import type { NamespaceStatus, SchemaEvent } from '../client/index.ts';
 import type { Clock } from '../common/base/index.ts';
-import { exposition, type MetricFamily, type Sample } from '../common/metrics/index.ts';
+import { exposition, type Sample } from '../common/metrics/index.ts';
 
 /** Migration metrics of one program, counted since the program started. */
 export class SchemaMeter {
@@ -78,10 +78,9 @@ export class SchemaMeter {
       ['migrations_failed_total', 'Those that failed.', total(counts.failed)],
       ['fenced_total', 'How often this program was fenced.', total(counts.fenced)],
     ];
-    const families = samples.map(([name, help, own]): MetricFamily => {
-      const type = name.endsWith('_total') ? 'counter' : 'gauge';
-      return { name: `quorate_schema_${name}`, type, help, samples: own };
-    });
+    const families = Object.fromEntries(
+      samples.map(([name, help, own]) => [`quorate_schema_${name}`, [help, own]] as const),
+    );
     return exposition(families, 'prometheus');
   }
 }

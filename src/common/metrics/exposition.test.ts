@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseExposition } from '../../../test/support/exposition-parser.ts';
 import { exposition, formatFor } from './exposition.ts';
-import { DATABASES_SHOWN, metricFamilies } from './families.ts';
+import { DATABASES_SHOWN, nodeMetrics } from './families.ts';
 import type { DatabaseMeasurements, NodeMeasurements } from './public.ts';
 import { measured } from './testing/measured.ts';
 
@@ -13,7 +13,7 @@ const database = (name: string, bytes = 1): DatabaseMeasurements => ({
 
 describe.each(['prometheus', 'openmetrics'] as const)('%s', (format) => {
   const parse = (more: Partial<NodeMeasurements> = {}) =>
-    parseExposition(exposition(metricFamilies(measured(more)), format), format);
+    parseExposition(exposition(nodeMetrics(measured(more)), format), format);
   const valuesOf = (name: string, more: Partial<NodeMeasurements> = {}) =>
     parse(more)
       .get(name)

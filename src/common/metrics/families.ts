@@ -1,5 +1,5 @@
-import type { MetricFamily, Sample } from './exposition.ts';
-import type { LatencyHistogram, NodeMeasurements } from './public.ts';
+import type { Metrics } from './exposition.ts';
+import type { NodeMeasurements } from './public.ts';
 
 /** Number of databases that get their own time series. The largest databases are chosen. */
 export const DATABASES_SHOWN = 100;
@@ -13,25 +13,10 @@ const ALERTED = {
 };
 const STATES = ['running', 'starting', 'busy', 'stopped'] as const;
 
-/** A metric's help text, and either its value or several labelled samples. */
-type Metric = readonly [
-  help: string,
-  value: number | boolean | LatencyHistogram | undefined | readonly Sample[],
-];
-type Metrics = Readonly<Record<string, Metric>>;
-
-/** Turns measurements into metrics. Unknown values are left out, because a zero would look like a real value. */
-export function metricFamilies(measured: NodeMeasurements): readonly MetricFamily[] {
+/** Returns a node's measurements as Prometheus metrics. */
+export function nodeMetrics(measured: NodeMeasurements): Metrics {
   const parts = [ofNode, ofRaft, ofRequests, ofLog, ofData, ofBackups, ofWork];
-  return parts.flatMap((part) => Object.entries(part(measured)).map(familyOf));
-}
-
-function familyOf([name, [help, value]]: [string, Metric]): MetricFamily {
-  const isHistogram = typeof value === 'object' && 'boundsMs' in value;
-  const type = isHistogram ? 'histogram' : name.endsWith('_total') ? 'counter' : 'gauge';
-  if (value === undefined) return { name, type, help, samples: [] };
-  if (typeof value !== 'object') return { name, type, help, samples: [{ value: Number(value) }] };
-  return { name, type, help, samples: isHistogram ? [{ value }] : value };
+  return Object.fromEntries(parts.flatMap((part) => Object.entries(part(measured))));
 }
 
 function seconds(ms: number | undefined): number | undefined {

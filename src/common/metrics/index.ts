@@ -1,5 +1,5 @@
 export * from './exposition.ts';
-export { metricFamilies } from './families.ts';
+export { nodeMetrics } from './families.ts';
 export { addHistograms, Latency } from './latency.ts';
 export { NodeRecorder } from './node-recorder.ts';
 export type { NodeReport } from './node-report.ts';

@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { metricFamilies } from './families.ts';
+import { type ParsedSample, parseExposition } from '../../../test/support/exposition-parser.ts';
+import { exposition } from './exposition.ts';
+import { nodeMetrics } from './families.ts';
+import type { NodeMeasurements } from './public.ts';
 import { measured } from './testing/measured.ts';
 
 /* The monitoring files of docs/monitoring.md use only metrics that exist. */
@@ -9,12 +12,13 @@ import { measured } from './testing/measured.ts';
 const file = (name: string): string =>
   readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8');
 
-const SERVED = new Set(
-  metricFamilies(measured()).flatMap(({ name, type, samples }) => {
-    if (samples.length === 0) return [];
-    return type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name];
-  }),
-);
+/** Returns the samples that Prometheus reads from a node with these measurements. */
+function scrape(measurements: NodeMeasurements): readonly ParsedSample[] {
+  const text = exposition(nodeMetrics(measurements), 'prometheus');
+  return [...parseExposition(text, 'prometheus').values()].flatMap(({ samples }) => samples);
+}
+
+const SERVED = new Set(scrape(measured()).map(({ name }) => name));
 
 function namesIn(expression: string): readonly string[] {
   return expression.match(/\b(?:quorate|process)_\w+/g) ?? [];
@@ -37,8 +41,8 @@ test('every alert and every panel names metrics that exist', () => {
 
 test('every counter in an alert exists before the first failure', () => {
   const { requests } = measured();
-  const quiet = metricFamilies(measured({ requests: { ...requests, failures: {} } }));
-  const samples = quiet.flatMap((family) => family.samples);
+  const quiet = scrape(measured({ requests: { ...requests, failures: {} } }));
+  const samples = quiet.map(({ labels, value }) => ({ labels: Object.fromEntries(labels), value }));
   const { groups } = parse(file('monitoring/alerts.yaml'));
   const codes = groups[0].rules.flatMap(({ expr }: { expr: string }) =>
     [...expr.matchAll(/code="(\w+)"/g)].map(([, code]) => code),
@@ -62,11 +66,11 @@ test('alerts lead to sections that exist', () => {
 });
 
 test('every metric is explained where it is served', () => {
-  for (const { name, help } of metricFamilies(measured()))
+  for (const [name, [help]] of Object.entries(nodeMetrics(measured())))
     expect([name, help]).toEqual([name, expect.stringMatching(/\w+ \w+/)]);
 });
 
 test('the manual names metrics that exist', () => {
-  const names = metricFamilies(measured()).map(({ name }) => name);
+  const names = Object.keys(nodeMetrics(measured()));
   for (const name of namesIn(file('monitoring.md'))) expect(names).toContain(name);
 });
