@@ -24,15 +24,8 @@ import { PlainConnection } from './links/plain-connection.ts';
 import { membershipError } from './membership-error.ts';
 import { checkOptions } from './options.ts';
 import { parseStatusReport } from './status-report.ts';
-import { clusterTokens } from './tokens.ts';
-import type {
-  CallOptions,
-  Cluster,
-  Database,
-  DatabaseDigest,
-  NodeStatusReport,
-  Tokens,
-} from './types.ts';
+import { clusterTokens, type TokenStore } from './tokens.ts';
+import type { CallOptions, Cluster, Database, DatabaseDigest, NodeStatusReport } from './types.ts';
 
 const TIMEOUT_MS = 30_000;
 /** How long to look for a leader before reporting that there is none. */
@@ -41,7 +34,7 @@ const LEADER_MS = 3_000;
 /** Sends cluster requests in dqlite's own protocol, which both Quorate nodes and C nodes understand. */
 export class ClusterHandle implements Cluster {
   readonly #context: ClientContext;
-  readonly tokens: Tokens;
+  readonly tokens: TokenStore;
 
   constructor(context: ClientContext, openTokens: () => Database) {
     this.#context = context;

@@ -40,8 +40,13 @@ export interface StoredToken {
   readonly readOnly: boolean;
 }
 
+export interface TokenStore extends Tokens {
+  /** Finds a stored token by the id in the token string `text`, if any. The caller must verify `text` by its hash. */
+  find(text: string): Promise<StoredToken | undefined>;
+}
+
 /** Tokens that the cluster keeps for the HTTP ports of its nodes. */
-export function clusterTokens(random: Random, open: () => Database): Tokens {
+export function clusterTokens(random: Random, open: () => Database): TokenStore {
   let opened: Database | undefined;
   const database = (): Database => {
     opened ??= open();
@@ -51,6 +56,17 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
   const change = async (statement: BatchStatement, call?: CallOptions): Promise<boolean> => {
     const [, changed] = await database().batch([TABLE, statement], 'write', call);
     return changed?.rowsAffected === 1;
+  };
+  /** Queries the token table. Returns no rows if the table is missing because no token was ever added. */
+  const rowsOf = async (sql: string, ids: string[], call?: CallOptions): Promise<Row[]> => {
+    try {
+      // The read is linearizable, since a lagging replica would still accept a revoked token for a moment.
+      return await database().query(sql, ids, { ...call, consistency: 'linearizable' });
+    } catch (error) {
+      const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);
+      if (isNew) return [];
+      throw error;
+    }
   };
   return {
     async add(name, { databases, readOnly = false }, call) {
@@ -75,12 +91,19 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
     },
 
     async list(call) {
-      const rows = await rowsOf(database(), LIST, [], call);
+      const rows = await rowsOf(LIST, [], call);
       return rows.map((row) => ({
         name: String(row.name),
         ...rightsOf(row),
         created: new Date(Number(row.created_ms)),
       }));
+    },
+
+    async find(text) {
+      const id = TEXT.exec(text)?.[1];
+      if (id === undefined) return undefined;
+      const [row] = await rowsOf(FIND, [id], { timeoutMs: FIND_MS });
+      return row && { digest: String(row.digest), ...rightsOf(row) };
     },
 
     async remove(name, call) {
@@ -90,36 +113,8 @@ export function clusterTokens(random: Random, open: () => Database): Tokens {
   };
 }
 
-/** Finds a stored token by the id in the token string `text`, if any. The caller must verify `text` by its hash. */
-export async function findToken(
-  database: Database,
-  text: string,
-): Promise<StoredToken | undefined> {
-  const id = TEXT.exec(text)?.[1];
-  if (id === undefined) return undefined;
-  const [row] = await rowsOf(database, FIND, [id], { timeoutMs: FIND_MS });
-  return row && { digest: String(row.digest), ...rightsOf(row) };
-}
-
 function rightsOf(row: Row): Omit<StoredToken, 'digest'> {
   return { databases: String(row.databases), readOnly: Number(row.read_only) === 1 };
-}
-
-/** Queries the token table. Returns no rows if the table is missing because no token was ever added. */
-async function rowsOf(
-  from: Database,
-  sql: string,
-  ids: string[],
-  call?: CallOptions,
-): Promise<Row[]> {
-  try {
-    // The read is linearizable, since a lagging replica would still accept a revoked token for a moment.
-    return await from.query(sql, ids, { ...call, consistency: 'linearizable' });
-  } catch (error) {
-    const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);
-    if (isNew) return [];
-    throw error;
-  }
 }
 
 export function isClusterToken(text: string): boolean {

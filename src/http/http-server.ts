@@ -3,7 +3,6 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
-import { type Database, findToken, TOKENS_DATABASE } from '../client/index.ts';
 import { codeOf, formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
@@ -70,16 +69,11 @@ export class HttpServer {
   readonly #connections = new Set<Socket>();
 
   private constructor(options: HttpServerOptions, createTlsServer: CreateTlsServer | undefined) {
-    const { limits, client, secure, url } = options;
+    const { limits, client, secure, url, tokens, names } = options;
     const defaultDatabase = options.database ?? DEFAULT_DATABASE;
-    let tokens: Database | undefined;
-    const find = (token: string): ReturnType<typeof findToken> => {
-      tokens ??= client().database(TOKENS_DATABASE);
-      return findToken(tokens, token);
-    };
     this.#context = {
       ...options,
-      access: new Access(options.tokens, find, options.names),
+      access: new Access(tokens, (token) => client().cluster.tokens.find(token), names),
       memory: { left: MEMORY_BYTES },
       // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
       streams: new Places(limits.streamsPerConnection, limits.streamsPerConnection / 2),
@@ -109,7 +103,7 @@ export class HttpServer {
       requestTimeout: 0,
       connectionsCheckingInterval: LOOK_MS,
     };
-    const isProven = options.tokens === undefined;
+    const isProven = tokens === undefined;
     this.#server =
       createTlsServer === undefined
         ? createServer(settings)

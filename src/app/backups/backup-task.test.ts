@@ -48,7 +48,7 @@ async function outcomeOf({
     told = resolve;
   });
   const client: Client = {
-    cluster: node.cluster,
+    cluster: node.cluster as Client['cluster'],
     database: (name) => node.database(name),
     close: () => Promise.resolve(),
   };
