@@ -4,7 +4,7 @@ export { readFolder } from './import/folder.ts';
 export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';
 export { FOLDER_FORMATS, type FolderMigration } from './import/types.ts';
-export { migrateLine, type Where, withWhere } from './inspect/command-line.ts';
+export { migrateLine, participantName, type Where, withWhere } from './inspect/command-line.ts';
 export { lookWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';
 export { type ClusterDatabase, type Look, lookAt, schemaStatus } from './inspect/status.ts';

@@ -1,5 +1,5 @@
 import type { MigrationsReport } from '../../dashboard/public.ts';
-import { lookAt, migrateLine, type ParticipantStatus, withWhere } from '../../migrations/index.ts';
+import { lookAt, migrateLine, participantName, withWhere } from '../../migrations/index.ts';
 import { withDatabase } from '../context.ts';
 import type { Call } from './call.ts';
 
@@ -16,18 +16,14 @@ export const reportMigrations: Call = async (question, context, signal) => {
     const own = waits.filter((wait) => wait.namespace === namespace);
     return {
       ...status,
-      participants: participants.map((each) => ({ ...each, name: nameOf(each) })),
+      participants: participants.map((each) => ({ ...each, name: participantName(each) })),
       waits: own.map((wait) => ({
         migration: wait.migration,
         why: withWhere(wait.why, namespace, where),
-        who: wait.participants.map(nameOf),
+        who: wait.participants.map(participantName),
         commands: wait.commands.map((words) => migrateLine(words, namespace, where)),
       })),
     };
   });
   return { lines };
 };
-
-function nameOf({ id, kind, address }: ParticipantStatus): string {
-  return address ?? `${kind} ${id}`;
-}

@@ -1,3 +1,5 @@
+import type { ParticipantStatus } from '../../client/public.ts';
+
 /** Connection options to add to the `quorate migrate` commands that messages suggest, so that they run as shown. */
 export interface Where {
   readonly servers: string;
@@ -31,6 +33,11 @@ export function withWhere(text: string, namespace: string, where: Where): string
   return text.replaceAll(COMMAND, (_, words: string) =>
     migrateLine(words.split(' '), namespace, where),
   );
+}
+
+/** Names a running copy of the application: by its address if that is known, otherwise by its kind and id. */
+export function participantName({ id, kind, address }: ParticipantStatus): string {
+  return address ?? `${kind} ${id}`;
 }
 
 const PLAIN = /^[A-Za-z0-9_.,:/@%+=-]+$/;

@@ -5,11 +5,12 @@ import {
   type Look,
   type NamespaceStatus,
   type ParticipantStatus,
+  participantName,
   type Wait,
   type Where,
 } from '../../../migrations/index.ts';
 import { boardOf } from './board.ts';
-import { heardText, participantName, timeText } from './wait.ts';
+import { heardText, timeText } from './wait.ts';
 
 /**
  * Formats the state of one namespace as text: a line per running copy of the application, the pending migrations, and

@@ -3,6 +3,7 @@ import {
   isSilent,
   migrateLine,
   type ParticipantStatus,
+  participantName,
   type Wait,
   type Where,
 } from '../../../migrations/index.ts';
@@ -35,11 +36,6 @@ function participantText(participant: ParticipantStatus): string {
     ? `, silent for ${roughDuration(participant.silentMs ?? 0)}`
     : '';
   return `${participantName(participant)} (${code}${silence})`;
-}
-
-/** Names a running copy of the application: by its address if that is known, otherwise by its kind and id. */
-export function participantName({ id, kind, address }: ParticipantStatus): string {
-  return address ?? `${kind} ${id}`;
 }
 
 /** Describes when the leader last heard from a participant (a running copy of the application). */
