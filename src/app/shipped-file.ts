@@ -96,11 +96,11 @@ const resourceLimits = { maxYoungGenerationSizeMb: 6 };
  * Reads a worker thread's source now, for starting it later. By then an upgrade may have replaced the package, and a
  * thread with the new code would not understand the shared memory of the threads that are already running.
  */
-export function codeOf(name: 'reader-thread.cjs'): string {
+export function readThreadCode(name: 'reader-thread.cjs'): string {
   return readFileSync(shippedFile(name), 'utf8');
 }
 
-/** Starts a shipped file, or the result of `codeOf`, on a thread of its own. */
+/** Starts a shipped file, or the result of `readThreadCode`, on a thread of its own. */
 export function startThread(
   from: 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js' | { readonly code: string },
   options: WorkerOptions,
