@@ -32,6 +32,7 @@ import type {
 import type { StartBackups } from './scheduled-backups.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 import { useDirectory } from './start/used-directories.ts';
+import { resourcesOf } from './threads/page-memory.ts';
 
 const READY_POLL_MS = 20;
 const READY_MS = 60_000;
@@ -61,7 +62,8 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
   signal?.throwIfAborted();
   const measurements = new Measurements(options);
   // The path is resolved now, since the program may change its working directory.
-  const nodeServer = { ...rest, dir: resolve(options.dir), profile: measurements.profile };
+  const dir = resolve(options.dir);
+  const nodeServer = { ...rest, ...resourcesOf(options), dir, profile: measurements.profile };
   const sink: LogSink = (record) => {
     measurements.logged(record);
     log(record);
@@ -71,7 +73,7 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
     measurements.happened(event);
     emitter.emit(event);
   };
-  const leaveDirectory = options.temporary ? () => undefined : useDirectory(nodeServer.dir);
+  const leaveDirectory = options.temporary ? () => undefined : useDirectory(dir);
   emitter.on('stopped', leaveDirectory);
   let http: HttpPort | undefined;
   try {

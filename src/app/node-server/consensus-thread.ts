@@ -64,7 +64,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   const death = withResolvers<never>();
   const starting = startNodeServer(
     options,
-    (limits) => spawnSqlThreads(hostDirectory, limits, options, loaded.resolve, death.reject),
+    () => spawnSqlThreads(hostDirectory, options, loaded.resolve, death.reject),
     new SharedFreshness(freshness),
     recordingLogger((record) => post({ kind: 'log', record })),
     (event) => post({ kind: 'event', event }),

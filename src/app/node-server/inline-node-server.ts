@@ -1,4 +1,4 @@
-import { type Connection, type Limits, must } from '../../common/base/index.ts';
+import { type Connection, must } from '../../common/base/index.ts';
 import {
   localPorts,
   openTemporaryFile,
@@ -19,7 +19,7 @@ import { SlotArena } from '../../core/pages/index.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
 import type { LogSink } from '../options.ts';
-import { pageMemory, SHARE } from '../threads/page-memory.ts';
+import { SHARE } from '../threads/page-memory.ts';
 import { localPipe } from '../threads/pipe.ts';
 import type { SqlSide } from '../threads/sql-threads.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
@@ -38,13 +38,13 @@ export async function startInline(
   log: LogSink,
   listener: (event: NodeEvent) => void,
 ): Promise<NodeServerHandle> {
-  const { temporary, memoryBytes } = options;
+  const { temporary, memoryBytes, limits } = options;
   // In-memory test nodes allow long statements: all members share this thread, so none can start an election.
   const statementMs = temporary
     ? TEMPORARY_STATEMENT_MS
     : Math.floor(timersOf(options).electionTimeoutMs / 2);
   let machine: Machine | undefined;
-  const startSql = (limits: Limits): SqlSide => {
+  const startSql = (): SqlSide => {
     const [machinePort, machineEnd] = localPorts<ToMachine, FromMachine>();
     const [readerPort, readerEnd] = localPorts<ToReader, FromReader>();
     const shared = {
@@ -60,14 +60,14 @@ export async function startInline(
     const writer = new Machine({
       ...shared,
       port: machineEnd,
-      cacheBytes: pageMemory(memoryBytes) * SHARE.writerCaches,
+      cacheBytes: memoryBytes * SHARE.writerCaches,
       // A `temporary` node has no disk to evict pages to, so the memory for its pages is not limited.
-      arena: new SlotArena(temporary ? {} : { memoryBytes: pageMemory(memoryBytes) }),
+      arena: new SlotArena(temporary ? {} : { memoryBytes }),
       readPlace: pageFile.read,
     });
     machine = writer;
     const { directory } = writer;
-    const cacheBytes = pageMemory(memoryBytes) * SHARE.readerCaches;
+    const cacheBytes = memoryBytes * SHARE.readerCaches;
     const reader = new Reader({ ...shared, port: readerEnd, directory, cacheBytes });
     return {
       machine: machinePort,

@@ -3,7 +3,6 @@ import {
   AssertionError,
   type Connection,
   IdTable,
-  LIMITS,
   QuorateError,
   type Resolvers,
   withResolvers,
@@ -50,7 +49,7 @@ export function handleOf(
 ): NodeServerHandle {
   const published = {
     ...access,
-    engineBytes: options.limits?.engineBytes ?? LIMITS.engineBytes,
+    engineBytes: options.limits.engineBytes,
     clock: systemClock,
     random: new SystemRandom(),
     // An in-memory (`temporary`) node has no data directory in which SQLite could create temporary files.
@@ -114,7 +113,7 @@ export async function startThreaded(
       return thread.close(handover);
     },
   };
-  const statementMs = options.limits?.transactionTotalMs ?? LIMITS.transactionTotalMs;
+  const statementMs = options.limits.transactionTotalMs;
   const access = { module: () => module, directory: openDirectory, freshness, statementMs };
   return handleOf(server, options, access);
 }
