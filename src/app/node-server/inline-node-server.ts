@@ -1,11 +1,5 @@
 import { type Connection, must } from '../../common/base/index.ts';
-import {
-  localPorts,
-  openTemporaryFile,
-  PageFileReader,
-  SystemRandom,
-  systemClock,
-} from '../../common/platform/index.ts';
+import { localPorts, PageFileReader } from '../../common/platform/index.ts';
 import {
   type FromMachine,
   type FromReader,
@@ -23,6 +17,7 @@ import { SHARE } from '../threads/page-memory.ts';
 import { localPipe } from '../threads/pipe.ts';
 import type { SqlSide } from '../threads/sql-threads.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
+import { sqliteOptions } from '../threads/sqlite-options.ts';
 import { type NodeServerOptions, startNodeServer } from './node-server.ts';
 import { handleOf, type NodeServerHandle } from './node-server-handle.ts';
 
@@ -47,15 +42,7 @@ export async function startInline(
   const startSql = (): SqlSide => {
     const [machinePort, machineEnd] = localPorts<ToMachine, FromMachine>();
     const [readerPort, readerEnd] = localPorts<ToReader, FromReader>();
-    const shared = {
-      module: sqliteModule(),
-      clock: systemClock,
-      random: new SystemRandom(),
-      // An in-memory (`temporary`) node has no data directory in which SQLite could create temporary files.
-      temporaryFile: temporary ? undefined : () => openTemporaryFile(options),
-      limits,
-      statementMs,
-    };
+    const shared = { ...sqliteOptions(options), module: sqliteModule(), limits, statementMs };
     const pageFile = new PageFileReader(options);
     const writer = new Machine({
       ...shared,

@@ -7,13 +7,7 @@ import {
   type Resolvers,
   withResolvers,
 } from '../../common/base/index.ts';
-import {
-  openTemporaryFile,
-  PageFileReader,
-  SystemRandom,
-  systemClock,
-  ThreadPort,
-} from '../../common/platform/index.ts';
+import { PageFileReader, ThreadPort } from '../../common/platform/index.ts';
 import { type DirectoryMessage, SharedDirectory } from '../../core/machine/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import { HostedNode } from '../in-process/hosted-node.ts';
@@ -22,6 +16,7 @@ import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import type { LogSink } from '../options.ts';
 import { startThread } from '../shipped-file.ts';
 import { openPipe } from '../threads/pipe.ts';
+import { sqliteOptions } from '../threads/sqlite-options.ts';
 import type {
   ConsensusCalls,
   ConsensusThreadData,
@@ -49,11 +44,8 @@ export function handleOf(
 ): NodeServerHandle {
   const published = {
     ...access,
+    ...sqliteOptions(options),
     engineBytes: options.limits.engineBytes,
-    clock: systemClock,
-    random: new SystemRandom(),
-    // An in-memory (`temporary`) node has no data directory in which SQLite could create temporary files.
-    temporaryFile: options.temporary ? undefined : () => openTemporaryFile(options),
     ask: server.confirm,
   };
   const pages = new NodePages(published);
