@@ -1,7 +1,7 @@
 import { type Cluster, createClient } from '../../client/index.ts';
-import { type Disk, type Network, QuorateError, type Random } from '../../common/base/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
-import type { DirectoryFacts } from '../../core/node/index.ts';
+import type { DirectoryFacts, NodePlatform } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
 import type { StartOptions } from '../options.ts';
 import { isAlone, othersToJoin, type StartPlan } from './plan.ts';
@@ -29,7 +29,7 @@ export async function checkWithOthers(
   plan: StartPlan,
   facts: DirectoryFacts,
   options: StartOptions,
-  { disk, network, random }: { disk: Disk; network: Network; random: Random },
+  platform: NodePlatform,
 ): Promise<StartPlan> {
   const others = othersToJoin(options);
   if (others.length === 0) return plan;
@@ -39,7 +39,7 @@ export async function checkWithOthers(
     // for addresses that sort before its own. So if two are told to found a cluster, one does and the other joins it.
     const startingMs = (other: string): number =>
       other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
-    const found = await lookAround(network, random, others, { silentMs: 2_000, startingMs });
+    const found = await lookAround(platform, others, { silentMs: 2_000, startingMs });
     return joinInstead(plan, found);
   }
   if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
@@ -47,8 +47,8 @@ export async function checkWithOthers(
     // since a starting node may be waiting for it, but long enough for a busy server to answer.
     const patience = { silentMs: 500, startingMs: () => 3_000 };
     const isMeant = facts.isRestored || options.start === 'bootstrap';
-    const found = await lookAround(network, random, others, patience);
-    checkNotJoining({ directory: disk.path, address, isMeant }, found);
+    const found = await lookAround(platform, others, patience);
+    checkNotJoining({ directory: platform.disk.path, address, isMeant }, found);
   }
   return plan;
 }
@@ -103,8 +103,7 @@ export function checkNotJoining(
 
 /** Asks all servers for their state in parallel, until one is a cluster member or time runs out. Never rejects. */
 async function lookAround(
-  network: Network,
-  random: Random,
+  { network, random }: NodePlatform,
   servers: readonly string[],
   patience: Patience,
 ): Promise<readonly Found[]> {

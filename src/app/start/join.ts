@@ -1,16 +1,12 @@
 import { type Cluster, createClient } from '../../client/index.ts';
 import {
-  type Clock,
-  type Disk,
   type Logger,
-  type Network,
   Notice,
   QuorateError,
-  type Random,
   sameAddress,
   withResolvers,
 } from '../../common/base/index.ts';
-import type { Node } from '../../core/node/index.ts';
+import type { Node, NodePlatform } from '../../core/node/index.ts';
 import { askAll, newestMembers, statesOf } from '../../health/index.ts';
 import { clearFlag, readFlags, setFlag } from './flags.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
@@ -18,12 +14,8 @@ import type { Identity } from './identity.ts';
 import { whySilent } from './silent-servers.ts';
 
 /** What background tasks need from a node. */
-export interface TaskContext {
+export interface TaskContext extends NodePlatform {
   readonly node: Node;
-  readonly disk: Disk;
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly log: Logger;
 }
 

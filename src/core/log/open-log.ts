@@ -12,7 +12,7 @@ const SEGMENT_BYTES = 8 * 1024 * 1024;
 
 interface LogOptions {
   /** Size of a segment file, a multiple of 512. Tests and simulations use small ones. */
-  readonly segmentBytes?: number;
+  readonly segmentBytes?: number | undefined;
   /** The result of `findLog`, if the caller has already read the directory while holding its lock. */
   readonly found?: LoadedDirectory | undefined;
   /** Receives the content of the newest snapshot while the directory is read. Unused if `found` is given. */

@@ -4,6 +4,8 @@ export { foundWithDatabases, type InitialDatabase } from './founded-directory.ts
 export { Node } from './node.ts';
 export {
   type ConsensusWatch,
+  type NodeOptions,
+  type NodePlatform,
   type RaftView,
   type SnapshotThresholds,
   timersOf,

@@ -1,12 +1,6 @@
-import {
-  type Clock,
-  type Disk,
-  type Member,
-  type Network,
-  QuorateError,
-  sameAddress,
-} from '../../../common/base/index.ts';
+import { type Member, QuorateError, sameAddress } from '../../../common/base/index.ts';
 import { loadStarts } from '../../log/index.ts';
+import type { NodePlatform } from '../options.ts';
 import { probePeer } from './probe.ts';
 
 /** Time limit in ms for checking whether a node still runs at this member's old address. Ample for a live node. */
@@ -18,9 +12,7 @@ const ASK_MS = 2_000;
  * if the member still runs at its old address, and DISK_FAILED.
  */
 export async function checkNotCloned(
-  disk: Disk,
-  network: Pick<Network, 'dial'>,
-  clock: Clock,
+  { disk, network, clock }: NodePlatform,
   own: Pick<Member, 'id' | 'address'>,
   members: readonly Member[],
 ): Promise<void> {
