@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { type Member, type NodeId, type Role, term } from '../../common/base/index.ts';
 import { SystemRandom, systemClock } from '../../common/platform/index.ts';
 import type { Node, NodeEvent } from '../../core/node/index.ts';
-import type { TaskContext } from '../start/join.ts';
+import type { MemberContext } from '../start/join.ts';
 import { RoleManager } from './role-manager.ts';
 
 /* The role manager asks for things that may take for ever. */
@@ -105,7 +105,7 @@ test('members that fail the probe are probed again, even if they answer Raft hea
     return Promise.reject(new Error('refused'));
   };
   const roleManager = new RoleManager(
-    { ...context(leader), network: { dial } as unknown as TaskContext['network'] },
+    { ...context(leader), network: { dial } as unknown as MemberContext['network'] },
     undefined,
     false,
     [],
@@ -221,7 +221,7 @@ test('a membership change during a probe starts the next round at once', async (
   await roleManager.stop(false);
 });
 
-function context(leader: StuckLeader): TaskContext {
+function context(leader: StuckLeader): MemberContext {
   const written = { close: async () => undefined, write: async () => undefined };
   const disk = {
     path: 'nowhere',
@@ -233,11 +233,11 @@ function context(leader: StuckLeader): TaskContext {
   return {
     // Only what a role manager uses of them.
     node: leader as unknown as Node,
-    disk: disk as unknown as TaskContext['disk'],
+    disk: disk as unknown as MemberContext['disk'],
     clock: systemClock,
     network: {
       dial: () => Promise.reject(new Error('refused')),
-    } as unknown as TaskContext['network'],
+    } as unknown as MemberContext['network'],
     random: new SystemRandom(),
     log: () => undefined,
   };

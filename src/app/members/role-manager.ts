@@ -15,7 +15,7 @@ import {
 import { type Asked, askAll, askMembers } from '../../health/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { clearFlag } from '../start/flags.ts';
-import type { TaskContext } from '../start/join.ts';
+import type { MemberContext } from '../start/join.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { askStarting } from '../start/starting-answer.ts';
 import { depart, isPairOfVoters } from './departure.ts';
@@ -39,7 +39,7 @@ const HANDOVER_MS = 1_000;
 
 /** Updates `cluster.yaml` in the background, reports a missing leader, and on the leader assigns roles to members. */
 export class RoleManager {
-  readonly #context: TaskContext;
+  readonly #context: MemberContext;
   /** Wanted numbers of voters and stand-bys; undefined if roles are assigned manually. */
   readonly #targets: RoleTargets | undefined;
   readonly #leaderNotice: LeaderNotice;
@@ -64,7 +64,7 @@ export class RoleManager {
 
   /** `servers` are the addresses in this node's option `join`. `isFresh` means that it has no Raft log yet. */
   constructor(
-    context: TaskContext,
+    context: MemberContext,
     roles: NodeOptions['roles'],
     isFresh: boolean,
     servers: readonly string[],

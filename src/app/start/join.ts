@@ -13,8 +13,8 @@ import { FormerMember, JoinRefused } from './former-member.ts';
 import type { Identity } from './identity.ts';
 import { whySilent } from './silent-servers.ts';
 
-/** What background tasks need from a node. */
-export interface TaskContext extends NodePlatform {
+/** A running node, as joining and role management need it. */
+export interface MemberContext extends NodePlatform {
   readonly node: Node;
   readonly log: Logger;
 }
@@ -40,7 +40,7 @@ export interface Joining {
 
 /** Asks the cluster to add this node until it is a member. */
 export function joinCluster(
-  context: TaskContext,
+  context: MemberContext,
   identity: Identity,
   servers: readonly string[],
 ): Joining {
@@ -112,7 +112,7 @@ async function explain(
  */
 async function attempt(
   cluster: Cluster,
-  { disk, log }: TaskContext,
+  { disk, log }: MemberContext,
   { id, address }: Identity,
   formerMember: FormerMember,
 ): Promise<void> {
