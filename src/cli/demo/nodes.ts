@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError } from '../../common/base/index.ts';
+import { ignore, QuorateError } from '../../common/base/index.ts';
 
 const START_LIMIT_MS = 30_000;
 /** Low snapshot thresholds, so that the wiped node gets a snapshot and not the whole log when it rejoins. */
@@ -84,16 +84,13 @@ export async function freePorts(count: number): Promise<number[]> {
   return [...ports];
 }
 
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    // Windows reserves some ports and refuses them with EACCES.
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'EADDRINUSE' || error.code === 'EACCES') resolve(false);
-      else reject(error);
-    });
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
+async function isFree(port: number): Promise<boolean> {
+  const server = createServer().listen(port, '127.0.0.1');
+  // Windows reserves some ports and refuses them with EACCES.
+  await once(server, 'listening').catch(ignore('EADDRINUSE', 'EACCES'));
+  if (!server.listening) return false;
+  await once(server.close(), 'close');
+  return true;
 }
 
 /** Sleeps without keeping the process alive, so that a sleeping demo step does not delay the exit after Ctrl-C. */

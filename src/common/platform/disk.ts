@@ -9,6 +9,7 @@ import {
   type DiskFile,
   type DiskLock,
   type FileInfo,
+  ignore,
   ignoreMissing,
   type Logger,
   type OpenMode,
@@ -133,10 +134,6 @@ class RealDisk implements Disk {
 async function syncDirectoryAt(path: string): Promise<void> {
   // Windows has no way to sync a directory: NTFS journals its changes in order by itself.
   if (process.platform === 'win32') return;
-  try {
-    await urgentCall(`sync the directory ${path}`, ['syncDirectory', path]);
-  } catch (error) {
-    // Ignore EINVAL: some network file systems refuse to sync a directory, because they do not cache its entries.
-    if (!(error instanceof DiskError && error.code === 'EINVAL')) throw error;
-  }
+  // Ignore EINVAL: some network file systems refuse to sync a directory, because they do not cache its entries.
+  await urgentCall(`sync the directory ${path}`, ['syncDirectory', path]).catch(ignore('EINVAL'));
 }
