@@ -59,7 +59,7 @@ export interface RecordedMigration {
   readonly bare?: string | undefined;
 }
 
-/** A migration's kind and checksum as stored in the database. They still apply after a cosmetic edit of its SQL. */
+/** A migration's stored kind and checksum. They replace the computed ones if only comments or spacing were edited. */
 type Recorded = Pick<ManifestEntry, 'kind' | 'checksum'>;
 
 interface Variant {

@@ -401,7 +401,7 @@ export class BackupTask {
   }
 }
 
-/** Repeats a call until there is a leader that answers it. */
+/** Repeats a call after any error, usually a missing leader, until it succeeds or the signal is aborted. */
 async function untilAnswered<T>(call: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (;;) {
     try {

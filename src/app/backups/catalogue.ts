@@ -53,7 +53,7 @@ export interface BackupSource {
   readonly from: string;
   /** True if the user has named one backup. */
   readonly isOne: boolean;
-  /** Lists backup folders. For a single named backup: only that one or, given a time `at`, all of its cluster's. */
+  /** Lists backup folders. If the user named one backup, lists only that, or with `at` all backups of its cluster. */
   folders(signal?: AbortSignal, at?: number): Promise<readonly BackupFolder[]>;
 }
 

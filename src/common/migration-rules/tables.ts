@@ -60,5 +60,5 @@ export const TABLES_EXIST = `select 1 from sqlite_schema where name = '__quorate
 /** First bytes of the change token in `__quorate_schema_fence`, by which the page that holds it is recognised. */
 export const TOKEN_MAGIC = 'QUORATE FENCE 1\0';
 
-/** Number of random bytes in the token of `__quorate_schema_fence`, which marks each change of migration state. */
+/** Length of the random value that `__quorate_schema_fence` gets at each change of the state of migrations. */
 export const TOKEN_RANDOM_BYTES = 16;

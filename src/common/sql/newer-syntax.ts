@@ -27,7 +27,7 @@ interface Parenthesis {
   length: number;
 }
 
-/** Finds syntax in a CREATE statement that SQLite 3.37 lacks, and would make it report the database as malformed. */
+/** Finds syntax in a CREATE statement that SQLite 3.37 lacks. That version would report the database as malformed. */
 export function newerSyntax(definition: string): NewerSyntax | undefined {
   const open: Parenthesis[] = [];
   let last = '';

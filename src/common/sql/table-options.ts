@@ -32,7 +32,7 @@ export interface TableOptions {
   readonly isForSpreadsheet?: boolean | undefined;
 }
 
-/** A result, and how to print it. */
+/** The columns and rows of a query result, with the options for printing them as text. */
 export interface Table extends TableOptions {
   readonly columns: readonly string[];
   readonly rows: readonly (readonly Value[])[];

@@ -309,7 +309,7 @@ export class PageVfs {
     // Check the written pages for corruption, but not the size: SQLite truncates a shrinking database only later.
     const problem = writeProblem(store, false);
     if (problem !== undefined) return this.#refuse(file, SQLITE.IOERR_WRITE, damaging(problem));
-    // A flush only wants the pages written, so stop its COMMIT with BUSY, the one code that keeps the transaction open.
+    // This COMMIT was run only to make SQLite write out its cached pages. BUSY keeps the transaction open.
     if (file.flushing) return SQLITE.BUSY;
     const code = file.hooks.beforeCommit?.() ?? SQLITE.OK;
     assert(code === SQLITE.OK || (code & 255) === SQLITE.IOERR, () => `refused with ${code}`);

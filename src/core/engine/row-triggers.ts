@@ -44,8 +44,8 @@ export class RowTriggers {
   readonly #tables = new Map<string, string>();
 
   /**
-   * Call this before the statement runs. Returns undefined if the database does not log changed rows. The methods of
-   * this class throw QuorateError.
+   * Drops the triggers that log changed rows, before the statement runs. Returns undefined if the database does not log
+   * changed rows. The methods of this class throw QuorateError.
    */
   static before(execution: Execution): RowTriggers | undefined {
     return run(execution, EXISTS).length > 0 ? new RowTriggers(execution) : undefined;

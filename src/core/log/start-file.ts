@@ -46,8 +46,8 @@ export interface StoredStarts extends StartHistory {
 }
 
 /**
- * Returns the start history of node `id`; undefined if the file is missing, invalid, or was copied from another node's
- * directory. Throws DISK_FAILED.
+ * Returns the stored record of how often node `id` has started; undefined if the file is missing, invalid, or was
+ * copied from another node's directory. Throws DISK_FAILED.
  */
 export async function loadStarts(disk: Disk, id: NodeId): Promise<StartHistory | undefined> {
   const stored = await loadAnyStarts(disk);

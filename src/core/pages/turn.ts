@@ -23,8 +23,8 @@ export class Turn {
   // — called by the SQL thread, which grants the right to write —
 
   /**
-   * Grants the right to write to a transaction that begins now, or later if `isIdle`. Returns the grant's number, made
-   * from `count`. That counter spans all databases, so a deleted and recreated database never repeats a number.
+   * Grants the write lock to a transaction; `isIdle` = that transaction has not begun yet. Returns the grant's number,
+   * made from `count`. That counter spans all databases, so a recreated database never repeats a number.
    */
   lend(count: number, isIdle: boolean): number {
     const word = (count << STATE_BITS) | (isIdle ? STATE.idle : STATE.busy);

@@ -152,7 +152,7 @@ export class Homes {
     if (isLarge && this.#busy.size === 0) this.#closeEngine();
   }
 
-  /** Called when an exception has passed through SQLite: all queries and transactions of this instance are lost. */
+  /** Gives up this SQLite instance with all its queries and transactions, after an exception has passed through it. */
   abandon(error?: unknown): void {
     this.isDamaged ||= error instanceof DamagedPage;
     for (const home of this.#busy) unpin(home);

@@ -16,7 +16,7 @@ export class Piece {
     this.#images = new Uint8Array(memory);
   }
 
-  /** Adds pages of one database, at most `left`. `copy` writes the image of a page to an offset. */
+  /** Adds at most `left` pages of one database to this batch. `copy` writes a page's content into the batch. */
   add(
     pages: Omit<ChangedPages, 'images'>,
     copy: (pageNumber: number, target: Uint8Array, offset: number) => void,

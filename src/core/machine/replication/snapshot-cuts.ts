@@ -4,7 +4,7 @@ import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { Piece, postChanges } from './changed-pages.ts';
 
-/** Number of pages whose memory is freed at a time after a checkpoint. Other work may run between these steps. */
+/** After a checkpoint, this many pages at a time are marked as stored, and freed if memory is short. */
 const GIVEN_UP_PAGES = 4096;
 
 interface Part {

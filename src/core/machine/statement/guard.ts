@@ -55,9 +55,9 @@ export interface GuardOptions {
 }
 
 /**
- * Supervises SQLite while it runs (M8). Handles messages every thousand operations, and interrupts the running
- * statement if a message or a time limit demands it. The hooks do not call SQLite, with one exception: a long statement
- * is suspended from time to time, and other requests run inside its progress hook.
+ * Supervises running statements from SQLite's progress hook, every thousand operations (M8). It reads the messages of
+ * other threads, and interrupts the statement if one of them or a time limit demands it. It calls SQLite from a hook in
+ * one case only: a long statement is suspended from time to time, so that other requests can run.
  */
 export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #clock: Clock;

@@ -33,7 +33,7 @@ export class MemberMemory {
     } else {
       const isNewer = start.starts > known.start.starts;
       if (start.starts < known.start.starts || (!isNewer && abilities === known.abilities)) return;
-      // Replace the record of the member's last start only by a later one: an equal count may be from an old copy.
+      // Only a higher start count replaces the record: a backup of the member's directory may report the same count.
       this.#remembered.set(id, { ...known, start: isNewer ? start : known.start, abilities });
     }
     this.#write(true);

@@ -91,8 +91,8 @@ function awaitRound({ epochs, raft }: RequestNode, read: WaitingRead): void {
 }
 
 /**
- * After a delay, asks the leader whether the session's index exists. The session may come from another cluster with the
- * same addresses, or have seen writes lost in a recovery. Without this check the read would wait forever (S15).
+ * After a delay, asks the leader whether the log index that a read waits for exists. The client may have that index
+ * from another cluster, or from writes lost in a recovery. Without this check the read would wait forever (S15).
  */
 function doubtLater(context: RequestContext, read: WaitingRead, delayMs: number = DOUBT_MS): void {
   const { node, clock } = context;
