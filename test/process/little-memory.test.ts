@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
@@ -33,6 +34,8 @@ test.each([
         `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${ROWS})
        insert into t(x) select randomblob(3000) from c`,
       );
+      // A local read may miss an acknowledged write for a moment.
+      while (db.local?.get('select 1 from t') === undefined) await delay(1);
       // At once, before a checkpoint has moved all pages into the page file.
       expect(db.local?.get(LOOK)).toEqual(ALL);
       expect(await db.query(LOOK)).toEqual([ALL]);

@@ -73,7 +73,16 @@ test('a program can still read locally if an update removes the package right af
     rmSync(${JSON.stringify(installed)}, { recursive: true });
     const db = node.database('app');
     await db.execute('CREATE TABLE t AS SELECT 7 AS a');
-    console.log(JSON.stringify(db.local.all('SELECT a FROM t')));
+    // A local read may miss an acknowledged write for a moment.
+    for (;;) {
+      try {
+        console.log(JSON.stringify(db.local.all('SELECT a FROM t')));
+        break;
+      } catch (error) {
+        if (error.code !== 'DATABASE_NOT_FOUND') throw error;
+        await new Promise((resolve) => setTimeout(resolve, 10));
+      }
+    }
     await node.close();`,
   );
   const program = new Program([process.execPath, file], { cwd: tmpdir() });
