@@ -1,4 +1,4 @@
-import { MessageChannel, Worker } from 'node:worker_threads';
+import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../base/index.ts';
 import { systemClock } from './clock.ts';
@@ -189,4 +189,15 @@ test('messages that are packed as arrays keep their order among other messages',
   expect(seen).toEqual(sent);
   a.close();
   b.close();
+});
+
+test('a thread port sends its messages before it lets garbage be collected', () => {
+  const { port1, port2 } = new MessageChannel();
+  const arrived: unknown[] = [];
+  const used = (): void => void arrived.push(receiveMessageOnPort(port2)?.message);
+  const port = new ThreadPort<string, never>(port1, { used });
+  port.post('answer');
+  port.drain();
+  expect(arrived).toEqual([['answer']]);
+  port.close();
 });

@@ -73,8 +73,12 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   }
 
   readonly #flush = (): void => {
+    if (this.#outbox.length > 0 && !this.#closed) this.#sendOutbox();
+    // This may collect garbage, so it comes last: the messages must not wait for that.
     this.#packing.used?.();
-    if (this.#outbox.length === 0 || this.#closed) return;
+  };
+
+  #sendOutbox(): void {
     const batch = this.#outbox;
     const transfer = this.#transfer;
     this.#outbox = [];
@@ -84,7 +88,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
       // Remove duplicates: several messages may share a buffer, but the transfer list may name it only once.
       this.#port.postMessage(batch, [...new Set(transfer)]);
     }
-  };
+  }
 
   #receive(batch: readonly In[]): void {
     const { unpack, used } = this.#packing;
