@@ -38,7 +38,7 @@ export class ClusterHandle implements Cluster {
 
   constructor(context: ClientContext, openTokens: () => Database) {
     this.#context = context;
-    this.tokens = clusterTokens(context.random, openTokens);
+    this.tokens = clusterTokens(context.random, openTokens, this);
   }
 
   async #within<T>(

@@ -9,7 +9,7 @@ import {
 import { digestOf } from '../common/migration-rules/index.ts';
 import { NOW_MS } from '../common/sql/index.ts';
 import { invalidArgument } from './errors.ts';
-import type { BatchStatement, CallOptions, Database, Row, Tokens } from './types.ts';
+import type { BatchStatement, CallOptions, Cluster, Database, Row, Tokens } from './types.ts';
 
 /** The database of the tokens, replicated and backed up like any other. It has only checksums of the tokens. */
 export const TOKENS_DATABASE = '_quorate-tokens';
@@ -46,7 +46,7 @@ export interface TokenStore extends Tokens {
 }
 
 /** Tokens that the cluster keeps for the HTTP ports of its nodes. */
-export function clusterTokens(random: Random, open: () => Database): TokenStore {
+export function clusterTokens(random: Random, open: () => Database, cluster: Cluster): TokenStore {
   let opened: Database | undefined;
   const database = (): Database => {
     opened ??= open();
@@ -68,14 +68,18 @@ export function clusterTokens(random: Random, open: () => Database): TokenStore 
       throw error;
     }
   };
+  /** Whether a pattern fits a possible name. A database from C dqlite may have a name that a new one could not get. */
+  const canMatch = async (pattern: string, call?: CallOptions): Promise<boolean> => {
+    if (isInternalDatabase(pattern)) return false;
+    if (isNewNameAllowed(pattern.replaceAll('*', 'x'))) return true;
+    return (await cluster.databases(pattern, call)).length > 0;
+  };
   return {
     async add(name, { databases, readOnly = false }, call) {
       if (typeof name !== 'string' || !NAME.test(name)) {
         throw invalidArgument('the name of a token has 1 to 100 characters that can be shown');
       }
-      const isName =
-        typeof databases === 'string' && isNewNameAllowed(databases.replaceAll('*', 'x'));
-      if (!isName || isInternalDatabase(databases)) {
+      if (typeof databases !== 'string' || !(await canMatch(databases, call))) {
         throw invalidArgument("databases: name a database, or one pattern such as 'customer-*'");
       }
       if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly: true or false');

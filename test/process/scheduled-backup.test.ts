@@ -238,6 +238,8 @@ test('a database keeps its name, also one that a new one could not have', async 
   const restored = await startNode({ dir: file('g2'), address, threads: false, backup });
   nodes.push(restored);
   await eventually('its backup', async () => (await restored.status()).backup?.last || undefined);
+  const token = await restored.cluster.tokens.add('mine', { databases: 'my db*' });
+  expect(token).toMatch(/^quorate_/);
   await restored.close();
   expect(manifestOf(to, backupsIn(to)[0]).databases).toMatchObject([
     { name: 'my db/../ü', file: 'my_db_..__.sqlite' },
