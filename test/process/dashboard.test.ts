@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connect, defineMigrations, sqlMigration } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
 import { Program, quorate, startProgram } from './program.ts';
 
@@ -10,11 +11,13 @@ import { Program, quorate, startProgram } from './program.ts';
 const root = mkdtempSync(join(tmpdir(), 'quorate-dashboard-'));
 const tokens = join(root, 'tokens');
 let port: string;
+let address: string;
 
 beforeAll(async () => {
   writeFileSync(tokens, 'first-secret\nsecond-secret\n');
   port = `127.0.0.1:${await freePort()}`;
-  await startProgram(join(root, 'node'), ['--http', port, '--http-token-file', tokens]);
+  const options = ['--http', port, '--http-token-file', tokens];
+  ({ address } = await startProgram(join(root, 'node'), options));
 });
 
 afterAll(async () => {
@@ -57,4 +60,24 @@ test('the command says what is missing', async () => {
   expect(nobody).toMatchObject({ code: 1, stdout: '' });
   expect(nobody.stderr).toContain('quorate start --http');
   expect(await quorate(['dashboard', 'not a place'])).toMatchObject({ code: 2 });
+});
+
+test('the page gets the migrations of a database, and the programs that take part', async () => {
+  const first = sqlMigration('0001_item', 'create table item (id integer primary key)');
+  const schema = { migrations: defineMigrations({ entries: [first] }), release: '1.0' };
+  const database = connect({ servers: [address], database: 'shop', schema });
+  await database.schema?.ready();
+  const answer = await post('migrations', { database: 'shop' }, 'first-secret');
+  await database.close();
+  expect(await answer.json()).toMatchObject({
+    lines: [
+      {
+        version: 1,
+        participants: [{ name: expect.stringMatching(/^client /), release: '1.0', knows: 1 }],
+        pending: [],
+        waits: [],
+        applied: [{ name: '0001_item' }],
+      },
+    ],
+  });
 });
