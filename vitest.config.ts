@@ -8,7 +8,7 @@ const LONG_TESTS = [
   'src/app/start/adoption.test.ts',
   'src/client/transactions/interleaving.test.ts',
   'src/common/platform/directory-claim.test.ts',
-  'src/core/log/{crash,damage,recovery}.test.ts',
+  'src/core/log/{crash,damage,page-file,recovery}.test.ts',
   'src/core/machine/{random-nesting,random-run}.test.ts',
   'src/core/machine/replication/page-file.test.ts',
   'src/core/node/requests/reading-transaction.test.ts',
