@@ -275,3 +275,7 @@ test('500 open connections take less than 60 MB', () => {
   expect(engine.memory.buffer.byteLength).toBeLessThan(60 * 2 ** 20);
   engine.closeAll();
 });
+
+test('an engine starts with 1 MiB of memory', () => {
+  expect(testEngine().memory.buffer.byteLength).toBe(2 ** 20);
+});

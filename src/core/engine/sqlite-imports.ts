@@ -4,11 +4,24 @@ import type { EngineOptions } from './options.ts';
 const ENOSYS = 52;
 /** Maximum memory size that sqlite3.wasm declares, in WASM pages. The module refuses a larger memory. */
 const MEMORY_PAGES_MAX = 32768;
-const MEMORY_PAGES_INITIAL = 128;
+const MEMORY_PAGES_INITIAL = 16;
+/** The declaration in sqlite3.wasm that its imported memory has at least 128 pages. The last two bytes are that number. */
+const DECLARED_MEMORY = Buffer.from('\x06memory\x02\x01\x80\x01', 'latin1');
 const GROWTH_BYTES_MAX = 96 * 1024 * 1024;
 
 type Imports = Record<string, Record<string, unknown>>;
 type ImportedFunctions = readonly { readonly module: string; readonly name: string }[];
+
+/**
+ * Compiles sqlite3.wasm so that an instance starts with 1 MiB of memory instead of 8. V8 counts unused memory too, and
+ * runs a full garbage collection for each 64 MiB. The module can be posted to other threads.
+ */
+export function compileSqlite(bytes: Uint8Array): WebAssembly.Module {
+  const changed = Buffer.from(bytes);
+  const at = changed.indexOf(DECLARED_MEMORY);
+  if (at >= 0) changed.set([0x80 | MEMORY_PAGES_INITIAL, 0], at + DECLARED_MEMORY.length - 2);
+  return new WebAssembly.Module(changed);
+}
 
 /** Cache of each module's imported functions, because `WebAssembly.Module.imports` builds a new list on every call. */
 const functionsOf = new WeakMap<WebAssembly.Module, ImportedFunctions>();
@@ -24,7 +37,7 @@ function importedFunctions(module: WebAssembly.Module): ImportedFunctions {
 /**
  * Returns what sqlite3.wasm needs from its environment: memory and time. Every call for files, directories or
  * environment variables is answered with "not supported", so that SQL cannot reach the real file system. `onGrowth` is
- * called when the memory has a new buffer (E8).
+ * called when the memory has a new buffer.
  */
 export function sqliteImports(
   module: WebAssembly.Module,

@@ -102,6 +102,6 @@ test.each([
   const { k, disk } = large({ cacheBytes: 2 ** 21 });
   const before = k.engine.memory.buffer.byteLength;
   expect(one(k.writer, sql)).toBe(ROWS);
-  expect(k.engine.memory.buffer.byteLength - before).toBeLessThan(2 ** 21);
+  expect(k.engine.memory.buffer.byteLength - before).toBeLessThan(2 ** 22);
   expect(disk.open).toBe(0);
 });
