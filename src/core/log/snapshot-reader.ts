@@ -97,7 +97,8 @@ export async function openSnapshotContent(
     const probe = new Lz4FrameDecoder();
     probe.write(start.subarray(0, 15), () => undefined);
     if (probe.contentBytes === undefined) throw new DecodeError('lz4: no content size');
-    return { contentBytes: probe.contentBytes, chunks: reading(lz4Chunks(file, take)), close };
+    const chunks = reading(lz4Chunks(file, take, sizeBytes));
+    return { contentBytes: probe.contentBytes, chunks, close };
   } catch (error) {
     await close();
     throw asReported(error);
@@ -120,10 +121,10 @@ export async function openSnapshotContent(
 
 type Chunks = AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined>;
 
-async function* lz4Chunks(file: DiskFile, take: TakeMemory): Chunks {
+async function* lz4Chunks(file: DiskFile, take: TakeMemory, sizeBytes: number): Chunks {
   const decoder = new Lz4FrameDecoder();
   // Double buffering: the next part of the file is read into one buffer while the other one is decompressed.
-  let [current, coming] = [new Uint8Array(READ_BYTES_MAX), new Uint8Array(READ_BYTES_MAX)];
+  let [current, coming] = [0, 1].map(() => new Uint8Array(Math.min(READ_BYTES_MAX, sizeBytes)));
   let readBytes = READ_BYTES_MIN;
   const readAhead = (from: number): Promise<number> =>
     prefetch(file.read(from, coming.subarray(0, readBytes)));

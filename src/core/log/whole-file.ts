@@ -88,9 +88,11 @@ export function readSparse(disk: Disk, info: FileInfo): Promise<Uint8Array> {
 
 /** Reads up to `limitBytes` from the start of a small file. Returns an empty array if the file is missing. */
 export async function readSmall(disk: Disk, name: string, limitBytes: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(limitBytes);
-  const reading = withFile(disk, name, 'read', (file) => file.read(0, bytes));
-  return bytes.subarray(0, (await reading.catch(ignoreMissing)) ?? 0);
+  const reading = withFile(disk, name, 'read', async (file) => {
+    const bytes = new Uint8Array(limitBytes);
+    return bytes.subarray(0, await file.read(0, bytes));
+  });
+  return (await reading.catch(ignoreMissing)) ?? new Uint8Array();
 }
 
 /** Writes a file under a temporary name and makes its content durable. `publish` gives it its name. */

@@ -79,7 +79,7 @@ const newProgram = wasmProgram({
 });
 
 /** Greatest size of a compressed block of `length` bytes. */
-function compressedBytesMax(length: number): number {
+export function compressedBytesMax(length: number): number {
   return length + Math.floor(length / 255) + 16;
 }
 

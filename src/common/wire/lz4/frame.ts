@@ -1,7 +1,7 @@
 import { assert, ByteWriter, DecodeError } from '../../base/index.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
 import { Lz4BlockDecoder } from './block-decoder.ts';
-import { LZ4_WINDOW_BYTES, Lz4BlockEncoder } from './block-encoder.ts';
+import { compressedBytesMax, LZ4_WINDOW_BYTES, Lz4BlockEncoder } from './block-encoder.ts';
 import { XxHash32, xxhash32 } from './xxhash32.ts';
 
 const LZ4_MAGIC = 0x184d2204;
@@ -167,7 +167,9 @@ export class Lz4FrameDecoder {
     const roomBytes = Math.min(frame.blockBytes, frame.contentBytes ?? frame.blockBytes);
     // Matches reach back 64 KiB. Leave room for twice as much earlier output, so that it rarely has to be moved.
     const historyBytes = frame.independent ? 0 : 2 * LZ4_WINDOW_BYTES;
-    this.#blocks ??= new Lz4BlockDecoder(frame.blockBytes, historyBytes + roomBytes);
+    const sourceBytes = compressedBytesMax(roomBytes);
+    if (data.length > sourceBytes) throw new DecodeError('lz4: a block is larger than allowed');
+    this.#blocks ??= new Lz4BlockDecoder(sourceBytes, historyBytes + roomBytes);
     const window = this.#blocks.target;
     if (frame.independent) this.#windowBytes = 0;
     else if (this.#windowBytes > historyBytes) {

@@ -178,6 +178,12 @@ describe('lz4 frame', () => {
     expect(() => decompress(Uint8Array.from([...frame, 0]))).toThrow('after the end');
   });
 
+  it('refuses a block that is far longer than the announced content', () => {
+    const header = compress(ascii('short')).subarray(0, 15);
+    const frame = concat([header, hex('e8030000'), new Uint8Array(1_000)]);
+    expect(() => decompress(frame)).toThrow(new DecodeError('lz4: a block is larger than allowed'));
+  });
+
   it('throws nothing but DecodeError', () => {
     const frame = compress(pages(2000));
     fc.assert(
