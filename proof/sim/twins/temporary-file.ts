@@ -8,30 +8,49 @@ import {
 
 const FILES = new WeakMap<SharedFile, TemporaryFile>();
 
-/** Creates a temporary file in memory. */
+const BLOCK_BYTES = 16 * 1024;
+
+/** Cuts `bytes`, which belong at `offset` of a file, into one part for each block. */
+function* partsOf(
+  offset: number,
+  bytes: Uint8Array,
+): Generator<[block: number, start: number, part: Uint8Array]> {
+  for (let at = 0; at < bytes.length; ) {
+    const start = (offset + at) % BLOCK_BYTES;
+    const part = bytes.subarray(at, at + BLOCK_BYTES - start);
+    yield [Math.floor((offset + at) / BLOCK_BYTES), start, part];
+    at += part.length;
+  }
+}
+
+/** Creates a temporary file in memory. Holes take no memory: the first page that a node writes is far from the start. */
 export function memoryFile(): TemporaryFile {
-  let content = new Uint8Array(0);
+  const blocks = new Map<number, Uint8Array>();
   let length = 0;
   const file: TemporaryFile = {
     shared: { descriptor: 0 },
     read: (offset, target) => {
-      const part = content.subarray(offset, Math.min(length, offset + target.length));
-      target.set(part);
-      return part.length;
+      const wanted = target.subarray(0, Math.max(0, length - offset));
+      for (const [number, start, part] of partsOf(offset, wanted)) {
+        const block = blocks.get(number);
+        if (block === undefined) part.fill(0);
+        else part.set(block.subarray(start, start + part.length));
+      }
+      return wanted.length;
     },
     write: (offset, bytes) => {
-      const end = offset + bytes.length;
-      if (end > content.length) {
-        const grown = new Uint8Array(2 * end);
-        grown.set(content);
-        content = grown;
+      for (const [number, start, part] of partsOf(offset, bytes)) {
+        const block = blocks.get(number) ?? new Uint8Array(BLOCK_BYTES);
+        block.set(part, start);
+        blocks.set(number, block);
       }
-      content.set(bytes, offset);
-      length = Math.max(length, end);
+      length = Math.max(length, offset + bytes.length);
     },
     truncate: (sizeBytes) => {
-      // New memory costs nothing until it is used, unlike the zeroes that a file has after its end.
-      content = content.slice(0, sizeBytes);
+      for (const [number, block] of blocks) {
+        if (number * BLOCK_BYTES >= sizeBytes) blocks.delete(number);
+        else block.fill(0, sizeBytes - number * BLOCK_BYTES);
+      }
       length = sizeBytes;
     },
     size: () => length,
