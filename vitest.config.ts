@@ -20,6 +20,14 @@ const LONG_TESTS = [
 ];
 const SHORT_TESTS = ['src/**/*.test.ts', 'bench/**/*.test.ts', 'test/{doors,fuzz}/*.test.ts'];
 
+const V8_FLAGS = [
+  // Nearly all that tests allocate is garbage at once. With V8's usual heap a quarter of their time goes into collecting it.
+  '--max-semi-space-size=64',
+  '--heap-growing-percent=600',
+  // Node 20 optimises much code that the next test no longer runs. Later versions have a cheaper compiler for that.
+  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=400000'] : []),
+];
+
 const isLong = process.env.LONG_TESTS !== undefined;
 
 export default defineConfig({
@@ -34,8 +42,7 @@ export default defineConfig({
     maxWorkers: 2,
     // Loading the modules anew for each file would take as long as the tests.
     isolate: false,
-    // Nearly all that tests allocate is garbage at once. With V8's usual young generation a fifth of their time goes into moving it.
-    execArgv: ['--max-semi-space-size=64'],
+    execArgv: V8_FLAGS,
     // Node loads the modules itself. In Vitest's module runner each use of an imported name calls a chain of getters.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     setupFiles: ['test/support/load-typescript.js', 'test/support/compare-bytes.ts'],
