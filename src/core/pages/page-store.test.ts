@@ -39,8 +39,9 @@ function tagAt(source: PageSource, version: Version, pageNumber: number): number
   if (slot === 0) return 0;
   const page = source.memory.page(slot);
   const view = new DataView(page.buffer, page.byteOffset);
-  expect(view.getUint32(2048)).toBe(view.getUint32(4092));
-  return view.getUint32(2048);
+  const [tag, atEnd] = [view.getUint32(2048), view.getUint32(4092)];
+  if (tag !== atEnd) expect.fail(`page ${pageNumber} begins as ${tag} and ends as ${atEnd}`);
+  return tag;
 }
 
 function expectContent(source: PageSource, version: Version, model: Model): void {
