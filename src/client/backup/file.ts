@@ -2,6 +2,7 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  isDiskFull,
   PAGE_SIZE_BYTES,
   QuorateError,
 } from '../../common/base/index.ts';
@@ -155,7 +156,7 @@ function exists({ disk }: FilePlace, name: string): QuorateError {
 function fileError(error: unknown, { disk, name }: FilePlace): QuorateError {
   if (error instanceof QuorateError) return error;
   if (!(error instanceof DiskError)) throw error;
-  const isFull = error.code === 'ENOSPC' || error.code === 'EDQUOT';
+  const isFull = isDiskFull(error);
   const why = isFull
     ? 'its disk is full; make room there, or name a file on another one'
     : error.message;

@@ -1,6 +1,7 @@
 import {
   DecodeError,
   DiskError,
+  isDiskFull,
   QuorateError,
   REPLACEMENT_ADVICE,
 } from '../../common/base/index.ts';
@@ -77,7 +78,7 @@ export async function reported<T>(operation: Promise<T>, doing: string): Promise
 
 /** Whether the file system, or the user's quota, has no space left. */
 export function isFull(error: unknown): boolean {
-  if (error instanceof DiskError) return error.code === 'ENOSPC' || error.code === 'EDQUOT';
+  if (error instanceof DiskError) return isDiskFull(error);
   return error instanceof QuorateError && error.code === 'DISK_FULL';
 }
 
