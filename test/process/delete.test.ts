@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { eventually } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { quorate, startInProcess, stopAll } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-delete-'));
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
 test('a database is deleted when that was confirmed, and no other one', async () => {
-  const { address } = await startProgram(join(root, '1'));
+  const { address } = await startInProcess(join(root, '1'));
   const [app, other] = ['app', 'other'].map((database) =>
     connect({ servers: [address], database }),
   );

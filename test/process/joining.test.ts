@@ -1,17 +1,24 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { listMembers, votersAmong } from '../interop/members.ts';
 import { eventually, freePort } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 /* What a slip of the pen in the options of a joining node may do to the cluster: nothing. */
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-joining-'));
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -31,6 +38,8 @@ describe('a cluster of three', () => {
     await start('3', ['--join', first]);
     await votersAmong(first, 3);
   });
+
+  afterAll(stopAll);
 
   test('a new node with the address of a live member is refused, and the member stays', async () => {
     const before = await listMembers(first);
@@ -52,14 +61,15 @@ describe('a cluster of three', () => {
     await program.says('there is no leader');
     expect(program.stderr).toMatch(/1 of 3 voters answer, 2 are needed/);
     expect(program.stderr).toContain(`${first} does not answer (ECONNREFUSED)`);
-    await startProgram(join(root, '1'), [], first);
-    const shell = await quorate(['shell', '-s', second, 'app', 'CREATE TABLE t(x)']);
+    await startInProcess(join(root, '1'), { address: first });
+    const shell = await quorateInProcess(['shell', '-s', second, 'app', 'CREATE TABLE t(x)']);
     expect(shell).toMatchObject({ code: 0 });
   });
 });
 
 test('a member that was removed while it was down is told so when it comes back', async () => {
-  const first = await startProgram(join(root, 'remaining'));
+  onTestFinished(stopAll);
+  const first = await startInProcess(join(root, 'remaining'));
   const directory = join(root, 'removed');
   const { program, address } = await startProgram(directory, ['--join', first.address]);
   const removed = await eventually('two members', async () => {
@@ -67,7 +77,7 @@ test('a member that was removed while it was down is told so when it comes back'
     return rows.find((row) => row.address === address);
   });
   await program.stop('SIGKILL');
-  const removal = await quorate(['cluster', 'remove', removed.id, '-s', first.address]);
+  const removal = await quorateInProcess(['cluster', 'remove', removed.id, '-s', first.address]);
   expect(removal).toMatchObject({ code: 0 });
   const again = Program.quorate(['start', '--dir', directory, '--address', address]);
   await again.says('it was removed from its cluster');
@@ -76,10 +86,12 @@ test('a member that was removed while it was down is told so when it comes back'
 });
 
 test('a node that has founded a cluster of its own does not pretend to join another', async () => {
-  const first = await startProgram(join(root, 'first'));
+  onTestFinished(stopAll);
+  const first = await startInProcess(join(root, 'first'));
   const directory = join(root, 'founder');
-  const { program, address } = await startProgram(directory);
-  await program.stop();
+  const founder = await startInProcess(directory);
+  const { address } = founder;
+  await founder.close();
   const start = ['start', '--dir', directory, '--address', address];
   const refused = await quorate([...start, '--join', first.address]);
   expect(refused).toMatchObject({ code: 1, stdout: '' });
@@ -97,7 +109,7 @@ test('a member starts with the options it has always had, also when all others a
     const rows = await listMembers(first.address);
     return rows.length === 2 ? rows : undefined;
   });
-  const change = (...args: string[]) => quorate(['cluster', ...args, '-s', first.address]);
+  const change = (...args: string[]) => quorateInProcess(['cluster', ...args, '-s', first.address]);
   expect(await change('assign', address, 'voter')).toMatchObject({ code: 0 });
   expect(await change('remove', founder?.id ?? '')).toMatchObject({ code: 0 });
   await first.program.stop('SIGKILL');
@@ -110,8 +122,9 @@ test('a member starts with the options it has always had, also when all others a
 });
 
 test('a client that knows only a stand-by finds the leader', async () => {
-  const first = await startProgram(join(root, 'leader'));
-  const second = await startProgram(join(root, 'stand-by'), ['--join', first.address]);
+  onTestFinished(stopAll);
+  const first = await startInProcess(join(root, 'leader'));
+  const second = await startInProcess(join(root, 'stand-by'), { join: [first.address] });
   await eventually('a stand-by', async () => {
     const rows = await listMembers(first.address);
     return rows.some(({ role }) => role === 'stand-by') ? true : undefined;
@@ -153,7 +166,7 @@ describe('three nodes with the same list, as in a compose file', () => {
 
   test('the founder joins the living cluster when its disk was wiped', async () => {
     await votersAmong(list, 3);
-    const shell = await quorate(['shell', '-s', list, 'app', 'CREATE TABLE kept(x)']);
+    const shell = await quorateInProcess(['shell', '-s', list, 'app', 'CREATE TABLE kept(x)']);
     expect(shell).toMatchObject({ code: 0 });
     await nodes[0]?.program.stop('SIGKILL');
     rmSync(join(root, 'compose-0'), { recursive: true });
@@ -162,7 +175,7 @@ describe('three nodes with the same list, as in a compose file', () => {
     expect(founder.stderr).toContain('not founding a cluster');
     expect(await listMembers(list)).toHaveLength(3);
     const first = list.split(',')[0] ?? '';
-    const read = await quorate(['shell', '-s', first, 'app', 'SELECT count(*) FROM kept']);
+    const read = await quorateInProcess(['shell', '-s', first, 'app', 'SELECT count(*) FROM kept']);
     expect(read).toMatchObject({ code: 0 });
   });
 });

@@ -2,9 +2,17 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { QuorateNode } from '../../dist/index.js';
 import { listMembers, votersAmong } from '../interop/members.ts';
 import { eventually } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import {
+  type Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 /* Members that come back without what they had acknowledged. */
 
@@ -16,7 +24,10 @@ interface Started {
   program: Program;
 }
 
-const nodes: Started[] = [];
+let first: QuorateNode;
+/** The member that loses its disk. */
+let node: Started;
+let third: QuorateNode;
 
 async function startNode(name: string, extra: readonly string[]): Promise<Started> {
   const directory = join(root, name);
@@ -36,14 +47,8 @@ function empty(node: Started, keep: (name: string) => boolean): void {
   }
 }
 
-function second(): { node: Started; first: Started } {
-  const [first, node] = nodes;
-  if (first === undefined || node === undefined) throw new Error('not started');
-  return { node, first };
-}
-
 async function describeNode(node: Started): Promise<{ quarantined: boolean; role: string }> {
-  const { stdout } = await quorate([
+  const { stdout } = await quorateInProcess([
     'cluster',
     'describe',
     node.address,
@@ -56,20 +61,19 @@ async function describeNode(node: Started): Promise<{ quarantined: boolean; role
 }
 
 beforeAll(async () => {
-  const first = await startNode('1', []);
-  nodes.push(first);
-  for (const name of ['2', '3']) nodes.push(await startNode(name, ['--join', first.address]));
+  first = await startInProcess(join(root, '1'));
+  node = await startNode('2', ['--join', first.address]);
+  third = await startInProcess(join(root, '3'), { join: [first.address] });
   await votersAmong(first.address, 3);
 });
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
 describe('a member that lost its disk', () => {
   test('wiped and started with --join, it comes back under a new id; the old one is removed (M15)', async () => {
-    const { node, first } = second();
     const before = (await listMembers(first.address)).find(
       ({ address }) => address === node.address,
     );
@@ -81,12 +85,11 @@ describe('a member that lost its disk', () => {
       return now.some(({ id }) => id === before?.id) ? undefined : now;
     });
     expect(rows.map(({ address }) => address).sort()).toEqual(
-      nodes.map(({ address }) => address).sort(),
+      [first, node, third].map(({ address }) => address).sort(),
     );
   });
 
   test('with its identity only, it neither votes nor founds a cluster, whatever is asked (M15)', async () => {
-    const { node, first } = second();
     await node.program.stop('SIGKILL');
     empty(node, (name) => name === 'info.yaml' || name === 'cluster.yaml');
     const before = await listMembers(first.address);
@@ -103,7 +106,6 @@ describe('a member that lost its disk', () => {
   });
 
   test('with its identity and --join it comes back under a new id', async () => {
-    const { node, first } = second();
     const before = (await listMembers(first.address)).find(
       ({ address }) => address === node.address,
     );
@@ -117,7 +119,6 @@ describe('a member that lost its disk', () => {
   });
 
   test('wiped and started under its old id it does not join', async () => {
-    const { node, first } = second();
     const before = await listMembers(first.address);
     const own = before.find(({ address }) => address === node.address)?.id ?? '';
     await node.program.stop('SIGKILL');
@@ -135,7 +136,6 @@ describe('a member that lost its disk', () => {
   });
 
   test('a spare has no log, and restarts as the same spare', async () => {
-    const { first } = second();
     const spare = await startNode('4', ['--id', '44', '--roles', 'manual']);
     const add = ['cluster', 'add', '44', spare.address, '-s', first.address];
     expect((await quorate(add)).code).toBe(0);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { eventually } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { Program, quorate, quorateInProcess, startProgram } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-many-'));
 const CUSTOMERS = 12;
@@ -52,15 +52,19 @@ test('one command migrates, checks and saves all databases that match, and names
   expect(done['customer-4'].file).toContain('customer-4-2');
 
   const verify = ['migrate', 'verify', '-s', address, '-d', '*'];
-  expect(await quorate(verify)).toMatchObject({
+  expect(await quorateInProcess(verify)).toMatchObject({
     code: 0,
     stdout: `checked ${CUSTOMERS} databases\n`,
   });
-  expect(await quorate(['backup', '-s', address, 'custmer-*', `${backups}/`])).toMatchObject({
+  expect(
+    await quorateInProcess(['backup', '-s', address, 'custmer-*', `${backups}/`]),
+  ).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('no database matches custmer-*'),
   });
-  expect(await quorate(['backup', '-s', address, '*', join(root, 'one.sqlite')])).toMatchObject({
+  expect(
+    await quorateInProcess(['backup', '-s', address, '*', join(root, 'one.sqlite')]),
+  ).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('need a directory'),
   });

@@ -5,7 +5,14 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { connect, type QuorateNode, startNode } from '../../dist/index.js';
 import { listMembers } from '../interop/members.ts';
 import { eventually, freePort } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 /* What operators of several nodes do wrong, or too fast: the cluster goes on, or says what to do, and has all that it acknowledged. */
 
@@ -16,21 +23,30 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
-/** A cluster in which each node was started with the same list; ends with a leader that has given the roles. */
+/**
+ * Starts a cluster whose nodes all get the same list, and waits until its leader has given the roles. The last
+ * `processes` nodes are programs of their own, so that a test can kill them or read their output.
+ */
 async function startCluster(
   size: number,
+  { processes = 0 } = {},
 ): Promise<{ readonly programs: Map<string, Program>; readonly all: string }> {
   const addresses: string[] = [];
   for (let i = 0; i < size; i++) addresses.push(`127.0.0.1:${await freePort()}`);
   const all = addresses.join(',');
   const programs = new Map<string, Program>();
   for (const [i, address] of addresses.entries()) {
-    const extra = ['--join', all, ...(i === 0 ? ['--start', 'bootstrap'] : [])];
-    programs.set(address, (await startProgram(directoryOf(address), extra, address)).program);
+    const start = i === 0 ? 'bootstrap' : 'auto';
+    if (i < size - processes) {
+      await startInProcess(directoryOf(address), { address, join: addresses, start });
+    } else {
+      const extra = ['--join', all, '--start', start];
+      programs.set(address, (await startProgram(directoryOf(address), extra, address)).program);
+    }
   }
   await eventually('the roles', async () => {
     const roles = (await listMembers(all)).map(({ role }) => role);
@@ -47,30 +63,33 @@ function directoryOf(address: string): string {
 }
 
 test('while a voter is down, a live voter cannot be removed, since no leader could be elected', async () => {
-  const { programs, all } = await startCluster(3);
-  const rows = await listMembers(all);
-  const [dead = '', alive = ''] = rows.filter((row) => !row.leader).map(({ address }) => address);
+  const { programs, all } = await startCluster(3, { processes: 1 });
+  const [dead = ''] = programs.keys();
   await programs.get(dead)?.stop('SIGKILL');
   await eventually('the leader to miss it', async () => {
-    const { stdout } = await quorate(['cluster', 'describe', '-s', all, '--json']);
+    const { stdout } = await quorateInProcess(['cluster', 'describe', '-s', all, '--json']);
     return stdout.includes('"silent"') ? true : undefined;
   });
+  const rows = await listMembers(all);
+  const alive = rows.find(({ address, leader }) => !leader && address !== dead)?.address ?? '';
   for (const change of [
     ['remove', alive],
     ['assign', alive, 'spare'],
   ]) {
-    const refused = await quorate(['cluster', ...change, '-s', all]);
+    const refused = await quorateInProcess(['cluster', ...change, '-s', all]);
     expect(refused).toMatchObject({ code: 1, stdout: '' });
     expect(refused.stderr).toMatch(/NO_MAJORITY: .*first remove those that are gone/);
   }
   for (const address of [dead, alive]) {
-    expect(await quorate(['cluster', 'remove', address, '-s', all])).toMatchObject({ code: 0 });
+    expect(await quorateInProcess(['cluster', 'remove', address, '-s', all])).toMatchObject({
+      code: 0,
+    });
   }
   expect(await listMembers(all)).toHaveLength(1);
 });
 
 test('the only voter lost its disk and waits to join again: the stand-by says what to do, and that brings everything back', async () => {
-  const { programs, all } = await startCluster(2);
+  const { programs, all } = await startCluster(2, { processes: 2 });
   const rows = await listMembers(all);
   const [voter = '', standBy = ''] = rows
     .toSorted((a) => (a.leader ? -1 : 1))
@@ -79,7 +98,7 @@ test('the only voter lost its disk and waits to join again: the stand-by says wh
   await database.execute('CREATE TABLE kept AS SELECT 4711 AS x');
   await database.close();
   await eventually('the table on the stand-by', async () => {
-    const { stdout } = await quorate(['status', '-s', standBy, '--json']);
+    const { stdout } = await quorateInProcess(['status', '-s', standBy, '--json']);
     return JSON.parse(stdout).members.every((row: { databases: number }) => row.databases === 1)
       ? true
       : undefined;
@@ -91,15 +110,16 @@ test('the only voter lost its disk and waits to join again: the stand-by says wh
   const wiped = Program.quorate(['start', ...usual, '--start', 'bootstrap']);
   await programs.get(standBy)?.says(`${voter} is not there: node`);
   expect(programs.get(standBy)?.stderr).toContain('quorate recover');
-  const status = await quorate(['status', '-s', all]);
+  const status = await quorateInProcess(['status', '-s', all]);
   expect(status.code).toBe(1);
   expect(status.stdout).toMatch(/NO MAJORITY: 0 of 1 voters answer.*quorate recover/);
 
   await Promise.all([wiped.stop(), programs.get(standBy)?.stop()]);
-  expect(await quorate(['recover', directoryOf(standBy)])).toMatchObject({ code: 0 });
-  await startProgram(directoryOf(standBy), ['--join', all], standBy);
-  await startProgram(directoryOf(voter), ['--join', all], voter);
-  const read = await quorate(['shell', '-s', voter, 'app', 'SELECT x FROM kept']);
+  expect(await quorateInProcess(['recover', directoryOf(standBy)])).toMatchObject({ code: 0 });
+  for (const address of [standBy, voter]) {
+    await startInProcess(directoryOf(address), { address, join: all.split(',') });
+  }
+  const read = await quorateInProcess(['shell', '-s', voter, 'app', 'SELECT x FROM kept']);
   expect(read.stdout).toContain('4711');
   expect(await listMembers(all)).toHaveLength(2);
 });
@@ -122,7 +142,7 @@ test('a clone of a computer does not vote beside the original, also when its add
   expect(refused).toMatchObject({ code: 1, stdout: '' });
   expect(refused.stderr).toContain(`which runs at ${original}`);
   rmSync(directory, { recursive: true });
-  await startProgram(directory, ['--join', all], address);
+  await startInProcess(directory, { address, join: all.split(',') });
   expect(await listMembers(all)).toHaveLength(4);
 });
 

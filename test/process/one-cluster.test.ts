@@ -1,10 +1,18 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { listMembers } from '../interop/members.ts';
 import { eventually, freePort } from '../interop/processes.ts';
-import { Program, quorate, quorateTogether, startProgram } from './program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  quorateTogether,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 /* After a restore, and where a single node gets another address: the usual commands lead to one cluster, with all data. */
 
@@ -37,13 +45,13 @@ async function bootstrapTogether(dirs: readonly string[], all: readonly string[]
 
 async function restored(address: string): Promise<string> {
   const dir = newDirectory();
-  const { code } = await quorate(['restore', '--dir', dir, '--address', address, `app=${backup}`]);
-  expect(code).toBe(0);
+  const restore = ['restore', '--dir', dir, '--address', address, `app=${backup}`];
+  expect(await quorateInProcess(restore)).toMatchObject({ code: 0 });
   return dir;
 }
 
 async function valueAt(address: string): Promise<string> {
-  const shell = await quorate(['shell', '-s', address, 'app', 'SELECT x FROM kept']);
+  const shell = await quorateInProcess(['shell', '-s', address, 'app', 'SELECT x FROM kept']);
   return shell.stdout + shell.stderr;
 }
 
@@ -54,15 +62,18 @@ function threeMembers(address: string): Promise<true> {
 }
 
 beforeAll(async () => {
-  const { program, address } = await startProgram(newDirectory());
+  const node = await startInProcess(newDirectory());
+  const app = ['-s', node.address, 'app'];
   const sql = 'CREATE TABLE kept (x); INSERT INTO kept VALUES (4711);';
-  expect(await quorate(['shell', '-s', address, 'app'], sql)).toMatchObject({ code: 0 });
-  expect(await quorate(['backup', '-s', address, 'app', backup])).toMatchObject({ code: 0 });
-  await program.stop();
+  expect(await quorateInProcess(['shell', ...app, sql])).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(['backup', ...app, backup])).toMatchObject({ code: 0 });
+  await node.close();
 });
 
+afterEach(stopAll);
+
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -79,7 +90,6 @@ describe('a restored node and two empty ones, all started with the same list', (
     }
     await threeMembers(all[0]);
     expect(await valueAt(all[2])).toContain('4711');
-    await Program.killAll();
   });
 
   test('together, all with --start bootstrap', async () => {
@@ -88,7 +98,6 @@ describe('a restored node and two empty ones, all started with the same list', (
     await bootstrapTogether(dirs, all);
     await threeMembers(all[1]);
     expect(await valueAt(all[0])).toContain('4711');
-    await Program.killAll();
   });
 
   test('a restored node is refused where another cluster already runs, and keeps its data', async () => {
@@ -107,9 +116,8 @@ describe('a restored node and two empty ones, all started with the same list', (
     const patient = start(dir, all[0], all).finish();
     setTimeout(() => other.signal('SIGCONT'), 2_000);
     expect((await patient).stderr).toContain(`${all[1]} belongs to another one`);
-    await startProgram(dir, [], all[0]);
+    await startInProcess(dir, { address: all[0] });
     expect(await valueAt(all[0])).toContain('4711');
-    await Program.killAll();
   });
 });
 
@@ -117,15 +125,13 @@ test('empty nodes that are all told to found a cluster form a single one', async
   const all = await threeAddresses();
   await bootstrapTogether(all.map(newDirectory), all);
   await threeMembers(all[0]);
-  await Program.killAll();
 });
 
 test('a single node goes on under a new address, and its stand-by and clients learn that', async () => {
   const [old, second, moved] = await threeAddresses();
   const dir = await restored(old);
   const first = await startProgram(dir, [], old);
-  const other = newDirectory();
-  await startProgram(other, ['--join', old], second);
+  await startInProcess(newDirectory(), { address: second, join: [old] });
   await eventually('a stand-by', async () => {
     const rows = await listMembers(old);
     return rows.some(({ role }) => role === 'stand-by') ? true : undefined;
@@ -140,7 +146,7 @@ test('a single node goes on under a new address, and its stand-by and clients le
     return rows.some(({ address }) => address === moved) ? true : undefined;
   });
   expect(await valueAt(second)).toContain('4711');
-  await Program.killAll();
+  await stopAll();
   // The option may stay; it is not needed again.
   await startProgram(dir, [], moved);
   expect(await valueAt(moved)).toContain('4711');
@@ -149,11 +155,10 @@ test('a single node goes on under a new address, and its stand-by and clients le
 test('a single node goes on under a new address when another cluster has got its old one, with the same id', async () => {
   const [old, moved] = await threeAddresses();
   const dir = newDirectory();
-  const first = await startProgram(dir, ['--id', '1'], old);
-  await quorate(['shell', '-s', old, 'app', 'CREATE TABLE kept AS SELECT 4712 AS x']);
-  await first.program.stop();
-  await startProgram(newDirectory(), ['--id', '1'], old);
+  const first = await startInProcess(dir, { id: 1n, address: old });
+  await first.database('app').execute('CREATE TABLE kept AS SELECT 4712 AS x');
+  await first.close();
+  await startInProcess(newDirectory(), { id: 1n, address: old });
   await startProgram(dir, ['--moved'], moved);
   expect(await valueAt(moved)).toContain('4712');
-  await Program.killAll();
 });

@@ -4,6 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
 import { main } from '../../dist/cli/main.js';
+import { type NodeOptions, type QuorateNode, startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
 
 /** Quorate's command line. */
@@ -147,4 +148,62 @@ export async function startProgram(
   const program = Program.quorate(['start', '--dir', directory, '--address', address, ...extra]);
   await program.says('serves');
   return { program, address };
+}
+
+/**
+ * Like `quorate`, but in this process, which costs much less. Not for commands that read standard input or get a
+ * signal, and only for one command at a time.
+ */
+export async function quorateInProcess(args: readonly string[]): Promise<Finished> {
+  const printed = { stdout: '', stderr: '' };
+  const streams = [
+    ['stdout', 'log'],
+    ['stderr', 'error'],
+  ] as const;
+  const spies = streams.flatMap(([stream, method]) => [
+    vi.spyOn(console, method).mockImplementation((text) => {
+      printed[stream] += `${text}\n`;
+    }),
+    vi.spyOn(process[stream], 'write').mockImplementation((text) => {
+      printed[stream] += text;
+      return true;
+    }),
+  ]);
+  try {
+    const code = await main([...args]);
+    return { code, ...printed };
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+  }
+}
+
+const nodesInProcess = new Set<QuorateNode>();
+
+/**
+ * Like `startProgram`, but in this process and without threads, which costs much less. For a node that a test only
+ * talks to, or whose directory it needs. Closed by `stopAll` at the latest.
+ */
+export async function startInProcess(
+  dir: string,
+  options: Partial<NodeOptions> = {},
+): Promise<QuorateNode> {
+  const node = await startNode({
+    dir,
+    threads: false,
+    // Without threads a statement may take half of this time, and the computer may be busy.
+    electionTimeoutMs: 2_000,
+    log: () => undefined,
+    ...options,
+    address: options.address ?? `127.0.0.1:${await freePort()}`,
+  });
+  nodesInProcess.add(node);
+  await node.ready();
+  return node;
+}
+
+/** Kills all programs, and closes all nodes of `startInProcess` without a handover. */
+export async function stopAll(): Promise<void> {
+  const closing = [...nodesInProcess].map((node) => node.close({ handover: false }));
+  nodesInProcess.clear();
+  await Promise.all([Program.killAll(), ...closing]);
 }

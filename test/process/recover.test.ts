@@ -16,8 +16,15 @@ import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../dist/index.js';
 import { votersAmong } from '../interop/members.ts';
-import { freePort } from '../interop/processes.ts';
-import { type Finished, Program, quorate, startProgram } from './program.ts';
+import { eventually, freePort } from '../interop/processes.ts';
+import {
+  type Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-recover-'));
 const dir = (name: number | string): string => join(root, String(name));
@@ -49,38 +56,39 @@ async function count(address: string): Promise<number> {
   return Number(row?.n);
 }
 
-/** Waits until a command line says something, asked again and again. */
-async function until(args: readonly string[], text: string): Promise<Finished> {
-  const deadline = performance.now() + 60_000;
-  for (;;) {
-    const finished = await quorate(args);
-    if (`${finished.stdout}${finished.stderr}`.includes(text)) return finished;
-    if (performance.now() > deadline) {
-      throw new Error(`waited for "${text}":\n${finished.stdout}\n${finished.stderr}`);
-    }
-  }
+/** Waits until the cluster has three voters, and `quorate status` finds that all of them work. */
+async function threeVoters(): Promise<void> {
+  await votersAmong(addresses[0], 3);
+  await eventually('3 of 3 voters to do their part', async () => {
+    const { stdout } = await quorateInProcess(['status', '-s', addresses[0]]);
+    expect(stdout).toContain('3 of 3 voters do their part');
+    return true;
+  });
 }
 
 beforeAll(async () => {
   for (let i = 0; i < 3; i++) addresses.push(`127.0.0.1:${await freePort()}`);
   await start(0, ['--start', 'bootstrap']);
   await Promise.all([start(1), start(2)]);
-  await votersAmong(addresses[0], 3);
-  await until(['status', '-s', addresses[0]], '3 of 3 voters do their part');
+  await threeVoters();
   await insert(50, addresses);
 });
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
 test('a majority that is gone: recovered from what is left, and the lost members stay out (M20)', async () => {
-  const refused = async (args: readonly string[], reason: string): Promise<void> => {
-    const { code, stderr } = await quorate(['recover', ...args]);
+  const refused = async (
+    args: readonly string[],
+    reason: string,
+    run = quorateInProcess,
+  ): Promise<void> => {
+    const { code, stderr } = await run(['recover', ...args]);
     expect([code, stderr]).toEqual([1, expect.stringContaining(reason)]);
   };
-  await refused([dir(2)], 'is in use by process');
+  await refused([dir(2)], 'is in use by process', quorate);
   await nodes[2].stop();
   // The others live and go on.
   await refused([dir(2)], 'somebody listens at');
@@ -94,23 +102,23 @@ test('a majority that is gone: recovered from what is left, and the lost members
   await refused([dir(2)], 'the address of this node');
   listener.close();
 
-  const { stdout } = await quorate(['inspect', dir(0)]);
+  const { stdout } = await quorateInProcess(['inspect', dir(0)]);
   const end = /ends at (\d+:\d+) /.exec(stdout)?.[1] ?? '';
   await refused([dir(2), `n1=${end}`], 'n1 has the newest log: run this on that computer');
-  const report = await quorate(['inspect', dir(1), '--json']);
+  const report = await quorateInProcess(['inspect', dir(1), '--json']);
   writeFileSync(join(root, 'n2.json'), report.stdout);
   await refused([dir(2), join(root, 'n2.json')], 'n2.json has the newest log');
 
   const filter = (path: string): boolean => !path.endsWith('.live');
   for (const i of [0, 1]) cpSync(dir(i), dir(`kept-${i}`), { recursive: true, filter });
   const before = readdirSync(dir(0));
-  const dry = await quorate(['recover', dir(0), '--dry-run']);
+  const dry = await quorateInProcess(['recover', dir(0), '--dry-run']);
   expect(dry).toMatchObject({ code: 0, stderr: '' });
   expect(dry.stdout).toContain('Nothing was changed');
   expect(readdirSync(dir(0))).toEqual(before);
   const recovered = await quorate(['recover', dir(0)]);
   expect(recovered).toMatchObject({ code: 0, stderr: '' });
-  expect((await quorate(['inspect', dir(0)])).code).toBe(0);
+  expect((await quorateInProcess(['inspect', dir(0)])).code).toBe(0);
   await refused([dir(0)], '1 of 1 voters are here');
 
   await start(0);
@@ -120,7 +128,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
   const old = [start(1), start(2)];
   await Promise.all(old);
   for (const i of [1, 2]) await nodes[i].says(`${addresses[0]} goes on without this node`);
-  const alone = await quorate(['status', '-s', addresses[1], '--json']);
+  const alone = await quorateInProcess(['status', '-s', addresses[1], '--json']);
   expect(JSON.parse(alone.stdout)).toMatchObject({ ok: false });
   const write = connect({ servers: addresses.slice(1), database: 'app', timeoutMs: 3_000 });
   await expect(write.execute('insert into t default values')).rejects.toThrow();
@@ -129,19 +137,18 @@ test('a majority that is gone: recovered from what is left, and the lost members
   // As they are told: with new directories they join.
   for (const i of [1, 2]) {
     await nodes[i].stop();
-    const report = await quorate(['inspect', dir(i)]);
+    const report = await quorateInProcess(['inspect', dir(i)]);
     expect(report.stdout).toContain('the cluster goes on without this node');
     renameSync(dir(i), dir(`${i}.old`));
-    await start(i);
+    await startInProcess(dir(i), { address: addresses[i], join: addresses });
   }
-  await votersAmong(addresses[0], 3);
-  await until(['status', '-s', addresses[0]], '3 of 3 voters do their part');
+  await threeVoters();
   await insert(5, addresses.slice(1));
   expect(await count(addresses[2])).toBe(rows);
 });
 
 test('two operators who recover at the same time are told that there are two clusters', async () => {
-  for (const node of nodes) await node.stop('SIGKILL');
+  await stopAll();
   // Root recovers for the user of the node.
   const owner = process.getuid?.() === 0 ? 65_534 : (process.getuid?.() ?? 0);
   chownSync(dir('kept-0'), owner, process.getgid?.() ?? 0);
@@ -151,8 +158,7 @@ test('two operators who recover at the same time are told that there are two clu
   expect(results.map(({ code }) => code)).toEqual([0, 0]);
   const files = readdirSync(dir('kept-0')).map((name) => join(dir('kept-0'), name));
   expect(new Set(files.map((file) => statSync(file).uid))).toEqual(new Set([owner]));
-  const join_ = ['--join', addresses.join(',')];
-  await startProgram(dir('kept-0'), join_, addresses[0]);
-  const second = startProgram(dir('kept-1'), join_, addresses[1]);
+  await startInProcess(dir('kept-0'), { address: addresses[0], join: addresses });
+  const second = startProgram(dir('kept-1'), ['--join', addresses.join(',')], addresses[1]);
   await expect(second).rejects.toThrow(`${addresses[0]} belongs to another one`);
 });

@@ -26,7 +26,7 @@ async function install(): Promise<{ installed: string; dir: string; address: str
   onTestFinished(() => rmSync(parent, { recursive: true }));
   const installed = join(parent, 'quorate');
   mkdirSync(installed);
-  for (const name of ['bin', 'dist', 'package.json']) {
+  for (const name of ['bin', 'dist/app', 'dist/dashboard/page', 'package.json']) {
     cpSync(join(ROOT, name), join(installed, name), { recursive: true });
   }
   symlinkSync(join(ROOT, 'node_modules'), join(installed, 'node_modules'));

@@ -11,7 +11,7 @@ import { Output } from '../../src/cli/shell/output/output.ts';
 import { ShellSession } from '../../src/cli/shell/session.ts';
 import { interact } from '../../src/cli/shell/terminal.ts';
 import { freePort } from '../interop/processes.ts';
-import { PROGRAM, Program, quorate, startProgram } from './program.ts';
+import { PROGRAM, Program, quorate, quorateInProcess, startProgram } from './program.ts';
 
 /* `quorate shell` and `quorate cluster` against a node in a process of its own. */
 
@@ -30,12 +30,16 @@ afterAll(async () => {
 const shell = (args: readonly string[], input = '') =>
   quorate(['shell', '-s', address, ...args], input);
 
+/** For further cases that need no standard input, and for a look at the data. */
+const shellInProcess = (args: readonly string[]) =>
+  quorateInProcess(['shell', '-s', address, ...args]);
+
 test.each([
   ['csv', 'a,b\n1,"x,""y"\n'],
   ['json', '[{"a":1,"b":"x,\\"y"}]\n'],
   ['list', '1|x,"y\n'],
 ])('one statement as %s', async (mode, stdout) => {
-  const result = await shell(['-m', mode, 'app', `select 1 as a, 'x,"y' as b`]);
+  const result = await shellInProcess(['-m', mode, 'app', `select 1 as a, 'x,"y' as b`]);
   expect(result).toEqual({ code: 0, stdout, stderr: '' });
 });
 
@@ -91,7 +95,7 @@ test('one connection lasts as long as the shell, typed, piped or in an argument'
   const expected = { code: 0, stdout: 'children,id\n2,11\n', stderr: '' };
   expect(await shell(['-m', 'csv', 'state'], lines.join('\n'))).toEqual(expected);
   expect(await shell(['-m', 'csv', 'state', lines.join(' ')])).toEqual(expected);
-  expect(await shell(['-m', 'list', 'state', 'pragma foreign_keys'])).toMatchObject({
+  expect(await shellInProcess(['-m', 'list', 'state', 'pragma foreign_keys'])).toMatchObject({
     stdout: '1\n',
   });
 });
@@ -108,7 +112,7 @@ test('DROP TABLE does not take the rows of other tables with it unasked', async 
     stderr: expect.stringContaining('DROP_CASCADES: with the parent rows of leaf would be'),
   });
   const text = 'drop table leaf; drop table "the parent"; select count(*) from sqlite_schema';
-  expect(await shell(['-m', 'list', 'drops', text])).toEqual({
+  expect(await shellInProcess(['-m', 'list', 'drops', text])).toEqual({
     code: 0,
     stdout: '1\n',
     stderr: '',
@@ -130,15 +134,15 @@ test('an input that ends inside a transaction says that it was rolled back', asy
   expect(once).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(told) });
   const piped = await shell(['app'], 'begin;\ninsert into lost values(2);\n');
   expect(piped).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(told) });
-  expect(await shell(['-m', 'list', 'app', 'select count(*) from lost'])).toMatchObject({
+  expect(await shellInProcess(['-m', 'list', 'app', 'select count(*) from lost'])).toMatchObject({
     stdout: '0\n',
   });
 });
 
 test('SQL behind a dot command in the arguments runs', async () => {
-  const printed = await shell(['app', '.mode csv', "select '=1' as a"]);
+  const printed = await shellInProcess(['app', '.mode csv', "select '=1' as a"]);
   expect(printed).toEqual({ code: 0, stdout: 'a\n=1\n', stderr: '' });
-  const safe = await shell(['--spreadsheet', 'app', "select '=1' as a"]);
+  const safe = await shellInProcess(['--spreadsheet', 'app', "select '=1' as a"]);
   expect(safe).toEqual({ code: 0, stdout: "\ufeffa\n'=1\n", stderr: '' });
 });
 
@@ -156,12 +160,12 @@ test('Ctrl-C ends a shell and says what has become of the data', async () => {
     expect(code).toBe(130);
     expect(stderr).toContain(told);
   }
-  const left = await shell(['-m', 'list', 'app', 'select count(*) from stopped']);
+  const left = await shellInProcess(['-m', 'list', 'app', 'select count(*) from stopped']);
   expect(left.stdout).toBe('0\n');
 });
 
 test('a mistyped database name is reported, and .databases lists the right ones', async () => {
-  await shell(['booking', 'create table seat(x)']);
+  await shellInProcess(['booking', 'create table seat(x)']);
   const hint = 'there is no database boking yet; did you mean booking?\n';
   expect(await shell(['boking', 'select * from seat'])).toMatchObject({
     code: 1,
@@ -169,13 +173,13 @@ test('a mistyped database name is reported, and .databases lists the right ones'
   });
   const piped = await shell(['boking'], 'select * from seat;');
   expect(piped.stderr).toBe(`Error: SQLITE_ERROR: no such table: seat [line 1]\n${hint}`);
-  expect(await shell(['boking', '.tables'])).toMatchObject({ code: 0, stderr: hint });
-  expect(await shell(['booking', 'select * from seet'])).toMatchObject({
+  expect(await shellInProcess(['boking', '.tables'])).toMatchObject({ code: 0, stderr: hint });
+  expect(await shellInProcess(['booking', 'select * from seet'])).toMatchObject({
     stderr: 'quorate: SQLITE_ERROR: no such table: seet\n',
   });
-  const status = await quorate(['migrate', 'status', '-s', address, '-d', 'boking']);
+  const status = await quorateInProcess(['migrate', 'status', '-s', address, '-d', 'boking']);
   expect(status).toMatchObject({ code: 0, stderr: `quorate: ${hint}` });
-  const listed = await shell(['-m', 'csv', 'boking', '.databases']);
+  const listed = await shellInProcess(['-m', 'csv', 'boking', '.databases']);
   expect(listed.stdout).toContain('booking');
   expect(listed.stdout).not.toContain('boking');
 });
@@ -222,7 +226,7 @@ test('at the prompt, quit and help work without the dot', async () => {
 test('a user who leaves inside a transaction is told that nothing of it is stored', async () => {
   const lines = ['create table typed(x);', 'begin;', 'insert into typed values(1);', 'exit'];
   expect((await type('left', lines))[1]).toContain('The open transaction is rolled back');
-  expect(await shell(['-m', 'list', 'left', 'select count(*) from typed'])).toMatchObject({
+  expect(await shellInProcess(['-m', 'list', 'left', 'select count(*) from typed'])).toMatchObject({
     stdout: '0\n',
   });
 });

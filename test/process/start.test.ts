@@ -13,9 +13,17 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { eventually, freePort } from '../interop/processes.ts';
-import { PROGRAM, Program, quorate, startProgram } from './program.ts';
+import {
+  PROGRAM,
+  Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 /* `quorate start` as an operator meets it: what it prints, how it ends, which directories it refuses. */
 
@@ -25,6 +33,13 @@ let directories = 0;
 function newDirectory(): string {
   directories++;
   return join(root, String(directories));
+}
+
+/** Leaves the directory of a single node that has run and was stopped. Returns the node's address. */
+async function runOnce(directory: string, id?: bigint): Promise<string> {
+  const node = await startInProcess(directory, { id });
+  await node.close();
+  return node.address;
 }
 
 /** Starts on a directory and a free port; it must end by itself. */
@@ -46,16 +61,14 @@ function contents(directory: string): Map<string, string> {
   );
 }
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
-});
+afterEach(stopAll);
+
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 describe('a node in the foreground', () => {
   test('without options it goes on with what is in the working directory, and says where that is', async () => {
     const cwd = newDirectory();
-    const { program, address } = await startProgram(join(cwd, 'quorate-data'));
-    await program.stop('SIGTERM');
+    const address = await runOnce(join(cwd, 'quorate-data'));
     const again = new Program([process.execPath, PROGRAM, 'start'], { cwd });
     await again.says('serves');
     const { code, stdout, stderr } = await again.stop('SIGTERM');
@@ -117,7 +130,7 @@ describe('a node in the foreground', () => {
     const first = await startProgram(newDirectory(), ['--id', '1', '--roles', 'manual']);
     const second = await startProgram(newDirectory(), ['--id', '2', '--roles', 'manual']);
     const cluster = (...args: string[]) =>
-      quorate(['cluster', ...args, '-s', first.address, '--json']);
+      quorateInProcess(['cluster', ...args, '-s', first.address, '--json']);
     expect(JSON.parse((await cluster('list')).stdout)).toMatchObject([{ id: '1', role: 'voter' }]);
     expect((await cluster('add', '2', second.address)).code).toBe(0);
     expect((await cluster('assign', second.address, 'voter')).code).toBe(0);
@@ -135,7 +148,7 @@ describe('a node in the foreground', () => {
 describe('what it refuses to start on', () => {
   test('a directory in use, and an address in use', async () => {
     const directory = newDirectory();
-    const { program, address } = await startProgram(directory);
+    const { address } = await startInProcess(directory);
     const locked = await refused(directory);
     expect(locked).toContain('DIRECTORY_LOCKED');
     expect(locked).toContain(directory);
@@ -143,7 +156,6 @@ describe('what it refuses to start on', () => {
     const taken = await refused(newDirectory(), [], address);
     expect(taken).toContain('ADDRESS_IN_USE');
     expect(taken).toContain(address);
-    await program.stop();
   });
 
   test('an address in use by another program leaves no half-made member behind', async () => {
@@ -183,8 +195,7 @@ describe('what it refuses to start on', () => {
 
   test('a directory of another node, by id and by address', async () => {
     const directory = newDirectory();
-    const { program, address } = await startProgram(directory, ['--id', '5']);
-    await program.stop();
+    const address = await runOnce(directory, 5n);
     const before = contents(directory);
     const otherId = await refused(directory, ['--id', '6'], address);
     expect(otherId).toContain('DIRECTORY_OF_ANOTHER_NODE');
@@ -199,8 +210,7 @@ describe('what it refuses to start on', () => {
 
   test('files of a newer version, and a damaged identity', async () => {
     const directory = newDirectory();
-    const { program, address } = await startProgram(directory);
-    await program.stop();
+    const address = await runOnce(directory);
     const newest = ['metadata1', 'metadata2'].filter((name) => existsSync(join(directory, name)));
     for (const name of newest) {
       const bytes = readFileSync(join(directory, name));
@@ -224,12 +234,19 @@ describe('what it refuses to start on', () => {
 
   test('damage in the middle of the log: file and byte are named, nothing is changed', async () => {
     const directory = newDirectory();
-    const started = await startProgram(directory, ['--id', '1']);
-    const { address } = started;
+    const node = await startInProcess(directory, { id: 1n });
+    const { address } = node;
     const sql = Array.from({ length: 20 }, (_, i) => `INSERT INTO t VALUES (${i});`).join('\n');
-    const shell = await quorate(['shell', '-s', address, 'app'], `CREATE TABLE t(x);\n${sql}`);
+    const shell = await quorateInProcess([
+      'shell',
+      '-s',
+      address,
+      'app',
+      'CREATE TABLE t(x);',
+      sql,
+    ]);
     expect(shell).toMatchObject({ code: 0, stderr: '' });
-    await started.program.stop();
+    await node.close();
     const segment = readdirSync(directory).find((name) => /^\d{16}-\d{16}$/.test(name)) ?? '';
     expect(segment).not.toBe('');
     const bytes = readFileSync(join(directory, segment));
@@ -246,13 +263,12 @@ describe('what it refuses to start on', () => {
 
   test('a copied directory is another directory: the original goes on', async () => {
     const directory = newDirectory();
-    const first = await startProgram(directory);
-    await first.program.stop();
+    const address = await runOnce(directory);
     const copy = newDirectory();
     mkdirSync(copy);
     for (const name of readdirSync(directory))
       copyFileSync(join(directory, name), join(copy, name));
-    const { program, address } = await startProgram(directory, [], first.address);
+    const { program } = await startProgram(directory, [], address);
     expect(await refused(copy, [], address)).toContain('ADDRESS_IN_USE');
     expect((await program.stop()).code).toBe(0);
   });
@@ -281,10 +297,11 @@ test('a node that is restarted before it has joined finds its cluster again with
   expect(killed.stderr.match(/cannot join yet/g)).toHaveLength(1);
   const again = Program.quorate(start);
   await again.says('cannot join yet');
-  await startProgram(newDirectory(), [], first);
+  await startInProcess(newDirectory(), { address: first });
   await again.says(`serves on ${address}`);
   expect(again.stderr).toContain('joined the cluster');
-  expect((await quorate(['shell', '-s', address, 'app', 'CREATE TABLE t(x)'])).code).toBe(0);
+  const shell = await quorateInProcess(['shell', '-s', address, 'app', 'CREATE TABLE t(x)']);
+  expect(shell.code).toBe(0);
   expect((await again.stop()).code).toBe(0);
   expect(readFileSync(join(directory, 'cluster.yaml'), 'utf8')).toContain(first);
   // The file is only a help: without it the operator must say where the cluster is.

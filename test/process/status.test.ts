@@ -2,24 +2,23 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, test } from 'vitest';
 import { connect } from '../../dist/index.js';
 import { eventually, freePort } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { quorate, quorateInProcess, startInProcess, startProgram, stopAll } from './program.ts';
 
 /* `quorate status` as whoever is woken at night meets it, and a script that looks at its exit code. */
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-status-'));
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
-});
+afterEach(stopAll);
+
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 test('exits with 0 while all is well, and names a member that is gone', async () => {
-  const first = await startProgram(join(root, '1'));
+  const first = await startInProcess(join(root, '1'));
   // Nothing is stored yet, so nothing is missing in memory.
-  const alone = async () => (await quorate(['status', '-s', first.address])).stdout;
+  const alone = async () => (await quorateInProcess(['status', '-s', first.address])).stdout;
   await expect.poll(alone).toMatch(/ 0\.0 MiB +100 %/);
   const second = await startProgram(join(root, '2'), ['--join', first.address]);
   const status = (...options: string[]) => quorate(['status', '-s', first.address, ...options]);
@@ -47,9 +46,10 @@ test('says that nobody answers', async () => {
 });
 
 test('names who holds a lock, and how many wait for it', async () => {
-  const { address, program } = await startProgram(join(root, 'locks'));
+  const { address } = await startInProcess(join(root, 'locks'));
   const database = connect({ servers: [address], database: 'app' });
-  const status = async (): Promise<string> => (await quorate(['status', '-s', address])).stdout;
+  const status = async (): Promise<string> =>
+    (await quorateInProcess(['status', '-s', address])).stdout;
   await database.lock('stock report', {}, async () => {
     expect(await status()).toContain(
       `lock "stock report" in app: held by process ${process.pid} on ${hostname()} for some seconds`,
@@ -61,5 +61,4 @@ test('names who holds a lock, and how many wait for it', async () => {
     next.catch(() => undefined);
   });
   await database.close();
-  await program.stop();
 });

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { freePort } from '../interop/processes.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { quorate, startInProcess, startProgram, stopAll } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-token-'));
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -18,7 +18,10 @@ test('a token is created, works on another member after a restart, and is revoke
   const http = `127.0.0.1:${await freePort()}`;
   const options = ['--http', http, '--http-token-file', file];
   const first = await startProgram(join(root, '1'));
-  let second = await startProgram(join(root, '2'), ['--join', first.address, ...options]);
+  const beforeRestart = await startInProcess(join(root, '2'), {
+    join: [first.address],
+    http: { address: http, tokens: ['root-token'] },
+  });
   const run = (...args: string[]) => quorate(['token', ...args, '-s', first.address]);
   const ask = async (token: string, database: string, sql: string): Promise<number> => {
     const { status } = await fetch(`http://${http}/${database}/v1/execute`, {
@@ -37,8 +40,8 @@ test('a token is created, works on another member after a restart, and is revoke
     code: 2,
     stderr: expect.stringContaining('put a pattern in quotes'),
   });
-  await second.program.stop();
-  second = await startProgram(join(root, '2'), options, second.address);
+  await beforeRestart.close();
+  const second = await startProgram(join(root, '2'), options, beforeRestart.address);
   expect(await ask(token, 'shop', 'select * from t')).toBe(200);
   expect(await ask(token, 'shop', 'insert into t values (1)')).toBe(400);
   expect(await ask(token, 'app', 'select 1')).toBe(403);
