@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import {
   listBackups,
   openSource,
@@ -12,7 +12,7 @@ import {
 } from '../../dist/app/index.js';
 import { freePort } from '../interop/processes.ts';
 import { S3Server } from '../support/s3-server.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { answerOf, Program, quorate, startProgram } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-encryption-'));
 const SECRET = 'the quick brown fox';
@@ -56,55 +56,66 @@ const ROWS = `create table t (id integer primary key, x text);
 const LOOK = 'select count(*), min(substr(x, 1, 19)) from t; pragma integrity_check';
 const FOUND = new RegExp(`20000,${SECRET}[^]*ok`);
 
+const shell = (address: string, sql: string) =>
+  answerOf(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
+
 test("a data directory never contains the application's data as plain text", async () => {
   const directory = join(root, 'n');
   const options = ['--key-file', OLD, '--snapshot-threshold', '4'];
   const { program, address } = await startProgram(directory, options);
-  const run = (sql: string) => quorate(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
+  const run = (sql: string) => shell(address, sql);
   expect(await run(ROWS)).toMatchObject({ code: 0 });
   expect(await run('create index i on t(x); vacuum')).toMatchObject({ code: 0 });
   for (let i = 1; i < 9; i++) await run(`update t set x = x || '${SECRET}' where id = ${i}`);
-  expect((await run(LOOK)).stdout).toMatch(FOUND);
+  expect((await run(LOOK)).said).toMatch(FOUND);
+  await expect
+    .poll(() => readdirSync(directory), { timeout: 60_000 })
+    .toContainEqual(expect.stringMatching(/^snapshot-/));
   expect(readable(directory)).toEqual([]);
   await program.stop('SIGKILL');
   expect(readable(directory)).toEqual([]);
 
   const again = await startProgram(directory, options, address);
-  expect((await run(LOOK)).stdout).toMatch(FOUND);
+  expect((await run(LOOK)).said).toMatch(FOUND);
   await again.program.stop();
   expect(readable(directory)).toEqual([]);
   // The search would find it.
   const saved = join(root, 'saved.sqlite');
-  expect(await quorate(['dump', directory, 'app', saved, '--key-file', OLD])).toMatchObject({
+  expect(await answerOf(['dump', directory, 'app', saved, '--key-file', OLD])).toMatchObject({
     code: 0,
   });
   expect(readable(root)).toEqual(['saved.sqlite']);
-  expect(await quorate(['inspect', directory, '--key-file', OLD])).toMatchObject({ code: 0 });
+  expect(await answerOf(['inspect', directory, '--key-file', OLD])).toMatchObject({ code: 0 });
+  // Other tests search all of `root`.
+  for (const path of [directory, saved]) rmSync(path, { recursive: true });
 });
 
 test('members change to encryption in new directories, and from one key to the next', async () => {
-  const plain = await startProgram(join(root, 'plain'));
-  const run = (address: string, sql: string) =>
-    quorate(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
-  expect(await run(plain.address, ROWS)).toMatchObject({ code: 0 });
+  const plain = await startNode({
+    dir: join(root, 'plain'),
+    address: `127.0.0.1:${await freePort()}`,
+    log: () => undefined,
+  });
+  onTestFinished(() => plain.close());
+  expect(await shell(plain.address, ROWS)).toMatchObject({ code: 0 });
   const directory = join(root, 'encrypted');
   const joining = ['--join', plain.address, '--key-file', OLD];
   let { program, address } = await startProgram(directory, joining);
   await expect
-    .poll(async () => (await run(address, LOOK)).stdout, { timeout: 30_000 })
+    .poll(async () => (await shell(address, LOOK)).said, { timeout: 30_000 })
     .toMatch(FOUND);
   expect(readable(join(root, 'plain'))).not.toEqual([]);
   for (const key of [NEW, keyFile('newest', readFileSync(NEW, 'utf8').split('\n')[0])]) {
     await program.stop();
     ({ program, address } = await startProgram(directory, ['--key-file', key], address));
-    expect((await run(address, LOOK)).stdout).toMatch(FOUND);
+    expect((await shell(address, LOOK)).said).toMatch(FOUND);
   }
   expect(readable(directory)).toEqual([]);
   await program.stop();
-  await plain.program.stop();
-  const refused = await quorate(['inspect', join(root, 'plain'), '--key-file', NEW]);
-  expect(refused.stderr).toMatch(/is not encrypted, but a key was given/);
-  rmSync(join(root, 'plain'), { recursive: true });
+  await plain.close();
+  const refused = await answerOf(['inspect', join(root, 'plain'), '--key-file', NEW]);
+  expect(refused.said).toMatch(/is not encrypted, but a key was given/);
+  for (const path of [join(root, 'plain'), directory]) rmSync(path, { recursive: true });
 });
 
 test.each(['directory', 's3'])('backups have a key of their own: %s', async (kind) => {
@@ -127,20 +138,19 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
     await app.execute('create table t (x text)');
     await app.execute('insert into t values (?)', [`${SECRET} before`]);
     const source = () => openSource(place, s3?.options, readFileSync(OTHER, 'utf8'));
+    const patience = { timeout: 60_000, interval: 250 };
     await expect
-      .poll(async () => (await listBackups(await source()).catch(() => [])).length, {
-        timeout: 60_000,
-      })
+      .poll(async () => (await listBackups(await source()).catch(() => [])).length, patience)
       .toBe(1);
     await app.execute('insert into t values (?)', [`${SECRET} behind`]);
     const written = Date.now();
     await expect
-      .poll(async () => (await listBackups(await source()))[0].loggedTo ?? 0, { timeout: 60_000 })
+      .poll(async () => (await listBackups(await source()))[0].loggedTo ?? 0, patience)
       .toBeGreaterThan(written);
   } finally {
     await node.close();
   }
-  expect(readable(root).filter((name) => name !== 'saved.sqlite')).toEqual([]);
+  expect(readable(root)).toEqual([]);
   const files = [...(s3?.objects.values() ?? [])];
   expect(files.length > 0).toBe(kind === 's3');
   expect(files.some((bytes) => Buffer.from(bytes).includes(SECRET))).toBe(false);
@@ -161,7 +171,7 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
   await restoreBackup({ ...options, backupKey, encryptionKey: readFileSync(OLD, 'utf8') });
   expect(readable(dir)).toEqual([]);
   const saved = join(root, `${kind}.sqlite`);
-  await quorate(['dump', dir, 'app', saved, '--key-file', OLD]);
+  await answerOf(['dump', dir, 'app', saved, '--key-file', OLD]);
   const found = readFileSync(saved);
   for (const text of ['before', 'behind']) expect(found.includes(`${SECRET} ${text}`)).toBe(true);
   rmSync(saved);
@@ -176,6 +186,8 @@ test('a member that writes plain backups beside encrypted ones says so, with the
     return await startNode({
       dir: join(root, 'mixing'),
       address,
+      threads: false,
+      electionTimeoutMs: 2_000,
       backup: encryptionKey === undefined ? backup : { ...backup, encryptionKey },
       log: ({ level, message }) => void (level === 'warn' && warnings.push(message)),
     });
@@ -224,5 +236,5 @@ test('errors about keys say how to fix them', async () => {
   // Another computer needs the key only.
   const copy = join(root, 'copy');
   cpSync(directory, copy, { recursive: true });
-  expect(await quorate(['inspect', copy, '--key-file', NEW])).toMatchObject({ code: 0 });
+  expect(await answerOf(['inspect', copy, '--key-file', NEW])).toMatchObject({ code: 0 });
 });

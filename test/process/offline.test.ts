@@ -13,8 +13,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { connect, type Database } from '../../dist/index.js';
-import { Program, quorate, startProgram } from './program.ts';
+import { connect, type Database, startNode } from '../../dist/index.js';
+import { freePort } from '../interop/processes.ts';
+import { answerOf, Program, quorate, startProgram } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-offline-'));
 const file = (name: string): string => join(root, name);
@@ -40,7 +41,16 @@ interface Report {
   readonly problems: readonly string[];
 }
 
-async function inspect(directory: string): Promise<Report & { readonly code: number | null }> {
+type Inspected = Report & { readonly code: number | null };
+
+/** Inspects in this process. Any output besides the report makes the JSON invalid. */
+async function inspect(directory: string): Promise<Inspected> {
+  const { code, said } = await answerOf(['inspect', directory, '--json']);
+  return { ...JSON.parse(said), code };
+}
+
+/** Inspects in a separate process, which does not hold up the writers of the test. */
+async function inspectAsProgram(directory: string): Promise<Inspected> {
   const { code, stdout, stderr } = await quorate(['inspect', directory, '--json']);
   expect(stderr).toBe('');
   return { ...JSON.parse(stdout), code };
@@ -52,52 +62,61 @@ async function rowsIn(path: string): Promise<string> {
   return (await new Program(['sqlite3', path, sql]).finish()).stdout;
 }
 
-/** Writes so much that the node brings its page file up to date. */
+const closedSegments = (directory: string): string[] =>
+  readdirSync(directory).filter((name) => /^\d{16}-/.test(name));
+
+/** Writes so much that the node brings its page file up to date, and that a test can cut segments off the log. */
 async function untilCheckpoint(database: Database): Promise<void> {
   await database.execute('create table padding (v blob)');
   await vi.waitFor(
     async () => {
       await database.execute('insert into padding values (randomblob(1000000))');
       expect(readdirSync(dead)).toContain('quorate-checkpoint');
+      expect(closedSegments(dead).length).toBeGreaterThan(2);
     },
     { timeout: 240_000, interval: 10 },
   );
 }
 
-beforeAll(async () => {
-  const { program, address } = await startProgram(dead);
-  const database = connect({ servers: [address], database: 'app' });
-  await database.execute('create table t (id integer primary key, v text)');
-  let isOver = false;
+/** Inserts rows with four writers, and counts them in `rows`. */
+async function writeUntil(database: Database, isOver: () => boolean): Promise<void> {
   const write = async (): Promise<void> => {
-    while (!isOver) {
+    while (!isOver()) {
       await database.execute('insert into t (v) values (hex(randomblob(3000)))');
       rows++;
       // Without a pause a slow look would make the data larger, and the next look slower.
       await delay(20);
     }
   };
-  const writers = [write(), write(), write(), write()];
-  try {
-    // While the node writes, each look finds a whole directory: without a checkpoint, and with one.
-    for (let look = 0; look < 4; look++) {
-      if (look === 2) await untilCheckpoint(database);
-      const before = rows;
-      expect(await inspect(dead)).toMatchObject({ code: 0, ok: true, problems: [] });
-      const path = file(`live-${look}.sqlite`);
-      const dumped = await quorate(['dump', dead, 'app', path]);
-      expect(dumped).toMatchObject({ code: 0, stderr: '' });
-      const [state, counts = ''] = (await rowsIn(path)).split('\n');
-      expect(state).toBe('ok');
-      expect(Number(counts.split('|')[0])).toBeGreaterThanOrEqual(before);
+  await Promise.all([write(), write(), write(), write()]);
+}
+
+beforeAll(async () => {
+  const { program, address } = await startProgram(dead);
+  const database = connect({ servers: [address], database: 'app' });
+  await database.execute('create table t (id integer primary key, v text)');
+  // While the node writes, each look finds a whole directory: without a checkpoint, and with one.
+  for (let look = 0; look < 4; look++) {
+    if (look === 2) await untilCheckpoint(database);
+    const before = rows;
+    const path = file(`live-${look}.sqlite`);
+    let isOver = false;
+    // Once its file exists, a dump only checks that file and reads the directory no more.
+    const writers = writeUntil(database, () => isOver || existsSync(path));
+    try {
+      expect(await inspectAsProgram(dead)).toMatchObject({ code: 0, ok: true, problems: [] });
+      expect(await quorate(['dump', dead, 'app', path])).toMatchObject({ code: 0, stderr: '' });
+    } finally {
+      isOver = true;
+      await writers;
     }
-    expect((await inspect(dead)).usedBy).toBe(
-      `process ${program.pid} on ${(await new Program(['hostname']).finish()).stdout.trim()}`,
-    );
-  } finally {
-    isOver = true;
-    await Promise.all(writers);
+    const [state, counts = ''] = (await rowsIn(path)).split('\n');
+    expect(state).toBe('ok');
+    expect(Number(counts.split('|')[0])).toBeGreaterThanOrEqual(before);
   }
+  expect((await inspect(dead)).usedBy).toBe(
+    `process ${program.pid} on ${(await new Program(['hostname']).finish()).stdout.trim()}`,
+  );
   await database.close();
   await program.stop('SIGKILL');
 });
@@ -109,23 +128,32 @@ afterAll(async () => {
 
 test('a dump says which entries an idle member cannot prove committed, and how to get them', async () => {
   const [one, two] = [file('quiet-1'), file('quiet-2')];
-  const first = await startProgram(one);
-  const second = await startProgram(two, ['--join', first.address]);
-  const database = connect({ servers: [first.address], database: 'app' });
-  await database.execute('create table t (id integer primary key, v text)');
-  await database.close();
-  for (const { program } of [second, first]) await program.stop();
+  const start = async (dir: string, join: readonly string[]) => {
+    const address = `127.0.0.1:${await freePort()}`;
+    const node = await startNode({ dir, address, join, threads: false, electionTimeoutMs: 2_000 });
+    await node.ready();
+    return node;
+  };
+  const first = await start(one, []);
+  const second = await start(two, [first.address]);
+  await first.database('app').execute('create table t (id integer primary key, v text)');
+  await expect.poll(async () => (await second.status()).databases).toContain('app');
+  for (const node of [second, first]) await node.close();
   const dump = ['dump', two, 'app', file('quiet.sqlite')];
   const known = ['dump', two, 'app', file('known.sqlite'), '--committed-only'];
-  expect(await quorate(known)).toMatchObject({ code: 0, stderr: '' });
+  const saved = {
+    code: 0,
+    said: expect.stringMatching(/^app: .*\n(entries .*\n|left out: .*\n)?integrity_check: ok$/),
+  };
+  expect(await answerOf(known)).toMatchObject(saved);
   // Older releases do not write down what was committed.
   rmSync(join(two, 'quorate-commit'));
-  const refused = await quorate([...dump, '--committed-only']);
+  const refused = await answerOf([...dump, '--committed-only']);
   expect(refused).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/holds app, but proves nothing.*leave out --committed-only/),
+    said: expect.stringMatching(/holds app, but proves nothing.*leave out --committed-only/),
   });
-  expect(await quorate(dump)).toMatchObject({ code: 0, stderr: '' });
+  expect(await answerOf(dump)).toMatchObject(saved);
 });
 
 test('the directory of a dead node gives all that was acknowledged, and stays as it is', async () => {
@@ -149,19 +177,19 @@ describe('errors say what is wrong and what to do', () => {
       stderr: expect.stringContaining('FILE_EXISTS'),
     });
     expect(readFileSync(file('taken'), 'utf8')).toBe('mine');
-    const inside = await quorate(['dump', dead, 'app', join(dead, 'app.sqlite')]);
-    expect(inside.stderr).toContain('name a file elsewhere');
-    const none = await quorate(['dump', dead, 'App', file('none.sqlite')]);
-    expect(none.stderr).toContain("holds no database 'App'; it has app");
+    const inside = await answerOf(['dump', dead, 'app', join(dead, 'app.sqlite')]);
+    expect(inside.said).toContain('name a file elsewhere');
+    const none = await answerOf(['dump', dead, 'App', file('none.sqlite')]);
+    expect(none.said).toContain("holds no database 'App'; it has app");
     expect(existsSync(file('none.sqlite'))).toBe(false);
-    const told = async (directory: string) => (await quorate(['inspect', directory])).stderr;
+    const told = async (directory: string) => (await answerOf(['inspect', directory])).said;
     expect(await told(file('nowhere'))).toContain('there is no directory');
     expect(existsSync(file('nowhere'))).toBe(false);
     expect(await told(join(dead, 'info.yaml'))).toContain(
       `name the directory that it is in, ${dead}`,
     );
     mkdirSync(file('empty'));
-    const empty = await inspect(file('empty'));
+    const empty = await inspectAsProgram(file('empty'));
     expect(empty).toMatchObject({
       code: 1,
       problems: [expect.stringContaining('no data of a node')],
@@ -175,27 +203,26 @@ describe('errors say what is wrong and what to do', () => {
     const [, , ...later] = readdirSync(copy).filter((name) => /^(\d{16}-|open-)/.test(name));
     for (const name of later) rmSync(join(copy, name));
     expect((await inspect(copy)).problems[0]).toContain('a part of the log may be lost');
-    const saved = await quorate(['dump', copy, 'app', file('cut.sqlite')]);
-    expect(saved.stdout).toContain('newer writes may be missing');
+    const saved = await answerOf(['dump', copy, 'app', file('cut.sqlite')]);
+    expect(saved.said).toContain('newer writes may be missing');
   });
 
   test('a damaged segment is named, and the data before it can be dumped', async () => {
     const copy = file('damaged');
     cpSync(dead, copy, { recursive: true, filter: (path) => !path.endsWith('.live') });
-    const segments = readdirSync(copy).filter((name) => /^\d{16}-/.test(name));
-    const name = segments.at(-1) ?? 'open-1';
+    const name = closedSegments(copy).at(-1) ?? 'open-1';
     const bytes = readFileSync(join(copy, name));
     bytes[100_000] ^= 1;
     writeFileSync(join(copy, name), bytes);
     const report = await inspect(copy);
     expect(report).toMatchObject({ code: 1, ok: false });
     expect(report.problems[0]).toContain(`${name} is damaged at byte`);
-    expect((await quorate(['inspect', copy])).stdout).toMatch(new RegExp(`${name} .*DAMAGED`));
+    expect((await answerOf(['inspect', copy])).said).toMatch(new RegExp(`${name} .*DAMAGED`));
     const path = file('damaged.sqlite');
-    const refused = await quorate(['dump', copy, 'app', path]);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('--until-damage') });
-    const saved = await quorate(['dump', copy, 'app', path, '--until-damage']);
-    expect(saved.stdout).toContain('the log is damaged');
+    const refused = await answerOf(['dump', copy, 'app', path]);
+    expect(refused).toMatchObject({ code: 1, said: expect.stringContaining('--until-damage') });
+    const saved = await answerOf(['dump', copy, 'app', path, '--until-damage']);
+    expect(saved.said).toContain('the log is damaged');
     expect(await rowsIn(path)).toMatch(/^ok\n[1-9]/);
   });
 });

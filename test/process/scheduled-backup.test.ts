@@ -13,7 +13,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BackupSchedule, type QuorateNode, startNode } from '../../dist/index.js';
 import { eventually, freePort } from '../interop/processes.ts';
 import { S3Server } from '../support/s3-server.ts';
-import { Program, quorate } from './program.ts';
+import { answerOf, Program, quorate } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-scheduled-'));
 const file = (name: string): string => join(root, name);
@@ -96,13 +96,16 @@ test('three members with one directory make each backup once, whoever leads, and
       .sort(),
   ).toEqual(['Shop.2', 'app']);
 
-  const listed = await quorate(['restore', '--list', place]);
-  expect(listed.stdout).toContain(names[0]);
+  const listed = await answerOf(['restore', '--list', place]);
+  expect(listed.said).toContain(names[0]);
   const address = `127.0.0.1:${await freePort()}`;
   const where = ['--dir', file('a-new'), '--address', address];
-  const restored = await quorate(['restore', ...where, place]);
-  expect(restored).toMatchObject({ code: 0, stderr: '' });
-  expect(restored.stdout).toContain(`backup ${names.at(-1)}`);
+  const restored = await answerOf(['restore', ...where, place]);
+  // A warning would come before this line.
+  expect(restored).toMatchObject({
+    code: 0,
+    said: expect.stringMatching(`^backup ${names.at(-1)}`),
+  });
   const node = await startNode({
     dir: file('a-new'),
     address,
@@ -167,11 +170,9 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
     code: 0,
     stderr: expect.stringContaining('other is no backup'),
   });
-  const program = Program.quorate(['start', ...where]);
-  await program.says('serves');
-  const shell = await quorate(['shell', '-s', address, '-m', 'csv', 'app', 'select v from t']);
-  expect(shell.stdout).toBe('v\nold\nnew\n');
-  await program.stop();
+  const next = await startNode({ dir: file('b-new'), address, threads: false });
+  nodes.push(next);
+  expect(await next.database('app').query('select v from t')).toEqual([{ v: 'old' }, { v: 'new' }]);
 });
 
 test('unusable backup places are reported, and the node keeps serving', async () => {
@@ -232,7 +233,7 @@ test('a database keeps its name, also one that a new one could not have', async 
   writeFileSync(join(place, name, 'quorate-backup.json'), JSON.stringify(manifest));
   const address = `127.0.0.1:${await freePort()}`;
   const where = ['--dir', file('g2'), '--address', address];
-  expect(await quorate(['restore', ...where, join(place, name)])).toMatchObject({ code: 0 });
+  expect(await answerOf(['restore', ...where, join(place, name)])).toMatchObject({ code: 0 });
   const to = file('names-2');
   const backup = { everyMs: 1_000, to };
   const restored = await startNode({ dir: file('g2'), address, threads: false, backup });

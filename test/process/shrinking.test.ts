@@ -1,26 +1,23 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { votersAmong } from '../interop/members.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { answerOf } from './program.ts';
+import { startThreeNodes } from './three-nodes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-shrinking-'));
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
-});
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 test('a cluster of three shrinks to one node without a pause', async () => {
-  const first = await startProgram(join(root, '1'));
-  const second = await startProgram(join(root, '2'), ['--join', first.address]);
-  const third = await startProgram(join(root, '3'), ['--join', first.address]);
+  const [first, second, third] = await startThreeNodes(root);
+  for (const node of [first, second, third]) onTestFinished(() => node.close({ handover: false }));
   await votersAmong(first.address, 3);
   const remove = ['cluster', 'remove', third.address, '-s', first.address];
-  expect(await quorate(remove)).toMatchObject({ code: 0 });
-  await third.program.stop();
-  await second.program.stop();
-  const shell = await quorate(['shell', '-s', first.address, 'app', 'CREATE TABLE t(x)']);
+  expect(await answerOf(remove)).toMatchObject({ code: 0 });
+  await third.close();
+  await second.close();
+  const shell = await answerOf(['shell', '-s', first.address, 'app', 'CREATE TABLE t(x)']);
   expect(shell).toMatchObject({ code: 0 });
 });

@@ -2,10 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { startNode } from '../../dist/index.js';
 import { logIndex } from '../../src/common/base/index.ts';
 import { openDisk } from '../../src/common/platform/index.ts';
 import { openLog } from '../../src/core/log/index.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { freePort } from '../interop/processes.ts';
+import { Program } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-unreadable-'));
 
@@ -32,9 +34,15 @@ test.each(['on', 'off'])(
   'a node that cannot read its log does not start, and never says that it serves: threads %s',
   async (threads) => {
     const directory = join(root, threads);
-    const { program, address } = await startProgram(directory, ['--threads', threads]);
-    await quorate(['shell', '-s', address, 'app', 'create table t (x)']);
-    await program.stop();
+    const address = `127.0.0.1:${await freePort()}`;
+    const node = await startNode({
+      dir: directory,
+      address,
+      threads: false,
+      electionTimeoutMs: 2_000,
+    });
+    await node.database('app').execute('create table t (x)');
+    await node.close();
     await appendUnknownCommand(directory);
     const again = Program.quorate([
       'start',
