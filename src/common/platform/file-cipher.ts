@@ -26,6 +26,8 @@ export const BLOCK_BYTES = 16;
 /** One cipher call encrypts at most this many bytes. Each call has a fixed overhead of 5 µs. */
 const UNIT_BYTES = 16 * 1024;
 const ZEROS = new Uint8Array(UNIT_BYTES);
+/** Input of a cipher call that begins in the middle of a unit. A new buffer for each page would keep the collector busy. */
+const SHIFTED = new Uint8Array(UNIT_BYTES);
 
 /**
  * Encrypts one file with AES-256-XTS and a random key that only this file has.
@@ -40,9 +42,12 @@ const ZEROS = new Uint8Array(UNIT_BYTES);
 export class FileCipher {
   readonly secret: Uint8Array;
   readonly #key: KeyObject;
+  readonly #unitBytes: number;
 
-  constructor(secret: Uint8Array = randomBytes(SECRET_BYTES)) {
+  /** `unitBytes` may be less than the default only for a file that ends with the process, as it changes the format. */
+  constructor(secret: Uint8Array = randomBytes(SECRET_BYTES), unitBytes = UNIT_BYTES) {
     this.secret = secret;
+    this.#unitBytes = unitBytes;
     this.#key = createSecretKey(secret);
   }
 
@@ -67,12 +72,13 @@ export class FileCipher {
 
   /** Encrypts whole cipher blocks. `offset` is their position in the file's content. */
   encrypt(offset: number, bytes: Uint8Array): Uint8Array[] {
-    return units(offset, bytes).map(([at, unit]) => this.#run(createCipheriv, at, unit));
+    const parts = units(offset, bytes, this.#unitBytes);
+    return parts.map(([at, unit]) => this.#run(createCipheriv, at, unit));
   }
 
   /** Decrypts whole cipher blocks in place. `offset` is their position in the file's content. */
   decrypt(offset: number, bytes: Uint8Array): void {
-    for (const [at, unit] of units(offset, bytes)) {
+    for (const [at, unit] of units(offset, bytes, this.#unitBytes)) {
       if (Buffer.compare(unit, ZEROS.subarray(0, unit.length)) === 0) continue;
       const plain = this.#run(createDecipheriv, at, unit);
       const words = new Uint32Array(unit.buffer, unit.byteOffset, unit.length / 4);
@@ -85,8 +91,8 @@ export class FileCipher {
   }
 
   /**
-   * Runs the cipher on `bytes`. OpenSSL can only start at the beginning of an XTS data unit (16 KiB), so bytes from the
-   * middle of a unit are prefixed with zeroes, whose output is dropped.
+   * Runs the cipher on `bytes`. OpenSSL can only start at the beginning of an XTS data unit, so bytes from the
+   * middle of a unit are prefixed with arbitrary blocks, whose output is dropped.
    */
   #run(
     make: typeof createCipheriv | typeof createDecipheriv,
@@ -94,9 +100,10 @@ export class FileCipher {
     bytes: Uint8Array,
   ): Uint8Array {
     const number = new DataView(new ArrayBuffer(BLOCK_BYTES));
-    number.setBigUint64(0, BigInt(Math.floor(offset / UNIT_BYTES)), true);
-    const before = offset % UNIT_BYTES;
-    const input = before === 0 ? bytes : Buffer.concat([ZEROS.subarray(0, before), bytes]);
+    number.setBigUint64(0, BigInt(Math.floor(offset / this.#unitBytes)), true);
+    const before = offset % this.#unitBytes;
+    if (before > 0) SHIFTED.set(bytes, before);
+    const input = before === 0 ? bytes : SHIFTED.subarray(0, before + bytes.length);
     return make(CIPHER, this.#key, number).update(input).subarray(before);
   }
 }
@@ -107,11 +114,15 @@ export function keyIdIn(header: Uint8Array): string | undefined {
   return isEncrypted ? fromUtf8(header.subarray(MAGIC.length, ID_END)) : undefined;
 }
 
-/** Splits bytes at the boundaries of XTS units (`UNIT_BYTES`). */
-function units(offset: number, bytes: Uint8Array): [offset: number, unit: Uint8Array][] {
+/** Splits bytes at the boundaries of XTS units. */
+function units(
+  offset: number,
+  bytes: Uint8Array,
+  size: number,
+): [offset: number, unit: Uint8Array][] {
   const parts: [number, Uint8Array][] = [];
   for (let at = 0; at < bytes.length; ) {
-    const end = at + UNIT_BYTES - ((offset + at) % UNIT_BYTES);
+    const end = at + size - ((offset + at) % size);
     parts.push([offset + at, bytes.subarray(at, end)]);
     at = end;
   }

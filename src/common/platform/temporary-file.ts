@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { SharedFile, TemporaryFile } from '../base/index.ts';
+import { PAGE_SIZE_BYTES, type SharedFile, type TemporaryFile } from '../base/index.ts';
 import { diskError } from './file-call.ts';
 import { BLOCK_BYTES, FileCipher } from './file-cipher.ts';
 import type { DirectoryOptions } from './stored-file.ts';
@@ -39,6 +39,8 @@ export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): Tem
   return encryptionKey === undefined ? file : encrypted(file);
 }
 
+const ciphers = new WeakMap<Uint8Array, FileCipher>();
+
 /** Reads whole blocks of a temporary file that another thread has opened. */
 export function readShared(
   { descriptor, secret }: SharedFile,
@@ -46,12 +48,15 @@ export function readShared(
   target: Uint8Array,
 ): void {
   fs.readSync(descriptor, target, 0, target.length, offset);
-  if (secret !== undefined) new FileCipher(secret).decrypt(offset, target);
+  if (secret === undefined) return;
+  const cipher = ciphers.get(secret) ?? new FileCipher(secret, PAGE_SIZE_BYTES);
+  ciphers.set(secret, cipher);
+  cipher.decrypt(offset, target);
 }
 
-/** Encrypts a temporary file with a key that only exists in the memory of this process. */
+/** Encrypts a temporary file with a key that only exists in the memory of this process, one page per cipher call. */
 function encrypted(file: TemporaryFile): TemporaryFile {
-  const cipher = new FileCipher();
+  const cipher = new FileCipher(undefined, PAGE_SIZE_BYTES);
   let sizeBytes = 0;
   /** Reads and decrypts the cipher blocks that cover a byte range. Returns them with the offset of the first one. */
   const around = (offset: number, length: number): [at: number, blocks: Uint8Array] => {

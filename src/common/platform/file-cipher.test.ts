@@ -1,0 +1,30 @@
+import { createCipheriv, randomBytes } from 'node:crypto';
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { BLOCK_BYTES, FileCipher } from './file-cipher.ts';
+
+const UNIT_BYTES = 16 * 1024;
+const UNITS = 3;
+
+test('any part of a file is encrypted as XTS does it in units of 16 KiB, whatever was encrypted before', () => {
+  const cipher = new FileCipher();
+  const plain = randomBytes(UNITS * UNIT_BYTES);
+  const whole = Buffer.concat(
+    Array.from({ length: UNITS }, (_, i) => {
+      const number = Buffer.alloc(BLOCK_BYTES);
+      number[0] = i;
+      const unit = plain.subarray(i * UNIT_BYTES, (i + 1) * UNIT_BYTES);
+      return createCipheriv('aes-256-xts', cipher.secret, number).update(unit);
+    }),
+  );
+  const offset = fc.nat(plain.length / BLOCK_BYTES).map((blocks) => blocks * BLOCK_BYTES);
+  fc.assert(
+    fc.property(offset, offset, (a, b) => {
+      const [from, to] = [Math.min(a, b), Math.max(a, b)];
+      const part = Buffer.concat(cipher.encrypt(from, plain.subarray(from, to)));
+      expect(part).toEqual(whole.subarray(from, to));
+      cipher.decrypt(from, part);
+      expect(part).toEqual(plain.subarray(from, to));
+    }),
+  );
+});
