@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
-import { type Change, connect, type Database } from '../../dist/index.js';
+import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
+import { type Change, connect, type Database, startNode } from '../../dist/index.js';
 import { checkChanges } from '../../proof/sim/checkers/index.ts';
 import { randomBelow, SeededRandom } from '../../src/common/base/index.ts';
 import { votersAmong } from '../interop/members.ts';
-import { Program, quorate, startProgram } from './program.ts';
+import { answerOf, Program, startProgram } from './program.ts';
 
 /* Whatever is written and whoever is killed: every listener hears of every change. CHANGES_SECONDS=3600 runs for an hour. */
 
@@ -19,10 +19,8 @@ const KILL_EVERY_MS = 6_000;
 const root = mkdtempSync(join(tmpdir(), 'quorate-changes-'));
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
-});
+afterEach(() => Program.killAll());
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const TABLES = ['item', 'stock', 'import', 'log'] as const;
 type Table = (typeof TABLES)[number];
@@ -172,7 +170,10 @@ function indexedIn(file: string): object[] {
 
 test('a search index is equal to its table after killed programs, a migration and a restore', async () => {
   const [file, saved] = ['index', 'saved.sqlite'].map((name) => join(root, name));
-  let { program, address } = await startProgram(join(root, 'first'));
+  const { program, address } = await startProgram(join(root, 'first'));
+  /** Only the node that is killed needs a process of its own. */
+  const startHere = (name: string) =>
+    startNode({ dir: join(root, name), address, threads: false, electionTimeoutMs: 10_000 });
   const db = connect({ servers: [address], database: 'app' });
   const startIndexer = () => new Program([process.execPath, INDEXER, file, address]);
   const isEqual = async (): Promise<void> => {
@@ -188,17 +189,18 @@ test('a search index is equal to its table after killed programs, a migration an
   await db.execute('DELETE FROM item WHERE id < 50');
   indexer = startIndexer();
   await isEqual();
-  expect(await quorate(['backup', '-s', address, 'app', saved])).toMatchObject({ code: 0 });
+  expect(await answerOf(['backup', '-s', address, 'app', saved])).toMatchObject({ code: 0 });
   await Promise.all([indexer, program].map((each) => each.stop('SIGKILL')));
-  ({ program } = await startProgram(join(root, 'first'), [], address));
+  let node = await startHere('first');
+  onTestFinished(() => node.close());
   await db.execute('ALTER TABLE item ADD COLUMN price');
   await db.execute('UPDATE item SET price = id');
   indexer = startIndexer();
   await isEqual();
-  await program.stop();
+  await node.close();
   const restore = ['restore', '--dir', join(root, 'second'), '--address', address, `app=${saved}`];
-  expect(await quorate(restore)).toMatchObject({ code: 0 });
-  await startProgram(join(root, 'second'), [], address);
+  expect(await answerOf(restore)).toMatchObject({ code: 0 });
+  node = await startHere('second');
   await isEqual();
   await db.execute('INSERT INTO item VALUES (1, ?)', ['after the restore']);
   await isEqual();

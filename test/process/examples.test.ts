@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { votersAmong } from '../interop/members.ts';
 import { freePort } from '../interop/processes.ts';
 import { Program } from './program.ts';
@@ -15,10 +15,8 @@ const LIMIT_MS = 280_000;
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-examples-'));
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
-});
+afterEach(() => Program.killAll());
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 /** Runs one that needs no other, on a node of its own. */
 async function alone(name: string) {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, afterEach, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { freePort } from '../interop/processes.ts';
 import { PROGRAM, Program } from './program.ts';
@@ -18,10 +18,8 @@ const root = mkdtempSync(join(tmpdir(), 'quorate-manifests-'));
 symlinkSync(PROGRAM, join(root, 'quorate'));
 const env = { PATH: `${root}:${process.env.PATH}` };
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
-});
+afterEach(() => Program.killAll());
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 interface Place {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
-import { connect } from '../../dist/index.js';
+import { connect } from 'quorate';
 
 // Keeps a search index as docs/coordination.md says: a file to which each change is appended.
 const [file, server] = process.argv.slice(2);

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import process from 'node:process';
-import { migrationsFromFolder, startNode } from '../../../dist/index.js';
+import { migrationsFromFolder, startNode } from 'quorate';
 
 const [folder, release, dir, address, http, port, ...join] = process.argv.slice(2);
 const { add, find } = JSON.parse(await readFile(`${folder}/code.json`, 'utf8'));
