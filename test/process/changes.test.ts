@@ -8,7 +8,7 @@ import { type Change, connect, type Database, startNode } from '../../dist/index
 import { checkChanges } from '../../proof/sim/checkers/index.ts';
 import { randomBelow, SeededRandom } from '../../src/common/base/index.ts';
 import { votersAmong } from '../interop/members.ts';
-import { answerOf, Program, startProgram } from './program.ts';
+import { Program, quorateInProcess, startProgram } from './program.ts';
 
 /* Whatever is written and whoever is killed: every listener hears of every change. CHANGES_SECONDS=3600 runs for an hour. */
 
@@ -189,7 +189,9 @@ test('a search index is equal to its table after killed programs, a migration an
   await db.execute('DELETE FROM item WHERE id < 50');
   indexer = startIndexer();
   await isEqual();
-  expect(await answerOf(['backup', '-s', address, 'app', saved])).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(['backup', '-s', address, 'app', saved])).toMatchObject({
+    code: 0,
+  });
   await Promise.all([indexer, program].map((each) => each.stop('SIGKILL')));
   let node = await startHere('first');
   onTestFinished(() => node.close());
@@ -199,7 +201,7 @@ test('a search index is equal to its table after killed programs, a migration an
   await isEqual();
   await node.close();
   const restore = ['restore', '--dir', join(root, 'second'), '--address', address, `app=${saved}`];
-  expect(await answerOf(restore)).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(restore)).toMatchObject({ code: 0 });
   node = await startHere('second');
   await isEqual();
   await db.execute('INSERT INTO item VALUES (1, ?)', ['after the restore']);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { migrationsFromFolder, restoreCluster, startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
-import { answerOf, Program, quorate } from './program.ts';
+import { Program, quorate, quorateInProcess } from './program.ts';
 import { startThreeNodes } from './three-nodes.ts';
 
 /* A developer with an application that has its database inside, and a directory of migrations that changes all the time. */
@@ -65,14 +65,14 @@ it('the newest migration is changed and tried again; a branch is left by taking 
 
   // The new text fails, is corrected and tried again: the migration before it stays, with its rows.
   write('0002_name.expand.sql', 'alter table item add column name text,');
-  expect(await answerOf(['migrate', 'redo', ...at])).toMatchObject({
+  expect(await quorateInProcess(['migrate', 'redo', ...at])).toMatchObject({
     code: 4,
-    said: expect.stringContaining('0002_name is taken back'),
+    stdout: expect.stringContaining('0002_name is taken back'),
   });
   write('0002_name.expand.sql', 'alter table item add column name text');
-  expect(await answerOf(['migrate', 'redo', ...at])).toMatchObject({
+  expect(await quorateInProcess(['migrate', 'redo', ...at])).toMatchObject({
     code: 0,
-    said: expect.not.stringContaining('taken back'),
+    stdout: expect.not.stringContaining('taken back'),
   });
   expect(await application('select * from item')).toEqual([{ id: 1, title: 'a', name: null }]);
 
@@ -84,7 +84,7 @@ it('the newest migration is changed and tried again; a branch is left by taking 
     stderr: expect.stringContaining('UNDO_REFUSED: 0003_twice has changed rows and nothing else'),
   });
   const back = ['--sql', "update item set title = 'a'"];
-  expect(await answerOf(['migrate', 'undo', ...at, ...back])).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(['migrate', 'undo', ...at, ...back])).toMatchObject({ code: 0 });
   rmSync(join(folder, '0003_twice.sql'));
 
   // The other branch has another number 2; the text of this one is in the database.
