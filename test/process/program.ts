@@ -20,29 +20,48 @@ export interface Finished {
   readonly stderr: string;
 }
 
+type Print = (text: string) => void;
+
 /**
- * Runs a command that only asks and answers in this process, since starting another one costs most of the time.
- * Returns its exit code and everything that it printed.
+ * Runs the command line in this process and returns its exit code. `notice` gets the direct writes to standard error,
+ * such as "waiting for an answer".
+ */
+async function runInProcess(
+  args: readonly string[],
+  print: { readonly stdout: Print; readonly stderr: Print; readonly notice: Print },
+): Promise<number> {
+  const writeTo = (target: Print) => (text: string | Uint8Array) => {
+    target(String(text));
+    return true;
+  };
+  const spies = [
+    vi.spyOn(console, 'log').mockImplementation((text) => print.stdout(`${text}\n`)),
+    vi.spyOn(console, 'error').mockImplementation((text) => print.stderr(`${text}\n`)),
+    vi.spyOn(process.stdout, 'write').mockImplementation(writeTo(print.stdout)),
+    vi.spyOn(process.stderr, 'write').mockImplementation(writeTo(print.notice)),
+  ];
+  const listeners = process.stdout.listeners('error');
+  try {
+    return await main([...args]);
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+    // `untilStopped` leaves its listener, because a real process ends after one command.
+    for (const listener of process.stdout.listeners('error')) {
+      if (!listeners.includes(listener)) process.stdout.off('error', listener as () => void);
+    }
+  }
+}
+
+/**
+ * Like `quorateInProcess`, but merges both outputs into `said`. Notices are left out, because they depend on timing.
  */
 export async function answerOf(args: readonly string[]): Promise<{ code: number; said: string }> {
   let said = '';
-  const spies = [
-    ...(['log', 'error'] as const).map((method) =>
-      vi.spyOn(console, method).mockImplementation((text) => {
-        said += `${text}\n`;
-      }),
-    ),
-    vi.spyOn(process.stdout, 'write').mockImplementation((text) => {
-      said += text;
-      return true;
-    }),
-  ];
-  try {
-    const code = await main([...args]);
-    return { code, said: said.trimEnd() };
-  } finally {
-    for (const spy of spies) spy.mockRestore();
-  }
+  const say: Print = (text) => {
+    said += text;
+  };
+  const code = await runInProcess(args, { stdout: say, stderr: say, notice: () => undefined });
+  return { code, said: said.trimEnd() };
 }
 
 /** A program in the background whose two outputs are kept apart. Ended by `killAll` at the latest. */
@@ -156,25 +175,14 @@ export async function startProgram(
  */
 export async function quorateInProcess(args: readonly string[]): Promise<Finished> {
   const printed = { stdout: '', stderr: '' };
-  const streams = [
-    ['stdout', 'log'],
-    ['stderr', 'error'],
-  ] as const;
-  const spies = streams.flatMap(([stream, method]) => [
-    vi.spyOn(console, method).mockImplementation((text) => {
-      printed[stream] += `${text}\n`;
-    }),
-    vi.spyOn(process[stream], 'write').mockImplementation((text) => {
-      printed[stream] += text;
-      return true;
-    }),
-  ]);
-  try {
-    const code = await main([...args]);
-    return { code, ...printed };
-  } finally {
-    for (const spy of spies) spy.mockRestore();
-  }
+  const stdout: Print = (text) => {
+    printed.stdout += text;
+  };
+  const stderr: Print = (text) => {
+    printed.stderr += text;
+  };
+  const code = await runInProcess(args, { stdout, stderr, notice: stderr });
+  return { code, ...printed };
 }
 
 const nodesInProcess = new Set<QuorateNode>();
