@@ -20,7 +20,7 @@ import {
   startNode,
 } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
-import { answerOf, Program, quorate } from './program.ts';
+import { Program, quorate, quorateInProcess } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-backup-'));
 const file = (name: string): string => join(root, name);
@@ -34,9 +34,7 @@ const MORE = sqlMigration('0002_more', 'alter table a add column w text', { kind
 let node: QuorateNode;
 
 beforeAll(async () => {
-  const address = `127.0.0.1:${await freePort()}`;
-  // `answerOf` would mix a warning of the node into the output of a command.
-  node = await startNode({ dir: file('old'), address, log: () => undefined });
+  node = await startNode({ dir: file('old'), address: `127.0.0.1:${await freePort()}` });
   await node.ready();
 });
 
@@ -118,13 +116,13 @@ test('the command line makes a backup, starts a new cluster from it, and refuses
   const again = await quorate(['backup', ...at, file('shop.sqlite')]);
   expect(again).toMatchObject({ code: 1, stderr: expect.stringContaining('FILE_EXISTS') });
   for (const directory of [`${file('daily')}/`, file('daily')]) {
-    expect(await answerOf(['backup', ...at, directory])).toMatchObject({ code: 0 });
+    expect(await quorateInProcess(['backup', ...at, directory])).toMatchObject({ code: 0 });
   }
   const names = readdirSync(file('daily'));
   expect(names).toHaveLength(2);
   for (const name of names) expect(name).toMatch(/^shop-\d{4}-\d\d-\d\dT\d{6}Z(-2)?\.sqlite$/);
-  const none = await answerOf(['backup', '-s', node.address, 'none', file('none.sqlite')]);
-  expect(none).toMatchObject({ code: 1, said: expect.stringContaining('DATABASE_NOT_FOUND') });
+  const none = await quorateInProcess(['backup', '-s', node.address, 'none', file('none.sqlite')]);
+  expect(none).toMatchObject({ code: 1, stderr: expect.stringContaining('DATABASE_NOT_FOUND') });
 
   const address = `127.0.0.1:${await freePort()}`;
   const where = ['--dir', file('shop'), '--address', address];
@@ -133,12 +131,20 @@ test('the command line makes a backup, starts a new cluster from it, and refuses
     code: 0,
     stdout: expect.stringContaining('quorate start --dir'),
   });
-  const twice = await answerOf(['restore', ...where, `shop=${file('shop.sqlite')}`]);
-  expect(twice).toMatchObject({ code: 1, said: expect.stringContaining('ALREADY_BOOTSTRAPPED') });
+  const twice = await quorateInProcess(['restore', ...where, `shop=${file('shop.sqlite')}`]);
+  expect(twice).toMatchObject({ code: 1, stderr: expect.stringContaining('ALREADY_BOOTSTRAPPED') });
   const program = Program.quorate(['start', ...where]);
   await program.says('serves');
-  const { said } = await answerOf(['shell', '-s', address, '-m', 'csv', 'shop', 'select v from t']);
-  expect(said).toBe('v\nkept');
+  const { stdout } = await quorateInProcess([
+    'shell',
+    '-s',
+    address,
+    '-m',
+    'csv',
+    'shop',
+    'select v from t',
+  ]);
+  expect(stdout).toBe('v\nkept\n');
   await program.stop();
 });
 

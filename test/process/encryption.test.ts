@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import {
   listBackups,
   openSource,
@@ -12,13 +12,20 @@ import {
 } from '../../dist/app/index.js';
 import { freePort } from '../interop/processes.ts';
 import { S3Server } from '../support/s3-server.ts';
-import { answerOf, Program, quorate, startProgram } from './program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-encryption-'));
 const SECRET = 'the quick brown fox';
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -56,18 +63,28 @@ const ROWS = `create table t (id integer primary key, x text);
 const LOOK = 'select count(*), min(substr(x, 1, 19)) from t; pragma integrity_check';
 const FOUND = new RegExp(`20000,${SECRET}[^]*ok`);
 
-const shell = (address: string, sql: string) =>
-  answerOf(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
+/** The result of `LOOK` on a member's own copy of the database. A query to a member would go to the leader. */
+async function ownRows(directory: string, key: string): Promise<string> {
+  const saved = join(root, 'own.sqlite');
+  try {
+    const dumped = await quorateInProcess(['dump', directory, 'app', saved, '--key-file', key]);
+    expect(dumped).toMatchObject({ code: 0, stderr: '' });
+    return (await new Program(['sqlite3', '-separator', ',', saved, LOOK]).finish()).stdout;
+  } finally {
+    rmSync(saved, { force: true });
+  }
+}
 
 test("a data directory never contains the application's data as plain text", async () => {
   const directory = join(root, 'n');
   const options = ['--key-file', OLD, '--snapshot-threshold', '4'];
   const { program, address } = await startProgram(directory, options);
-  const run = (sql: string) => shell(address, sql);
+  const run = (sql: string) =>
+    quorateInProcess(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
   expect(await run(ROWS)).toMatchObject({ code: 0 });
   expect(await run('create index i on t(x); vacuum')).toMatchObject({ code: 0 });
   for (let i = 1; i < 9; i++) await run(`update t set x = x || '${SECRET}' where id = ${i}`);
-  expect((await run(LOOK)).said).toMatch(FOUND);
+  expect((await run(LOOK)).stdout).toMatch(FOUND);
   await expect
     .poll(() => readdirSync(directory), { timeout: 60_000 })
     .toContainEqual(expect.stringMatching(/^snapshot-/));
@@ -76,45 +93,51 @@ test("a data directory never contains the application's data as plain text", asy
   expect(readable(directory)).toEqual([]);
 
   const again = await startProgram(directory, options, address);
-  expect((await run(LOOK)).said).toMatch(FOUND);
+  expect((await run(LOOK)).stdout).toMatch(FOUND);
   await again.program.stop();
   expect(readable(directory)).toEqual([]);
   // The search would find it.
   const saved = join(root, 'saved.sqlite');
-  expect(await answerOf(['dump', directory, 'app', saved, '--key-file', OLD])).toMatchObject({
+  expect(
+    await quorateInProcess(['dump', directory, 'app', saved, '--key-file', OLD]),
+  ).toMatchObject({
     code: 0,
   });
   expect(readable(root)).toEqual(['saved.sqlite']);
-  expect(await answerOf(['inspect', directory, '--key-file', OLD])).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(['inspect', directory, '--key-file', OLD])).toMatchObject({
+    code: 0,
+  });
   // Other tests search all of `root`.
   for (const path of [directory, saved]) rmSync(path, { recursive: true });
 });
 
 test('members change to encryption in new directories, and from one key to the next', async () => {
-  const plain = await startNode({
-    dir: join(root, 'plain'),
-    address: `127.0.0.1:${await freePort()}`,
-    log: () => undefined,
-  });
-  onTestFinished(() => plain.close());
-  expect(await shell(plain.address, ROWS)).toMatchObject({ code: 0 });
+  // Without threads, `ROWS` could exceed the time limit of a statement on a busy computer.
+  const plain = await startInProcess(join(root, 'plain'), { threads: true });
+  const run = (address: string, sql: string) =>
+    quorateInProcess(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
+  expect(await run(plain.address, ROWS)).toMatchObject({ code: 0 });
   const directory = join(root, 'encrypted');
   const joining = ['--join', plain.address, '--key-file', OLD];
   let { program, address } = await startProgram(directory, joining);
   await expect
-    .poll(async () => (await shell(address, LOOK)).said, { timeout: 30_000 })
+    .poll(async () => (await run(address, LOOK)).stdout, { timeout: 30_000 })
+    .toMatch(FOUND);
+  await expect
+    .poll(() => ownRows(directory, OLD), { timeout: 60_000, interval: 250 })
     .toMatch(FOUND);
   expect(readable(join(root, 'plain'))).not.toEqual([]);
   for (const key of [NEW, keyFile('newest', readFileSync(NEW, 'utf8').split('\n')[0])]) {
     await program.stop();
     ({ program, address } = await startProgram(directory, ['--key-file', key], address));
-    expect((await shell(address, LOOK)).said).toMatch(FOUND);
+    expect((await run(address, LOOK)).stdout).toMatch(FOUND);
+    expect(await ownRows(directory, key)).toMatch(FOUND);
   }
   expect(readable(directory)).toEqual([]);
   await program.stop();
   await plain.close();
-  const refused = await answerOf(['inspect', join(root, 'plain'), '--key-file', NEW]);
-  expect(refused.said).toMatch(/is not encrypted, but a key was given/);
+  const refused = await quorateInProcess(['inspect', join(root, 'plain'), '--key-file', NEW]);
+  expect(refused.stderr).toMatch(/is not encrypted, but a key was given/);
   for (const path of [join(root, 'plain'), directory]) rmSync(path, { recursive: true });
 });
 
@@ -171,7 +194,7 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
   await restoreBackup({ ...options, backupKey, encryptionKey: readFileSync(OLD, 'utf8') });
   expect(readable(dir)).toEqual([]);
   const saved = join(root, `${kind}.sqlite`);
-  await answerOf(['dump', dir, 'app', saved, '--key-file', OLD]);
+  await quorateInProcess(['dump', dir, 'app', saved, '--key-file', OLD]);
   const found = readFileSync(saved);
   for (const text of ['before', 'behind']) expect(found.includes(`${SECRET} ${text}`)).toBe(true);
   rmSync(saved);
@@ -236,5 +259,5 @@ test('errors about keys say how to fix them', async () => {
   // Another computer needs the key only.
   const copy = join(root, 'copy');
   cpSync(directory, copy, { recursive: true });
-  expect(await answerOf(['inspect', copy, '--key-file', NEW])).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(['inspect', copy, '--key-file', NEW])).toMatchObject({ code: 0 });
 });

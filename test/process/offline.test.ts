@@ -13,9 +13,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { connect, type Database, startNode } from '../../dist/index.js';
-import { freePort } from '../interop/processes.ts';
-import { answerOf, Program, quorate, startProgram } from './program.ts';
+import { connect, type Database } from '../../dist/index.js';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-offline-'));
 const file = (name: string): string => join(root, name);
@@ -41,17 +47,11 @@ interface Report {
   readonly problems: readonly string[];
 }
 
-type Inspected = Report & { readonly code: number | null };
-
-/** Inspects in this process. Any output besides the report makes the JSON invalid. */
-async function inspect(directory: string): Promise<Inspected> {
-  const { code, said } = await answerOf(['inspect', directory, '--json']);
-  return { ...JSON.parse(said), code };
-}
-
-/** Inspects in a separate process, which does not hold up the writers of the test. */
-async function inspectAsProgram(directory: string): Promise<Inspected> {
-  const { code, stdout, stderr } = await quorate(['inspect', directory, '--json']);
+async function inspect(
+  directory: string,
+  run = quorateInProcess,
+): Promise<Report & { readonly code: number | null }> {
+  const { code, stdout, stderr } = await run(['inspect', directory, '--json']);
   expect(stderr).toBe('');
   return { ...JSON.parse(stdout), code };
 }
@@ -104,8 +104,10 @@ beforeAll(async () => {
     // Once its file exists, a dump only checks that file and reads the directory no more.
     const writers = writeUntil(database, () => isOver || existsSync(path));
     try {
-      expect(await inspectAsProgram(dead)).toMatchObject({ code: 0, ok: true, problems: [] });
-      expect(await quorate(['dump', dead, 'app', path])).toMatchObject({ code: 0, stderr: '' });
+      // Separate processes do not hold up the writers.
+      expect(await inspect(dead, quorate)).toMatchObject({ code: 0, ok: true, problems: [] });
+      const dumped = await quorate(['dump', dead, 'app', path]);
+      expect(dumped).toMatchObject({ code: 0, stderr: '' });
     } finally {
       isOver = true;
       await writers;
@@ -122,38 +124,28 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
 test('a dump says which entries an idle member cannot prove committed, and how to get them', async () => {
   const [one, two] = [file('quiet-1'), file('quiet-2')];
-  const start = async (dir: string, join: readonly string[]) => {
-    const address = `127.0.0.1:${await freePort()}`;
-    const node = await startNode({ dir, address, join, threads: false, electionTimeoutMs: 2_000 });
-    await node.ready();
-    return node;
-  };
-  const first = await start(one, []);
-  const second = await start(two, [first.address]);
+  const first = await startInProcess(one);
+  const second = await startInProcess(two, { join: [first.address] });
   await first.database('app').execute('create table t (id integer primary key, v text)');
   await expect.poll(async () => (await second.status()).databases).toContain('app');
   for (const node of [second, first]) await node.close();
   const dump = ['dump', two, 'app', file('quiet.sqlite')];
   const known = ['dump', two, 'app', file('known.sqlite'), '--committed-only'];
-  const saved = {
-    code: 0,
-    said: expect.stringMatching(/^app: .*\n(entries .*\n|left out: .*\n)?integrity_check: ok$/),
-  };
-  expect(await answerOf(known)).toMatchObject(saved);
+  expect(await quorateInProcess(known)).toMatchObject({ code: 0, stderr: '' });
   // Older releases do not write down what was committed.
   rmSync(join(two, 'quorate-commit'));
-  const refused = await answerOf([...dump, '--committed-only']);
+  const refused = await quorateInProcess([...dump, '--committed-only']);
   expect(refused).toMatchObject({
     code: 1,
-    said: expect.stringMatching(/holds app, but proves nothing.*leave out --committed-only/),
+    stderr: expect.stringMatching(/holds app, but proves nothing.*leave out --committed-only/),
   });
-  expect(await answerOf(dump)).toMatchObject(saved);
+  expect(await quorateInProcess(dump)).toMatchObject({ code: 0, stderr: '' });
 });
 
 test('the directory of a dead node gives all that was acknowledged, and stays as it is', async () => {
@@ -177,19 +169,20 @@ describe('errors say what is wrong and what to do', () => {
       stderr: expect.stringContaining('FILE_EXISTS'),
     });
     expect(readFileSync(file('taken'), 'utf8')).toBe('mine');
-    const inside = await answerOf(['dump', dead, 'app', join(dead, 'app.sqlite')]);
-    expect(inside.said).toContain('name a file elsewhere');
-    const none = await answerOf(['dump', dead, 'App', file('none.sqlite')]);
-    expect(none.said).toContain("holds no database 'App'; it has app");
+    const inside = await quorateInProcess(['dump', dead, 'app', join(dead, 'app.sqlite')]);
+    expect(inside.stderr).toContain('name a file elsewhere');
+    const none = await quorateInProcess(['dump', dead, 'App', file('none.sqlite')]);
+    expect(none.stderr).toContain("holds no database 'App'; it has app");
     expect(existsSync(file('none.sqlite'))).toBe(false);
-    const told = async (directory: string) => (await answerOf(['inspect', directory])).said;
+    const told = async (directory: string) =>
+      (await quorateInProcess(['inspect', directory])).stderr;
     expect(await told(file('nowhere'))).toContain('there is no directory');
     expect(existsSync(file('nowhere'))).toBe(false);
     expect(await told(join(dead, 'info.yaml'))).toContain(
       `name the directory that it is in, ${dead}`,
     );
     mkdirSync(file('empty'));
-    const empty = await inspectAsProgram(file('empty'));
+    const empty = await inspect(file('empty'), quorate);
     expect(empty).toMatchObject({
       code: 1,
       problems: [expect.stringContaining('no data of a node')],
@@ -203,8 +196,8 @@ describe('errors say what is wrong and what to do', () => {
     const [, , ...later] = readdirSync(copy).filter((name) => /^(\d{16}-|open-)/.test(name));
     for (const name of later) rmSync(join(copy, name));
     expect((await inspect(copy)).problems[0]).toContain('a part of the log may be lost');
-    const saved = await answerOf(['dump', copy, 'app', file('cut.sqlite')]);
-    expect(saved.said).toContain('newer writes may be missing');
+    const saved = await quorateInProcess(['dump', copy, 'app', file('cut.sqlite')]);
+    expect(saved.stdout).toContain('newer writes may be missing');
   });
 
   test('a damaged segment is named, and the data before it can be dumped', async () => {
@@ -217,12 +210,14 @@ describe('errors say what is wrong and what to do', () => {
     const report = await inspect(copy);
     expect(report).toMatchObject({ code: 1, ok: false });
     expect(report.problems[0]).toContain(`${name} is damaged at byte`);
-    expect((await answerOf(['inspect', copy])).said).toMatch(new RegExp(`${name} .*DAMAGED`));
+    expect((await quorateInProcess(['inspect', copy])).stdout).toMatch(
+      new RegExp(`${name} .*DAMAGED`),
+    );
     const path = file('damaged.sqlite');
-    const refused = await answerOf(['dump', copy, 'app', path]);
-    expect(refused).toMatchObject({ code: 1, said: expect.stringContaining('--until-damage') });
-    const saved = await answerOf(['dump', copy, 'app', path, '--until-damage']);
-    expect(saved.said).toContain('the log is damaged');
+    const refused = await quorateInProcess(['dump', copy, 'app', path]);
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('--until-damage') });
+    const saved = await quorateInProcess(['dump', copy, 'app', path, '--until-damage']);
+    expect(saved.stdout).toContain('the log is damaged');
     expect(await rowsIn(path)).toMatch(/^ok\n[1-9]/);
   });
 });

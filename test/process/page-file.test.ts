@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { answerOf, Program, quorate, startProgram } from './program.ts';
+import { Program, quorate, quorateInProcess, startProgram } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-pages-'));
 
@@ -19,8 +19,8 @@ const LOOK = 'select count(*), sum(length(x)) from t; pragma integrity_check';
 test('a killed node starts with the pages on its disk, and without them when they are damaged', async () => {
   const directory = join(root, 'n');
   const { program, address } = await startProgram(directory);
-  const shell = ['shell', '-s', address, '--mode', 'csv', 'app'];
-  const run = async (sql: string) => (await answerOf([...shell, sql])).said;
+  const run = (sql: string, how = quorateInProcess) =>
+    how(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
   await run('create table t (id integer primary key, x blob)');
   await run(ROWS.repeat(15));
   const pages = join(directory, 'quorate-pages');
@@ -28,14 +28,14 @@ test('a killed node starts with the pages on its disk, and without them when the
     .poll(() => existsSync(pages) && statSync(pages).size > 16_000_000, { timeout: 30_000 })
     .toBe(true);
   await expect.poll(() => existsSync(join(directory, 'quorate-checkpoint'))).toBe(true);
-  const before = await run(LOOK);
+  const before = (await run(LOOK)).stdout;
   expect(before).toContain('30000,30000000');
   await program.stop('SIGKILL');
 
   const second = await startProgram(directory, [], address);
   await run('delete from t where id = 5');
   await run('insert into t values (5, zeroblob(1000))');
-  expect(await run(LOOK)).toBe(before);
+  expect((await run(LOOK)).stdout).toBe(before);
   await second.program.stop('SIGKILL');
 
   const image = readFileSync(pages);
@@ -44,11 +44,11 @@ test('a killed node starts with the pages on its disk, and without them when the
   writeFileSync(pages, image);
   const third = await startProgram(directory, [], address);
   // It ends when somebody needs such a page, and gives no wrong answer.
-  const asked = quorate([...shell, LOOK]);
+  const asked = run(LOOK, quorate);
   expect((await third.program.finish()).stderr).toMatch(
     /page \d+ of .*quorate-pages is damaged or unreadable: it has a wrong checksum. Restart the node/,
   );
   await startProgram(directory, [], address);
-  expect([before, '']).toContain((await asked).stdout.trimEnd());
-  expect(await run(LOOK)).toBe(before);
+  expect([before, '']).toContain((await asked).stdout);
+  expect((await run(LOOK)).stdout).toBe(before);
 });

@@ -3,11 +3,11 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, afterEach, expect, test } from 'vitest';
-import { type QuorateNode, restoreBackup, startNode } from '../../dist/app/index.js';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { type QuorateNode, startNode } from '../../dist/index.js';
 import { eventually, freePort } from '../interop/processes.ts';
 import { S3Server } from '../support/s3-server.ts';
-import { answerOf, Program, quorate } from './program.ts';
+import { Program, quorate, quorateInProcess } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-moments-'));
 const file = (name: string): string => join(root, name);
@@ -42,22 +42,26 @@ async function pictureOf(node: QuorateNode, names: readonly string[]): Promise<P
   return picture;
 }
 
-async function databasesIn(dir: string): Promise<{ name: string; bytes: number }[]> {
-  return JSON.parse((await answerOf(['inspect', dir, '--json'])).said).databases;
-}
-
 /** What a restore gives at a moment, read without starting a node. */
 async function restoredAt(place: string, at: number, names: readonly string[]): Promise<Picture> {
   const dir = file(`restored-${at}`);
-  const address = `127.0.0.1:${await freePort()}`;
-  expect((await restoreBackup({ dir, address, from: place, at })).notes).toEqual([]);
+  const where = ['--dir', dir, '--address', `127.0.0.1:${await freePort()}`];
+  const restored = await quorateInProcess([
+    'restore',
+    ...where,
+    '--at',
+    new Date(at).toISOString(),
+    place,
+  ]);
+  expect(restored).toMatchObject({ code: 0, stderr: '' });
   const picture: Picture = {};
   for (const name of names) {
     const path = file(`restored-${at}-${name}.sqlite`);
-    expect(await answerOf(['dump', dir, name, path])).toMatchObject({ code: 0 });
+    expect(await quorateInProcess(['dump', dir, name, path])).toMatchObject({ code: 0 });
     picture[name] = hashOf(path);
   }
-  expect((await databasesIn(dir)).map(({ name }) => name).sort()).toEqual([...names].sort());
+  const { databases } = JSON.parse((await quorateInProcess(['inspect', dir, '--json'])).stdout);
+  expect(databases.map((each: { name: string }) => each.name).sort()).toEqual([...names].sort());
   return picture;
 }
 
@@ -152,18 +156,17 @@ async function writeLog(place: string, s3?: S3Server): Promise<Map<number, numbe
   return rows;
 }
 
-/** Restores into a new directory. `run` is `answerOf` for this process, or `quorate` for a separate one. */
-async function restoreTo<T>(run: (args: string[]) => Promise<T>, args: readonly string[]) {
+const restoreTo = async (args: readonly string[], run = quorateInProcess) => {
   const dir = file(`restored-${Math.random()}`);
   const where = ['--dir', dir, '--address', `127.0.0.1:${await freePort()}`];
   const result = await run(['restore', ...where, ...args]);
   return { ...result, rows: async () => await rowsIn(dir) };
-}
+};
 
 /** Of the table, by its size: a row has 74 pages. */
 async function rowsIn(dir: string): Promise<number> {
-  const [{ bytes }] = await databasesIn(dir);
-  return Math.round(bytes / 4096 / 74);
+  const { databases } = JSON.parse((await quorateInProcess(['inspect', dir, '--json'])).stdout);
+  return Math.round(databases[0].bytes / 4096 / 74);
 }
 
 test('a restore takes the moment that is asked for, and says what it cannot reach', async () => {
@@ -177,20 +180,20 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   expect(logs.length).toBeGreaterThan(2);
   const iso = (time: number): string => new Date(time).toISOString();
   for (const [time, count] of [...rows].slice(1, 3)) {
-    const restored = await restoreTo(answerOf, ['--at', iso(time), place]);
+    const restored = await restoreTo(['--at', iso(time), place]);
     expect([restored.code, await restored.rows()]).toEqual([0, count]);
   }
-  const newest = await restoreTo(answerOf, [place]);
+  const newest = await restoreTo([place]);
   expect([newest.code, await newest.rows()]).toEqual([0, 4]);
-  const future = await restoreTo(answerOf, ['--at', iso(Date.now() + DAY_MS), place]);
+  const future = await restoreTo(['--at', iso(Date.now() + DAY_MS), place]);
   expect([future.code, await future.rows()]).toEqual([0, 4]);
-  const alone = await restoreTo(answerOf, [folder]);
+  const alone = await restoreTo([folder]);
   expect([alone.code, await alone.rows()]).toEqual([0, 0]);
-  expect(await restoreTo(quorate, ['--at', '2001-01-01T00:00Z', place])).toMatchObject({
+  expect(await restoreTo(['--at', '2001-01-01T00:00Z', place], quorate)).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('no backup from before 2001'),
   });
-  expect(await restoreTo(quorate, ['--at', '2026-12-20 14:00', place])).toMatchObject({
+  expect(await restoreTo(['--at', '2026-12-20 14:00', place], quorate)).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('a moment with its zone'),
   });
@@ -208,10 +211,10 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
     ['has a gap', ['--at', iso(Date.now())]],
   ] as const;
   for (const [why, at] of cases) {
-    const refused = await restoreTo(answerOf, [...at, broken]);
-    expect(refused).toMatchObject({ code: 1, said: expect.stringContaining(why) });
-    const [, last = ''] = /--at (\S+)/.exec(refused.said) ?? [];
-    const reached = await restoreTo(answerOf, ['--at', last, broken]);
+    const refused = await restoreTo([...at, broken]);
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining(why) });
+    const [, last = ''] = /--at (\S+)/.exec(refused.stderr) ?? [];
+    const reached = await restoreTo(['--at', last, broken]);
     expect(reached.code).toBe(0);
     expect([1, 2, 3]).toContain(await reached.rows());
     rmSync(middle, { force: true });
@@ -228,8 +231,8 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   cpSync(folder, newer, { recursive: true });
   for (const log of logs) rmSync(join(newer, log));
   writeFileSync(join(newer, 'app.sqlite'), readFileSync(join(newer, 'app.sqlite')).fill(1, 100));
-  const instead = await restoreTo(answerOf, [later]);
-  expect(instead.said).toContain('taken from the one before it and the log since');
+  const instead = await restoreTo([later]);
+  expect(instead.stderr).toContain('taken from the one before it and the log since');
   expect([instead.code, await instead.rows()]).toEqual([0, 4]);
 
   // A backup of a release that writes no log.
@@ -240,7 +243,7 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   const { logAfter, ...rest } = JSON.parse(readFileSync(manifest, 'utf8'));
   expect(logAfter).toBeGreaterThan(0);
   writeFileSync(manifest, JSON.stringify(rest));
-  const plain = await restoreTo(quorate, ['--at', iso(Date.now()), old]);
+  const plain = await restoreTo(['--at', iso(Date.now()), old], quorate);
   expect(plain.stderr).toContain('has no log');
   expect([plain.code, await plain.rows()]).toEqual([0, 0]);
 });
@@ -250,15 +253,14 @@ test('S3 gets the log, too', async () => {
   try {
     const to = 's3://bucket/logged';
     const rows = await writeLog(to, s3);
-    const [, second] = rows;
-    const newest = [undefined, 4] as const;
-    for (const [at, count] of [second, newest]) {
-      const dir = file(`from-s3-${count}`);
-      const address = `127.0.0.1:${await freePort()}`;
-      const { notes } = await restoreBackup({ dir, address, from: to, at, s3: s3.options });
-      expect([notes, await rowsIn(dir)]).toEqual([[], count]);
-    }
+    const [[time, count]] = [...rows].slice(1);
+    for (const [name, value] of Object.entries(s3.env)) vi.stubEnv(name, value);
+    const restored = await restoreTo(['--at', new Date(time).toISOString(), to]);
+    expect([restored.stderr, await restored.rows()]).toEqual(['', count]);
+    const newest = await restoreTo([to]);
+    expect([newest.stderr, await newest.rows()]).toEqual(['', 4]);
   } finally {
+    vi.unstubAllEnvs();
     await s3.close();
   }
 });

@@ -13,7 +13,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BackupSchedule, type QuorateNode, startNode } from '../../dist/index.js';
 import { eventually, freePort } from '../interop/processes.ts';
 import { S3Server } from '../support/s3-server.ts';
-import { answerOf, Program, quorate } from './program.ts';
+import { Program, quorate, quorateInProcess, startInProcess, stopAll } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-scheduled-'));
 const file = (name: string): string => join(root, name);
@@ -29,7 +29,7 @@ afterEach(async () => {
 });
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   await s3.close();
   rmSync(root, { recursive: true, force: true });
 });
@@ -96,16 +96,13 @@ test('three members with one directory make each backup once, whoever leads, and
       .sort(),
   ).toEqual(['Shop.2', 'app']);
 
-  const listed = await answerOf(['restore', '--list', place]);
-  expect(listed.said).toContain(names[0]);
+  const listed = await quorateInProcess(['restore', '--list', place]);
+  expect(listed.stdout).toContain(names[0]);
   const address = `127.0.0.1:${await freePort()}`;
   const where = ['--dir', file('a-new'), '--address', address];
-  const restored = await answerOf(['restore', ...where, place]);
-  // A warning would come before this line.
-  expect(restored).toMatchObject({
-    code: 0,
-    said: expect.stringMatching(`^backup ${names.at(-1)}`),
-  });
+  const restored = await quorateInProcess(['restore', ...where, place]);
+  expect(restored).toMatchObject({ code: 0, stderr: '' });
+  expect(restored.stdout).toContain(`backup ${names.at(-1)}`);
   const node = await startNode({
     dir: file('a-new'),
     address,
@@ -170,9 +167,18 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
     code: 0,
     stderr: expect.stringContaining('other is no backup'),
   });
-  const next = await startNode({ dir: file('b-new'), address, threads: false });
-  nodes.push(next);
-  expect(await next.database('app').query('select v from t')).toEqual([{ v: 'old' }, { v: 'new' }]);
+  const next = await startInProcess(file('b-new'), { address });
+  const shell = await quorateInProcess([
+    'shell',
+    '-s',
+    address,
+    '-m',
+    'csv',
+    'app',
+    'select v from t',
+  ]);
+  expect(shell.stdout).toBe('v\nold\nnew\n');
+  await next.close();
 });
 
 test('unusable backup places are reported, and the node keeps serving', async () => {
@@ -233,7 +239,9 @@ test('a database keeps its name, also one that a new one could not have', async 
   writeFileSync(join(place, name, 'quorate-backup.json'), JSON.stringify(manifest));
   const address = `127.0.0.1:${await freePort()}`;
   const where = ['--dir', file('g2'), '--address', address];
-  expect(await answerOf(['restore', ...where, join(place, name)])).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(['restore', ...where, join(place, name)])).toMatchObject({
+    code: 0,
+  });
   const to = file('names-2');
   const backup = { everyMs: 1_000, to };
   const restored = await startNode({ dir: file('g2'), address, threads: false, backup });

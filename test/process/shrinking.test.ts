@@ -1,23 +1,26 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { votersAmong } from '../interop/members.ts';
-import { answerOf } from './program.ts';
-import { startThreeNodes } from './three-nodes.ts';
+import { quorateInProcess, startInProcess, stopAll } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-shrinking-'));
 
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+afterAll(async () => {
+  await stopAll();
+  rmSync(root, { recursive: true, force: true });
+});
 
 test('a cluster of three shrinks to one node without a pause', async () => {
-  const [first, second, third] = await startThreeNodes(root);
-  for (const node of [first, second, third]) onTestFinished(() => node.close({ handover: false }));
+  const first = await startInProcess(join(root, '1'));
+  const second = await startInProcess(join(root, '2'), { join: [first.address] });
+  const third = await startInProcess(join(root, '3'), { join: [first.address] });
   await votersAmong(first.address, 3);
   const remove = ['cluster', 'remove', third.address, '-s', first.address];
-  expect(await answerOf(remove)).toMatchObject({ code: 0 });
+  expect(await quorateInProcess(remove)).toMatchObject({ code: 0 });
   await third.close();
   await second.close();
-  const shell = await answerOf(['shell', '-s', first.address, 'app', 'CREATE TABLE t(x)']);
+  const shell = await quorateInProcess(['shell', '-s', first.address, 'app', 'CREATE TABLE t(x)']);
   expect(shell).toMatchObject({ code: 0 });
 });

@@ -2,17 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { startNode } from '../../dist/index.js';
 import { logIndex } from '../../src/common/base/index.ts';
 import { openDisk } from '../../src/common/platform/index.ts';
 import { openLog } from '../../src/core/log/index.ts';
-import { freePort } from '../interop/processes.ts';
-import { Program } from './program.ts';
+import { Program, quorateInProcess, startInProcess, stopAll } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-unreadable-'));
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -34,14 +32,9 @@ test.each(['on', 'off'])(
   'a node that cannot read its log does not start, and never says that it serves: threads %s',
   async (threads) => {
     const directory = join(root, threads);
-    const address = `127.0.0.1:${await freePort()}`;
-    const node = await startNode({
-      dir: directory,
-      address,
-      threads: false,
-      electionTimeoutMs: 2_000,
-    });
-    await node.database('app').execute('create table t (x)');
+    const node = await startInProcess(directory);
+    const { address } = node;
+    await quorateInProcess(['shell', '-s', address, 'app', 'create table t (x)']);
     await node.close();
     await appendUnknownCommand(directory);
     const again = Program.quorate([
