@@ -22,13 +22,13 @@ async function main() {
 main();
 `;
 
-export function checkBundlers(project) {
+export const BUNDLERS = ['esbuild', 'webpack', 'webpack-cli', '@vercel/nft'];
+
+/** `tool` returns the path of a program of `BUNDLERS`. */
+export function checkBundlers(project, tool) {
   const run = (program, args) => runProgram(program, args, project);
   const file = join(project, 'served.js');
   writeFileSync(file, PROGRAM);
-  const tools = ['esbuild', 'webpack', 'webpack-cli', '@vercel/nft'];
-  run('npm', ['install', '--silent', '--no-audit', '--no-fund', ...tools]);
-  const tool = (name) => join(project, 'node_modules', '.bin', name);
   const data = (name) => join(project, `data-${name}`);
   for (const [bundle, ...options] of [
     ['whole.cjs', '--format=cjs'],

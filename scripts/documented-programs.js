@@ -1,11 +1,11 @@
 // Runs the programs in the documents as readers would, in a project with the package.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { blocks, samples } from './documented-samples.js';
-import { run as runProgram } from './run-program.js';
+import { environment, installTools, run as runProgram } from './run-program.js';
 
 /** Addresses in docs/first-hour.md. */
 const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
@@ -15,6 +15,8 @@ const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
  */
 const ENVIRONMENT = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
 const run = (program, args, cwd) => runProgram(program, args, cwd, ENVIRONMENT);
+/** The program that npx would run, which takes half a second to find it. */
+const bin = (project, name) => join(project, 'node_modules', '.bin', name);
 
 /**
  * Runs the samples of all pages, each in its own directory, with the tools that they import. TypeScript is compiled
@@ -23,19 +25,10 @@ const run = (program, args, cwd) => runProgram(program, args, cwd, ENVIRONMENT);
 export function runSamples(project, compiler, options) {
   const all = samples();
   const packages = [...new Set(all.flatMap((sample) => sample.packages))];
-  run(
-    'npm',
-    [
-      'install',
-      '--silent',
-      '--no-audit',
-      '--no-fund',
-      '--prefer-offline',
-      '--ignore-scripts',
-      ...packages,
-    ],
-    project,
-  );
+  installTools(project, packages);
+  // npm refuses to install a package whose version is outside of the range of a peer dependency. Bun only warns.
+  const manifest = readFileSync(join(project, 'node_modules', 'quorate', 'package.json'), 'utf8');
+  run('npm', ['ls', ...Object.keys(JSON.parse(manifest).peerDependencies)], project);
   const compilerOptions = {
     ...options,
     lib: ['es2022'],
@@ -56,7 +49,7 @@ export function runSamples(project, compiler, options) {
       mkdirSync(dirname(join(directory, file)), { recursive: true });
       writeFileSync(join(directory, file), text);
     }
-    if (command !== undefined) run(...command, directory);
+    if (command !== undefined) run(bin(project, command[0]), command.slice(1), directory);
   }
   run(process.execPath, [compiler, '-p', project], project);
   for (const { name } of all) {
@@ -85,7 +78,7 @@ export async function runFirstHour(project) {
     for (const copy of copies) await copy.says('serves');
     const guests = start('guests.mjs');
     await guests.says('100 seats');
-    const { members } = JSON.parse(run('npx', ['quorate', 'status', '--json'], directory));
+    const { members } = JSON.parse(run(bin(project, 'quorate'), ['status', '--json'], directory));
     const { address } = members.find((member) => member.leader);
     const leader = ADDRESSES.indexOf(address);
     copies[leader].kill();
@@ -107,7 +100,11 @@ class Background {
   #ended;
 
   constructor(args, cwd) {
-    this.#child = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#child = spawn(process.execPath, args, {
+      cwd,
+      env: environment,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream.on('data', (chunk) => {
         this.#output += chunk;

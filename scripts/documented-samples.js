@@ -62,7 +62,7 @@ const replacedClient = (client, settings) => ({
 
 /**
  * What a reader of the page already has: the code `before` and `after` a sample, `files` beside it, `packages` that no
- * line imports, and a `command` that was run. Samples that are not listed are whole programs.
+ * line imports, and a `command` of such a package that was run. Samples that are not listed are whole programs.
  */
 const SURROUNDINGS = {
   'guarantees-reads-2': {
@@ -115,8 +115,14 @@ const SURROUNDINGS = {
     file: 'sql.js',
     packages: ['rolldown'],
     command: [
-      'npx',
-      ['rolldown', 'sql.js', '--platform', 'node', '--external', 'quorate', '--file', 'sample.js'],
+      'rolldown',
+      'sql.js',
+      '--platform',
+      'node',
+      '--external',
+      'quorate',
+      '--file',
+      'sample.js',
     ],
     files: {
       'node.ts': `import { startNode } from 'quorate';
@@ -197,7 +203,7 @@ const SURROUNDINGS = {
       'prisma/migrations/20261220090000_first/migration.sql':
         'CREATE TABLE "User" ("id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT, "email" TEXT NOT NULL UNIQUE);',
     },
-    command: ['npx', ['prisma', 'generate']],
+    command: ['prisma', 'generate'],
   },
   'sql-foreign-keys': {
     before: `${START}await db.execute('CREATE TABLE parent (id INTEGER PRIMARY KEY, name TEXT)');`,

@@ -1,19 +1,24 @@
 // Packs the package, installs it into an empty project outside of this checkout, and uses it: command line, a node in a
-// program, types, also those of the examples in README.md, bundlers, and the programs in the documents. Arguments:
-// other Node programs to run it with, besides this one.
+// program, types, also those of the examples in README.md, bundlers, linters, other runtimes, and the programs in the
+// documents. Needs `npm run build`. Arguments: other Node programs to run it with, besides this one.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { checkBundlers } from './bundler-check.js';
+import { BUNDLERS, checkBundlers } from './bundler-check.js';
 import { runFirstHour, runSamples } from './documented-programs.js';
 import { blocks } from './documented-samples.js';
-import { run as runProgram } from './run-program.js';
+import { LINTERS, lintPackage, RUNTIMES, runClients } from './package-lint.js';
+import { installTools, run as runProgram } from './run-program.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const project = mkdtempSync(join(tmpdir(), 'quorate-pack-'));
 const run = (program, args) => runProgram(program, args, project);
+/** Tools are installed elsewhere, so that their dependencies cannot stand in for one that the package lacks. */
+const tools = mkdtempSync(join(tmpdir(), 'quorate-tools-'));
+const tool = (name) => join(tools, 'node_modules', '.bin', name);
+const compiler = (age) => join(tools, 'node_modules', age, 'bin', 'tsc');
 
 const PROGRAM = `
 import { startNode } from 'quorate';
@@ -91,10 +96,6 @@ function checkTypes() {
   const named = `TypeScript ${COMPILERS.oldest} or newer`;
   if (!readme.replaceAll(/\s+/g, ' ').includes(named))
     throw new Error(`README.md does not say "${named}"`);
-  const compilers = Object.entries(COMPILERS).map(
-    ([age, version]) => `${age}@npm:typescript@${version}`,
-  );
-  run('npm', ['install', '--silent', '--no-audit', '--no-fund', ...compilers]);
   const programs = { 'program.ts': PROGRAM };
   for (const [index, code] of examples().entries()) programs[`readme-${index + 1}.ts`] = code;
   for (const [name, code] of Object.entries(programs)) writeFileSync(join(project, name), code);
@@ -109,7 +110,7 @@ function checkTypes() {
     'with DOM, without @types/node': { lib: ['es2022', 'dom'], types: [], files: ['entries.ts'] },
   };
   for (const age of Object.keys(COMPILERS)) {
-    const tsc = join(project, 'node_modules', age, 'bin', 'tsc');
+    const tsc = compiler(age);
     const version = run(process.execPath, [tsc, '--version']).trim();
     for (const [name, { files, ...differing }] of Object.entries(projects)) {
       const compilerOptions = { ...OPTIONS, ...differing };
@@ -142,20 +143,33 @@ try {
     throw new Error('npx quorate --help does not work');
   // This works only if the command line and the module use the same copy of the code.
   writeFileSync(join(project, 'migrations.js'), MIGRATIONS);
-  run('npx', ['quorate', 'migrate', 'check', '-m', 'migrations.js']);
+  run(join(project, 'node_modules', '.bin', 'quorate'), [
+    'migrate',
+    'check',
+    '-m',
+    'migrations.js',
+  ]);
   run(process.execPath, ['--input-type=module', '--eval', WITHOUT_PROCESS]);
 
+  const compilers = Object.entries(COMPILERS).map(
+    ([age, version]) => `${age}@npm:typescript@${version}`,
+  );
+  installTools(tools, [...compilers, ...BUNDLERS, ...LINTERS, ...RUNTIMES]);
+  lintPackage(project, archive, tool);
   checkTypes();
-  checkBundlers(project);
-  runSamples(project, join(project, 'node_modules', 'newest', 'bin', 'tsc'), OPTIONS);
+  checkBundlers(project, tool);
+  await runClients(project, tool);
   await runFirstHour(project);
 
   writeFileSync(join(project, 'program.js'), PROGRAM.replace('<{ name: string }>', ''));
   for (const node of [process.execPath, ...process.argv.slice(2)])
     process.stdout.write(run(node, ['program.js']));
+
+  // This comes last, because it adds packages to the project.
+  runSamples(project, compiler('newest'), OPTIONS);
 } catch (error) {
   console.error(error.stdout ?? '', error.stderr ?? '', error.message);
   process.exitCode = 1;
 } finally {
-  rmSync(project, { recursive: true, force: true });
+  for (const directory of [project, tools]) rmSync(directory, { recursive: true, force: true });
 }
