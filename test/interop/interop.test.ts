@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -5,9 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { defineMigrations, sqlMigration } from '../../src/migrations/public.ts';
+import { answerOf } from '../process/program.ts';
 import { type ListedMember, listMembers, votersAmong } from './members.ts';
 import { buildPeers, interoperabilityRequired, type Peers } from './peers.ts';
-import { eventually, freePort, NodeProcess, quorate, runCommand } from './processes.ts';
+import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-interop-'));
 const running: NodeProcess[] = [];
@@ -21,20 +23,52 @@ async function start(node: NodeProcess): Promise<NodeProcess> {
   return node;
 }
 
-async function startQuorateCluster(
-  name: string,
-  extra: readonly string[] = [],
-): Promise<NodeProcess[]> {
+async function startQuorateCluster(name: string): Promise<NodeProcess[]> {
   const nodes: NodeProcess[] = [];
   for (let id = 1; id <= 3; id++) {
     const join_ = id === 1 ? [] : ['--join', nodes[0]?.address ?? ''];
     const directory = join(root, `${name}-${id}`);
-    nodes.push(
-      await start(NodeProcess.quorate(id, await freePort(), directory, [...join_, ...extra])),
-    );
+    nodes.push(await start(NodeProcess.quorate(id, await freePort(), directory, join_)));
   }
   await votersAmong(serversOf(nodes), 3);
   return nodes;
+}
+
+/** Nodes that were killed after they had committed one row, and their members. */
+interface KilledCluster {
+  readonly nodes: readonly NodeProcess[];
+  readonly listed: readonly ListedMember[];
+}
+
+async function killCluster(): Promise<KilledCluster> {
+  const nodes = await startQuorateCluster('killed');
+  await shell(nodes, 'app', "CREATE TABLE t (v); INSERT INTO t VALUES ('kept')");
+  const listed = await listMembers(serversOf(nodes));
+  await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
+  return { nodes, listed };
+}
+
+let killedCluster: Promise<KilledCluster> | undefined;
+
+/** Returns nodes, not yet started, on copies of the directories of a cluster that is killed once for all tests. */
+async function copyOfKilledCluster(name: string): Promise<KilledCluster> {
+  killedCluster ??= killCluster();
+  const { nodes, listed } = await killedCluster;
+  const copies = nodes.map(({ id, address, directory }) => {
+    const copy = join(root, `${name}-${id}`);
+    // cpSync refuses the socket of the lock that a killed node leaves.
+    execFileSync('cp', ['-a', directory, copy]);
+    const joins = id === 1 ? [] : ['--join', nodes[0]?.address ?? ''];
+    return NodeProcess.quorate(id, Number(address.split(':')[1]), copy, joins);
+  });
+  return { nodes: copies, listed };
+}
+
+/** Runs a command in this process, and returns what it has printed. */
+async function succeed(args: readonly string[]): Promise<string> {
+  const { code, said } = await answerOf(args);
+  if (code !== 0) throw new Error(said);
+  return said;
 }
 
 function serversOf(nodes: readonly NodeProcess[]): string {
@@ -43,9 +77,7 @@ function serversOf(nodes: readonly NodeProcess[]): string {
 
 async function cluster(nodes: readonly NodeProcess[], ...args: string[]): Promise<string> {
   const [command = '', ...rest] = args;
-  const result = await quorate(['cluster', command, '-s', serversOf(nodes), ...rest]);
-  if (result.code !== 0) throw new Error(result.output);
-  return result.output;
+  return succeed(['cluster', command, '-s', serversOf(nodes), ...rest]);
 }
 
 async function leaderAmong(nodes: readonly NodeProcess[]): Promise<NodeProcess> {
@@ -60,9 +92,7 @@ async function shell(
   database: string,
   sql: string,
 ): Promise<string> {
-  const result = await quorate(['shell', '-s', serversOf(nodes), '-m', 'csv', database, sql]);
-  if (result.code !== 0) throw new Error(result.output);
-  return result.output;
+  return succeed(['shell', '-s', serversOf(nodes), '-m', 'csv', database, sql]);
 }
 
 /** Statements that become one log entry each. */
@@ -173,9 +203,7 @@ describe.skipIf(typeof built === 'string')(
     });
 
     it('a cluster that lost its majority goes on with the members that dqlite’s tool has given it', async () => {
-      const nodes = await startQuorateCluster('recovery');
-      await shell(nodes, 'app', "CREATE TABLE t (v); INSERT INTO t VALUES ('kept')");
-      await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
+      const { nodes } = await copyOfKilledCluster('recovery');
       const left = nodes[1];
       if (left === undefined) throw new Error('no nodes');
       const directory = join(root, 'recovery-2');
@@ -208,10 +236,7 @@ describe.skipIf(typeof built === 'string')(
       'what dqlite’s tool has recovered is copied to the others %s, and a majority goes on',
       async (how, left) => {
         const name = `copied-${how.length}`;
-        const nodes = await startQuorateCluster(name);
-        await shell(nodes, 'app', "CREATE TABLE t (v); INSERT INTO t VALUES ('kept')");
-        const listed = await listMembers(serversOf(nodes));
-        await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
+        const { nodes, listed } = await copyOfKilledCluster(name);
         const [source, second] = nodes;
         if (source === undefined || second === undefined) throw new Error('no nodes');
         const members = join(root, `${name}.yaml`);
@@ -303,9 +328,7 @@ describe.skipIf(typeof built === 'string')(
       const all = [first, second, own].map(({ address }) => address);
       const run = async (servers: readonly string[], ...args: string[]): Promise<string> => {
         const [command = '', ...rest] = args;
-        const result = await quorate([command, '-s', servers.join(','), ...tls, ...rest]);
-        if (result.code !== 0) throw new Error(result.output);
-        return result.output;
+        return succeed([command, '-s', servers.join(','), ...tls, ...rest]);
       };
       await eventually('three voters', async () => {
         const members: ListedMember[] = JSON.parse(await run(all, 'cluster', 'list', '--json'));
@@ -351,13 +374,13 @@ describe.skipIf(typeof built === 'string')(
       await shell([c], 'app', inserts(40, 'c'));
       const rows = await shell([c], 'app', 'SELECT * FROM t');
       const backup = join(root, 'c.sqlite');
-      const written = await quorate(['backup', '-s', c.address, 'app', backup]);
+      const written = await answerOf(['backup', '-s', c.address, 'app', backup]);
       expect(written).toMatchObject({ code: 0 });
       await c.stop('SIGKILL');
       const port = await freePort();
       const restored = join(root, 'restored');
       const where = ['--dir', restored, '--address', `127.0.0.1:${port}`, '--id', '1'];
-      expect(await quorate(['restore', ...where, `app=${backup}`])).toMatchObject({ code: 0 });
+      expect(await answerOf(['restore', ...where, `app=${backup}`])).toMatchObject({ code: 0 });
       const again = await start(NodeProcess.c(peers.cNode, 1, port, restored));
       expect(await eventually('C to serve', () => shell([again], 'app', 'SELECT * FROM t'))).toBe(
         rows,

@@ -1,11 +1,21 @@
 import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join, relative } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { runCommand } from './processes.ts';
 
 const GO_LIBRARIES = '/usr/share/gocode';
+/**
+ * No optimisation and no debug information for the libraries. The standard library comes compiled, and flags for
+ * `all` or in CGO_CFLAGS would have it compiled again.
+ */
+const QUICK_BUILD = [
+  '-ldflags=-s -w',
+  ...['github.com', 'golang.org', 'gopkg.in'].map(
+    (host) => `-gcflags=${host}/...=-N -l -dwarf=false`,
+  ),
+];
 
 /** Programs of the C and Go world, built from Debian's packages. */
 export interface Peers {
@@ -20,7 +30,7 @@ const source = (name: string): string => fileURLToPath(new URL(name, import.meta
 
 /** Builds a plain C node, or says why it cannot. */
 export async function buildCNode(program: string): Promise<string | undefined> {
-  const command = ['gcc', '-O2', '-o', program, source('c-node/main.c'), '-ldqlite'];
+  const command = ['gcc', '-o', program, source('c-node/main.c'), '-ldqlite'];
   const { code, output } = await runCommand(command);
   return code === 0 ? undefined : `no C node: ${output.trim()}`;
 }
@@ -44,12 +54,12 @@ export async function buildPeers(): Promise<Peers | string> {
     // Debian's libdqlite asks for it.
     CGO_LDFLAGS_ALLOW: '-Wl,-z,now',
   };
+  // The go command takes a directory outside of GOPATH only by a relative path.
+  const programs = ['go-driver', 'go-app'].map((name) => `./${relative('.', source(name))}`);
+  const build = [go, 'build', ...QUICK_BUILD, '-o', directory, ...programs];
+  const built = await runCommand(build, { env, limitMs: 180_000 });
+  if (built.code !== 0) return `no Go programs: ${built.output.trim()}`;
   const [goDriver, goApp] = [join(directory, 'go-driver'), join(directory, 'go-app')];
-  for (const program of [goDriver, goApp]) {
-    const main = source(`${basename(program)}/main.go`);
-    const built = await runCommand([go, 'build', '-o', program, main], { env, limitMs: 180_000 });
-    if (built.code !== 0) return `no ${basename(program)}: ${built.output.trim()}`;
-  }
   const shell = '/usr/bin/dqlite';
   if (!existsSync(shell)) return 'no dqlite shell (package go-dqlite)';
   return { cNode, goDriver, goApp, shell };

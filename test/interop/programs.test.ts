@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { PROGRAM, Program } from '../process/program.ts';
+import { INSTALLING, installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, eventually, freePort, runCommand } from './processes.ts';
 
@@ -15,14 +16,10 @@ const root = mkdtempSync(join(tmpdir(), 'quorate-programs-'));
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: true });
 
-const NPM = ['npm', 'install', '--silent', '--no-audit', '--no-fund', '--prefer-offline'];
 const PACKAGES = ['typeorm@1.1.1', 'reflect-metadata@0.2.2', 's3rver@3.7.1', 'kysely@0.29.10'];
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
-const { INSTALL_CA_CERTS, NODE_EXTRA_CA_CERTS = INSTALL_CA_CERTS } = process.env;
-/** `limitMs` is for a busy computer. */
-const INSTALLING = { limitMs: 180_000, env: { NODE_EXTRA_CA_CERTS } };
 const installed = await Promise.all([
-  runCommand([...NPM, '--ignore-scripts', '--prefix', root, ...PACKAGES], INSTALLING),
+  installPackages(root, PACKAGES),
   runCommand([...PIP, '--target', join(root, 'python'), 'turso-serverless==0.1.0'], INSTALLING),
 ]);
 const missing = installed.find(({ code }) => code !== 0)?.output.trim();

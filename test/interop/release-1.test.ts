@@ -7,7 +7,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../src/common/base/index.ts';
 import * as app from '../../src/index.ts';
-import { eventually, freePort, NodeProcess, quorate, runCommand } from './processes.ts';
+import { answerOf } from '../process/program.ts';
+import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 import { buildRelease1 } from './release-1.ts';
 
 const { connect } = app;
@@ -37,10 +38,11 @@ function sha256(content: string | Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
 
+/** Runs a command in this process, and returns the lines that it has printed. */
 async function succeed(args: readonly string[]): Promise<string> {
-  const { code, output } = await quorate(args);
-  if (code !== 0) throw new Error(output);
-  return output;
+  const { code, said } = await answerOf(args);
+  if (code !== 0) throw new Error(said);
+  return `${said}\n`;
 }
 
 describe('directories of release 1 open whole', () => {

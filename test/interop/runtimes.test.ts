@@ -1,19 +1,17 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { afterAll, describe, expect, test } from 'vitest';
-import { connect } from '../../dist/index.js';
+import { connect, startNode } from '../../dist/index.js';
 import { PROGRAM, Program } from '../process/program.ts';
+import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { eventually, freePort, runCommand } from './processes.ts';
+import { eventually, freePort } from './processes.ts';
 
 /* Nodes in other runtimes than Node.js. */
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-runtimes-'));
-const NPM = ['npm', 'install', '--silent', '--no-audit', '--no-fund', '--prefer-offline'];
-const PACKAGES = ['bun@1.5.0', 'deno@2.9.6'];
-const installed = await runCommand([...NPM, '--prefix', root, ...PACKAGES], { limitMs: 180_000 });
+const installed = await installPackages(root, ['bun@1.5.0', 'deno@2.9.6']);
 const missing = installed.code === 0 ? undefined : installed.output.trim();
 
 const bin = (name: string): string => join(root, 'node_modules/.bin', name);
@@ -21,6 +19,8 @@ const RUNTIMES = [
   ['Bun', [bin('bun')]],
   ['Deno', [bin('deno'), 'run', '--allow-all']],
 ] as const;
+/** For nodes in this process, on a busy computer. */
+const PATIENT = { threads: false, electionTimeoutMs: 2_000, heartbeatMs: 300 };
 
 afterAll(async () => {
   await Program.killAll();
@@ -35,11 +35,11 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
   test.each(RUNTIMES)('three nodes in %s keep their data when one is killed', async (name, run) => {
     const addresses: string[] = [];
     for (let i = 0; i < 3; i++) addresses.push(`127.0.0.1:${await freePort()}`);
-    const start = (i: number, runtime: readonly string[] = run): Program => {
+    const start = (i: number): Program => {
       const place = ['--dir', join(root, name, String(i)), '--address', addresses[i] ?? ''];
       const founds = i === 0 ? ['--start', 'bootstrap'] : [];
       const options = ['--join', addresses.join(), ...founds];
-      return new Program([...runtime, PROGRAM, 'start', ...place, ...options]);
+      return new Program([...run, PROGRAM, 'start', ...place, ...options]);
     };
     const nodes = [0, 1, 2].map((i) => start(i));
     await Promise.all(nodes.map((node) => node.says('serves')));
@@ -59,8 +59,12 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     expect(ends.map(({ code }) => code)).toEqual([0, 0, 0]);
 
     // The directories are those of Node.js.
-    const others = [0, 1, 2].map((i) => start(i, [process.execPath]));
-    await Promise.all(others.map((node) => node.says('serves')));
+    const others = await Promise.all(
+      addresses.map((address, i) =>
+        startNode({ dir: join(root, name, String(i)), address, join: addresses, ...PATIENT }),
+      ),
+    );
+    await Promise.all(others.map((node) => node.ready()));
     const again = connect({ servers: addresses, database: 'app', rows: 'plain' });
     expect(await again.first(sum)).toEqual({ rows: 11, bytes: 10_000_001 });
     await again.close();
@@ -77,6 +81,6 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
       code: 1,
       stderr: expect.stringMatching(/^quorate: DIRECTORY_LOCKED/),
     });
-    await Promise.all(others.map((node) => node.stop()));
+    await Promise.all(others.map((node) => node.close()));
   });
 });
