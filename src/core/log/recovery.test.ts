@@ -294,7 +294,9 @@ describe('closed segments', () => {
       bad[at] = (bad[at] ?? 0) ^ 64;
       disk.put(segmentName(1, 3), bad);
       const error = await findLog(disk.mount()).catch((caught: unknown) => caught);
-      expect(error).toMatchObject({ code: /^(LOG_DAMAGED|FORMAT_UNSUPPORTED)$/ });
+      expect(error).toMatchObject({
+        code: expect.stringMatching(/^(LOG_DAMAGED|FORMAT_UNSUPPORTED)$/),
+      });
     }
     for (let length = 0; length < good.length; length += 8) {
       disk.put(segmentName(1, 3), good.subarray(0, length));
