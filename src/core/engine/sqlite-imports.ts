@@ -6,7 +6,7 @@ const ENOSYS = 52;
 const MEMORY_PAGES_MAX = 32768;
 const MEMORY_PAGES_INITIAL = 16;
 /** The declaration in sqlite3.wasm that its imported memory has at least 128 pages. The last two bytes are that number. */
-const DECLARED_MEMORY = Buffer.from('\x06memory\x02\x01\x80\x01', 'latin1');
+const DECLARED_MEMORY = Uint8Array.of(...wasm.name('memory'), 2, 1, 0x80, 1);
 const GROWTH_BYTES_MAX = 96 * 1024 * 1024;
 
 type Imports = Record<string, Record<string, unknown>>;
