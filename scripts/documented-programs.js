@@ -1,11 +1,11 @@
 // Runs the programs in the documents as readers would, in a project with the package.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { blocks, samples } from './documented-samples.js';
-import { environment, installTools, run as runProgram } from './run-program.js';
+import { environment, install, run as runProgram } from './run-program.js';
 
 /** Addresses in docs/first-hour.md. */
 const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
@@ -25,10 +25,7 @@ const bin = (project, name) => join(project, 'node_modules', '.bin', name);
 export function runSamples(project, compiler, options) {
   const all = samples();
   const packages = [...new Set(all.flatMap((sample) => sample.packages))];
-  installTools(project, packages);
-  // npm refuses to install a package whose version is outside of the range of a peer dependency. Bun only warns.
-  const manifest = readFileSync(join(project, 'node_modules', 'quorate', 'package.json'), 'utf8');
-  run('npm', ['ls', ...Object.keys(JSON.parse(manifest).peerDependencies)], project);
+  install(project, '--prefer-offline', '--ignore-scripts', ...packages);
   const compilerOptions = {
     ...options,
     lib: ['es2022'],

@@ -10,7 +10,7 @@ import { BUNDLERS, checkBundlers } from './bundler-check.js';
 import { runFirstHour, runSamples } from './documented-programs.js';
 import { blocks } from './documented-samples.js';
 import { LINTERS, lintPackage, RUNTIMES, runClients } from './package-lint.js';
-import { installTools, run as runProgram } from './run-program.js';
+import { install, run as runProgram } from './run-program.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const project = mkdtempSync(join(tmpdir(), 'quorate-pack-'));
@@ -127,7 +127,7 @@ try {
   const archive = join(project, filename);
   console.log(`packed: ${mebibytes(size)}, installed ${mebibytes(unpackedSize)}: ${shares(files)}`);
   writeFileSync(join(project, 'package.json'), '{"type":"module","private":true}');
-  run('npm', ['install', '--silent', '--no-audit', '--no-fund', '--prefer-offline', archive]);
+  install(project, '--prefer-offline', archive);
   console.log(`installed: ${readdirSync(join(project, 'node_modules')).join(' ')}`);
   const installed = join(project, 'node_modules', 'quorate');
   for (const path of [
@@ -154,7 +154,7 @@ try {
   const compilers = Object.entries(COMPILERS).map(
     ([age, version]) => `${age}@npm:typescript@${version}`,
   );
-  installTools(tools, [...compilers, ...BUNDLERS, ...LINTERS, ...RUNTIMES]);
+  install(tools, ...compilers, ...BUNDLERS, ...LINTERS, ...RUNTIMES);
   lintPackage(project, archive, tool);
   checkTypes();
   checkBundlers(project, tool);

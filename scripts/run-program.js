@@ -1,12 +1,9 @@
 // Runs programs for the checks that use the package as its users do.
 import { execFileSync } from 'node:child_process';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
-
-const INSTALL_TOOLS = fileURLToPath(new URL('install-tools.js', import.meta.url));
 
 // Node reads the certificates that this variable names at each start, which takes longer than the rest of a short
-// program. Only installations need them.
+// program. Only npm needs them.
 const { NODE_EXTRA_CA_CERTS, ...withoutCertificates } = process.env;
 export const environment = withoutCertificates;
 
@@ -21,9 +18,11 @@ export function run(program, args, cwd, more = {}) {
   });
 }
 
-/** Adds packages of others to a directory. */
-export function installTools(directory, packages) {
-  run(process.execPath, [INSTALL_TOOLS, directory, ...packages], directory, {
-    NODE_EXTRA_CA_CERTS,
-  });
+/** Runs `npm install` in a directory. `args` are packages and further options. */
+export function install(directory, ...args) {
+  run(
+    'npm',
+    ['install', '--silent', '--no-audit', '--no-fund', '--prefix', '.', ...args],
+    directory,
+  );
 }

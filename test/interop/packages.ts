@@ -1,17 +1,16 @@
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { type CommandResult, runCommand } from './processes.ts';
 
-const INSTALL_TOOLS = fileURLToPath(new URL('../../scripts/install-tools.js', import.meta.url));
+const NPM = ['npm', 'install', '--silent', '--no-audit', '--no-fund', '--prefer-offline'];
 const { INSTALL_CA_CERTS, NODE_EXTRA_CA_CERTS = INSTALL_CA_CERTS } = process.env;
 
 /** Options for a command that installs. `limitMs` is for a busy computer. */
 export const INSTALLING = { limitMs: 180_000, env: { NODE_EXTRA_CA_CERTS } };
 
-/** Installs packages of npm's registry into `directory`. */
+/** Installs packages into `directory`. `args` are their names and further options of npm. */
 export function installPackages(
   directory: string,
-  packages: readonly string[],
+  args: readonly string[],
 ): Promise<CommandResult> {
-  return runCommand([process.execPath, INSTALL_TOOLS, directory, ...packages], INSTALLING);
+  return runCommand([...NPM, '--prefix', directory, ...args], INSTALLING);
 }

@@ -19,7 +19,7 @@ cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: t
 const PACKAGES = ['typeorm@1.1.1', 'reflect-metadata@0.2.2', 's3rver@3.7.1', 'kysely@0.29.10'];
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
 const installed = await Promise.all([
-  installPackages(root, PACKAGES),
+  installPackages(root, ['--ignore-scripts', ...PACKAGES]),
   runCommand([...PIP, '--target', join(root, 'python'), 'turso-serverless==0.1.0'], INSTALLING),
 ]);
 const missing = installed.find(({ code }) => code !== 0)?.output.trim();
