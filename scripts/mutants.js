@@ -2,7 +2,7 @@
 // found each. npm run mutants -- [--check] [--only NAME,NAME] [--seeds 200] [--first SEED] [--hours 0.01] [--profile
 // NAME,NAME] [--jobs N]
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
@@ -16,6 +16,19 @@ const HUNT = join(ROOT, 'scripts', 'mutants', 'hunt.js');
 /** A seed that takes this long hangs. That proves nothing, so the next one is tried. */
 const SILENT_MS = 180_000;
 
+/** Tests of the simulator are relative to the root, all others to src/. */
+const testFile = (file) => (file.startsWith('proof/') ? file : `src/${file}`);
+
+/** Throws if a mutant names a test that its file does not contain. Tests of transcripts get their names from files. */
+function checkTestNames({ name, directed, fallback }) {
+  for (const [file, test] of [directed, fallback].filter((each) => each !== undefined)) {
+    const text = readFileSync(join(ROOT, testFile(file)), 'utf8');
+    if (!test.endsWith('.txt') && !new RegExp(test).test(text)) {
+      throw new Error(`mutant ${name}: ${file} has no test "${test}"; name it in scripts/mutants`);
+    }
+  }
+}
+
 const { values } = parseArgs({
   options: {
     check: { type: 'boolean', default: false },
@@ -28,8 +41,11 @@ const { values } = parseArgs({
   },
 });
 if (values.check) {
-  // Only checks that every patch still finds its text. Part of npm run check.
-  for (const mutant of MUTANTS) mutated(mutant, join(ROOT, 'src'));
+  // Only checks that every patch still finds its text and its test. Part of npm run check.
+  for (const mutant of MUTANTS) {
+    mutated(mutant, join(ROOT, 'src'));
+    checkTestNames(mutant);
+  }
   console.log(`mutants: ok, ${MUTANTS.length} apply`);
   process.exit(0);
 }
@@ -108,9 +124,6 @@ async function hunt(build, profiles, stop, count) {
   }
   return results;
 }
-
-/** Tests of the simulator are relative to the root, all others to src/. */
-const testFile = (file) => (file.startsWith('proof/') ? file : `src/${file}`);
 
 /** Returns whether the directed test of a mutant fails. */
 async function directed(build, [file, test]) {

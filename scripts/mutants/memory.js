@@ -17,7 +17,7 @@ export const memory = [
       ],
       ['core/node/peers/own-starts.ts', 'const starts = before.starts + 1;', 'const starts = 1;'],
     ],
-    directed: [file, 'it waits until the member answers that alone has what it acknowledged'],
+    directed: [file, 'waits for the only member that has the entries it acknowledged'],
   },
   {
     name: 'copied-directory-trusted',
@@ -29,7 +29,7 @@ export const memory = [
         'contradictedBy: 0n,',
       ],
     ],
-    directed: [file, 'a copy of the directory of another member does not stand for a lost one'],
+    directed: [file, 'a copy of the directory of another member cannot replace a lost directory'],
   },
   {
     name: 'members-not-remembered-over-a-restart',
@@ -41,7 +41,7 @@ export const memory = [
         'const past = { recovered, starts, remembered: new Map(), cluster };',
       ],
     ],
-    directed: [file, 'it waits until the member answers that alone has what it acknowledged'],
+    directed: [file, 'waits for the only member that has the entries it acknowledged'],
   },
   {
     name: 'acknowledged-index-not-remembered',
@@ -77,7 +77,7 @@ export const memory = [
         '',
       ],
     ],
-    directed: [file, 'a restart does not end the doubt, nor does a second old copy go unseen'],
+    directed: [file, 'a restart does not end the quarantine'],
   },
   {
     name: 'doubt-ends-before-all-have-told',

@@ -31,7 +31,7 @@ export const node = [
     ],
     // The state machine learns of the end of an epoch before it applies the next barrier. So an old seal meets a new
     // epoch only after a refused proposal, as when a transfer fails, and it must be the first seal of its database.
-    fallback: ['core/node/epochs.test.ts', 'the first seal of another database'],
+    fallback: ['core/node/epochs.test.ts', 'even if it is the first of its database'],
   },
   {
     name: 'epoch-begins-before-everything-is-applied',

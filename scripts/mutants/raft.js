@@ -167,7 +167,7 @@ export const raft = [
     name: 'lease-with-a-c-node',
     rule: 'M7',
     patches: [['core/node/read-index.ts', 'if (!otherMembers.allQuorate) return undefined;', '']],
-    directed: ['core/node/cluster.test.ts', 'no C node may be among the members'],
+    directed: ['core/node/cluster.test.ts', 'no member may be a C node'],
   },
   {
     name: 'memory-lets-go-of-what-is-not-durable',
