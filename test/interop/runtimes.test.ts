@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { connect, startNode } from '../../dist/index.js';
-import { PROGRAM, Program } from '../process/program.ts';
+import { connect } from '../../dist/index.js';
+import { PROGRAM, Program, startInProcess, stopAll } from '../process/program.ts';
 import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { eventually, freePort } from './processes.ts';
@@ -19,11 +19,9 @@ const RUNTIMES = [
   ['Bun', [bin('bun')]],
   ['Deno', [bin('deno'), 'run', '--allow-all']],
 ] as const;
-/** For nodes in this process, on a busy computer. */
-const PATIENT = { threads: false, electionTimeoutMs: 2_000, heartbeatMs: 300 };
 
 afterAll(async () => {
-  await Program.killAll();
+  await stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -59,12 +57,11 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     expect(ends.map(({ code }) => code)).toEqual([0, 0, 0]);
 
     // The directories are those of Node.js.
-    const others = await Promise.all(
+    await Promise.all(
       addresses.map((address, i) =>
-        startNode({ dir: join(root, name, String(i)), address, join: addresses, ...PATIENT }),
+        startInProcess(join(root, name, String(i)), { address, join: addresses }),
       ),
     );
-    await Promise.all(others.map((node) => node.ready()));
     const again = connect({ servers: addresses, database: 'app', rows: 'plain' });
     expect(await again.first(sum)).toEqual({ rows: 11, bytes: 10_000_001 });
     await again.close();
@@ -81,6 +78,6 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
       code: 1,
       stderr: expect.stringMatching(/^quorate: DIRECTORY_LOCKED/),
     });
-    await Promise.all(others.map((node) => node.close()));
+    await stopAll();
   });
 });

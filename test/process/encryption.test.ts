@@ -98,13 +98,11 @@ test("a data directory never contains the application's data as plain text", asy
   expect(readable(directory)).toEqual([]);
   // The search would find it.
   const saved = join(root, 'saved.sqlite');
-  expect(
-    await quorateInProcess(['dump', directory, 'app', saved, '--key-file', OLD]),
-  ).toMatchObject({
+  expect(await quorate(['dump', directory, 'app', saved, '--key-file', OLD])).toMatchObject({
     code: 0,
   });
   expect(readable(root)).toEqual(['saved.sqlite']);
-  expect(await quorateInProcess(['inspect', directory, '--key-file', OLD])).toMatchObject({
+  expect(await quorate(['inspect', directory, '--key-file', OLD])).toMatchObject({
     code: 0,
   });
   // Other tests search all of `root`.

@@ -101,7 +101,7 @@ beforeAll(async () => {
     const before = rows;
     const path = file(`live-${look}.sqlite`);
     let isOver = false;
-    // Once its file exists, a dump only checks that file and reads the directory no more.
+    // The writers stop when the dump's file exists, because the dump has then finished reading the directory.
     const writers = writeUntil(database, () => isOver || existsSync(path));
     try {
       // Separate processes do not hold up the writers.

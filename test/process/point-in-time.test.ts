@@ -185,7 +185,7 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   }
   const newest = await restoreTo([place]);
   expect([newest.code, await newest.rows()]).toEqual([0, 4]);
-  const future = await restoreTo(['--at', iso(Date.now() + DAY_MS), place]);
+  const future = await restoreTo(['--at', iso(Date.now() + DAY_MS), place], quorate);
   expect([future.code, await future.rows()]).toEqual([0, 4]);
   const alone = await restoreTo([folder]);
   expect([alone.code, await alone.rows()]).toEqual([0, 0]);

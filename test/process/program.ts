@@ -41,9 +41,14 @@ async function runInProcess(
     vi.spyOn(process.stderr, 'write').mockImplementation(writeTo(print.notice)),
   ];
   const listeners = process.stdout.listeners('error');
+  let late: NodeJS.Timeout | undefined;
+  const hung = new Promise<never>((_resolve, reject) => {
+    late = setTimeout(() => reject(new Error(`quorate ${args.join(' ')} does not end`)), 60_000);
+  });
   try {
-    return await main([...args]);
+    return await Promise.race([main([...args]), hung]);
   } finally {
+    clearTimeout(late);
     for (const spy of spies) spy.mockRestore();
     // `untilStopped` leaves its listener, because a real process ends after one command.
     for (const listener of process.stdout.listeners('error')) {

@@ -30,7 +30,7 @@ afterAll(async () => {
 const shell = (args: readonly string[], input = '') =>
   quorate(['shell', '-s', address, ...args], input);
 
-/** For further cases that need no standard input, and for a look at the data. */
+/** Runs the shell in this process, where it has no standard input. */
 const shellInProcess = (args: readonly string[]) =>
   quorateInProcess(['shell', '-s', address, ...args]);
 

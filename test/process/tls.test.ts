@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, type LogRecord, type QuorateNode, startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
-import { quorate, quorateInProcess, startProgram } from './program.ts';
+import { quorate, startProgram } from './program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
 const path = (name: string): string =>
@@ -46,10 +46,8 @@ test('every node and every client with the certificate writes and reads, off loo
   await client.close();
   const options = ['-s', servers.join(','), '-c', path('shared.crt'), '-k', path('shared.key')];
   const file = join(root, 'app.sqlite');
-  expect(await quorateInProcess(['backup', ...options, 'app', file])).toMatchObject({ code: 0 });
-  expect(
-    await quorateInProcess(['shell', ...options, 'app', 'SELECT count(*) AS n FROM t']),
-  ).toMatchObject({
+  expect(await quorate(['backup', ...options, 'app', file])).toMatchObject({ code: 0 });
+  expect(await quorate(['shell', ...options, 'app', 'SELECT count(*) AS n FROM t'])).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('1'),
   });
