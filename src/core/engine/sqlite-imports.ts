@@ -5,7 +5,7 @@ const ENOSYS = 52;
 /** Maximum memory size that sqlite3.wasm declares, in WASM pages. The module refuses a larger memory. */
 const MEMORY_PAGES_MAX = 32768;
 const MEMORY_PAGES_INITIAL = 16;
-/** The declaration in sqlite3.wasm that its imported memory has at least 128 pages. The last two bytes are that number. */
+/** How sqlite3.wasm declares that its memory has at least 128 pages. The last two bytes are that number. */
 const DECLARED_MEMORY = Uint8Array.of(...wasm.name('memory'), 2, 1, 0x80, 1);
 const GROWTH_BYTES_MAX = 96 * 1024 * 1024;
 
@@ -19,7 +19,8 @@ type ImportedFunctions = readonly { readonly module: string; readonly name: stri
 export function compileSqlite(bytes: Uint8Array): WebAssembly.Module {
   const changed = Buffer.from(bytes);
   const at = changed.indexOf(DECLARED_MEMORY);
-  if (at >= 0) changed.set([0x80 | MEMORY_PAGES_INITIAL, 0], at + DECLARED_MEMORY.length - 2);
+  if (at < 0) throw new QuorateError('SQLITE_VERSION', 'sqlite3.wasm is not the expected build');
+  changed.set([0x80 | MEMORY_PAGES_INITIAL, 0], at + DECLARED_MEMORY.length - 2);
   return new WebAssembly.Module(changed);
 }
 
