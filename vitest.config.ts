@@ -23,7 +23,7 @@ const LONG_TESTS = [
 const SHORT_TESTS = ['src/**/*.test.ts', 'bench/**/*.test.ts', 'test/{doors,fuzz}/*.test.ts'];
 
 const V8_FLAGS = [
-  // Nearly all that tests allocate is garbage at once. With V8's usual heap a quarter of their time goes into collecting it.
+  // Nearly all that tests allocate is garbage at once. With V8's usual heap, collecting it takes long.
   '--max-semi-space-size=64',
   '--heap-growing-percent=600',
   // Node 20 optimises much code that the next test no longer runs. Later versions have a cheaper compiler for that.

@@ -15,7 +15,7 @@ const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
  */
 const ENVIRONMENT = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
 const run = (program, args, cwd) => runProgram(program, args, cwd, ENVIRONMENT);
-/** The program that npx would run, which takes half a second to find it. */
+/** Returns the path of an installed program. npx would take half a second to find it. */
 const bin = (project, name) => join(project, 'node_modules', '.bin', name);
 
 /**

@@ -23,7 +23,7 @@ function* partsOf(
   }
 }
 
-/** Creates a temporary file in memory. Holes take no memory: the first page that a node writes is far from the start. */
+/** Creates a temporary file in memory. Holes take no memory, since a node writes far from the file's start. */
 export function memoryFile(): TemporaryFile {
   const blocks = new Map<number, Uint8Array>();
   let length = 0;

@@ -26,7 +26,7 @@ export const BLOCK_BYTES = 16;
 /** One cipher call encrypts at most this many bytes. Each call has a fixed overhead of 5 µs. */
 const UNIT_BYTES = 16 * 1024;
 const ZEROS = new Uint8Array(UNIT_BYTES);
-/** Input of a cipher call that begins in the middle of a unit. A new buffer for each page would keep the collector busy. */
+/** Input of a cipher call that begins inside a unit. A new buffer for each page would cause garbage collections. */
 const SHIFTED = new Uint8Array(UNIT_BYTES);
 
 /**
