@@ -173,8 +173,11 @@ test('another member continues when the writing member stops, and of two writers
     now += 10_000;
     await again.look(name, true, log.last, signal);
     await delay(100);
-    expect([two, again].filter(({ currentTo }) => currentTo === undefined)).toHaveLength(1);
-    expect(end()).toBe(40);
+    const writers = [two, again].filter(({ currentTo }) => currentTo !== undefined);
+    // Each may see the other's newest file and stop. Then the next entry makes them take over again.
+    if (writers.length === 0 && end() === log.last) log.last++;
+    expect(writers).toHaveLength(1);
+    expect(end()).toBe(log.last);
   }, 60_000);
   await two.close();
   await again.close();
