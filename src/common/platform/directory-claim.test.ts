@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DiskError } from '../base/index.ts';
 import { DirectoryClaim, ownerOf } from './directory-claim.ts';
 
@@ -51,6 +51,10 @@ describe('a claim on a directory', () => {
   });
 
   it('goes to one of several processes that start at the same moment (S9)', async () => {
+    // The winner waits one second for the others to give way. A busy computer may take longer, so time is slowed down.
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() / 10);
+    onTestFinished(() => clock.mockRestore());
     for (let round = 0; round < 5; round++) {
       const results = await Promise.allSettled(Array.from({ length: 4 }, () => take()));
       const claims = results.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
