@@ -8,8 +8,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../src/common/base/index.ts';
 import * as app from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
+import { buildRelease, RELEASE_1 } from './earlier-releases.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
-import { buildRelease1 } from './release-1.ts';
 
 const { connect } = app;
 
@@ -125,7 +125,7 @@ async function lead(client: Client, address: string): Promise<void> {
 }
 
 describe('beside nodes and clients of release 1', () => {
-  beforeAll(() => buildRelease1(release1));
+  beforeAll(() => buildRelease(RELEASE_1, release1));
 
   it('a cluster is upgraded node by node under load, led by either release on the way', async () => {
     const old = join(release1, 'bin', 'quorate.js');
