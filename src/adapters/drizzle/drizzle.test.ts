@@ -89,6 +89,19 @@ test('queries, relations and RETURNING', async () => {
   expect([row.length, row[0], JSON.stringify(row)]).toEqual([2, 153, '{"0":"x","length":153}']);
 });
 
+test('get returns undefined if there is no row, also in transactions and batches', async () => {
+  const db = await filled('missing');
+  const none = sql`select name from author where id = 9`;
+  expect(await db.get(none)).toBeUndefined();
+  expect(await db.get(sql`select name from author where id = 1`)).toEqual({ name: 'Ada' });
+  expect(await db.select().from(author).where(eq(author.id, 9)).get()).toBeUndefined();
+  expect(await db.batch([db.get(none)])).toEqual([undefined]);
+  await db.transaction(async (tx) => {
+    expect(await tx.get(none)).toBeUndefined();
+    expect(await tx.transaction((nested) => nested.get(none))).toBeUndefined();
+  });
+});
+
 test('a unique violation has its own code', async () => {
   const db = await filled('unique');
   await expect(db.insert(author).values({ name: 'Ada' })).rejects.toMatchObject({

@@ -4,6 +4,7 @@ import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { BaseSQLiteDatabase } from 'drizzle-orm/sqlite-core';
 import type { AnyDatabase } from '../../client/public.ts';
 import { type Client, createClient, type ResultSet } from '../libsql/index.ts';
+import { allowMissingRow, type HasSession } from './missing-row.ts';
 
 type Tables = Record<string, unknown>;
 
@@ -26,7 +27,10 @@ export interface QuorateDrizzle<T extends Tables = Record<string, never>>
  * public `drizzle()` of drizzle-orm/libsql cannot be used, because it imports a package with native code.
  */
 const { construct } = driver as unknown as {
-  construct<T extends Tables>(client: Client, config: DrizzleConfig<T>): QuorateDrizzle<T>;
+  construct<T extends Tables>(
+    client: Client,
+    config: DrizzleConfig<T>,
+  ): QuorateDrizzle<T> & HasSession;
 };
 
 /**
@@ -38,5 +42,6 @@ export function drizzle<T extends Tables = Record<string, never>>({
   ...config
 }: Config<T>): QuorateDrizzle<T> {
   const db = construct<T>(createClient({ database }), config);
+  allowMissingRow(db);
   return Object.assign(db, { $client: database });
 }

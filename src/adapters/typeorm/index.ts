@@ -41,7 +41,8 @@ export function typeormDriver({ database }: { readonly database: Transactional }
 function expoDatabase(connection: AdapterConnection): ExpoDatabase {
   const execute = async (sql: string, values: readonly unknown[] = []): Promise<ExpoResult> => {
     try {
-      const { rowsAffected: changes, rows, ids } = await executeWithIds(connection, sql, values);
+      const stored = values.map(storedValue);
+      const { rowsAffected: changes, rows, ids } = await executeWithIds(connection, sql, stored);
       return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
     } catch (error) {
       await connection.recover();
@@ -56,4 +57,13 @@ function expoDatabase(connection: AdapterConnection): ExpoDatabase {
     }),
     closeAsync: async () => void (await connection.release('destroy()')),
   };
+}
+
+/**
+ * Writes a `Date` as TypeORM stores it in entities, `2026-12-20 09:00:00.000`, so that the two can be compared. TypeORM
+ * passes it on unconverted from `query()` and from lists such as `IN (:...dates)`. The client refuses an invalid one.
+ */
+function storedValue(value: unknown): unknown {
+  if (!(value instanceof Date) || Number.isNaN(value.getTime())) return value;
+  return value.toISOString().replace('T', ' ').replace('Z', '');
 }

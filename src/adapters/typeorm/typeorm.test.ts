@@ -116,3 +116,12 @@ test('an upsert returns the ids of existing rows', async () => {
   expect(await database.query('select id, k from t')).toHaveLength(4);
   await driver.closeAsync();
 });
+
+test('a Date is written as TypeORM writes it in entities', async () => {
+  const driver = await typeormDriver({ database: node.database('dates') }).openDatabaseAsync();
+  const statement = await driver.prepareAsync('select ? as at');
+  const result = await statement.executeAsync([new Date('2024-02-29T08:00:01.020Z')]);
+  expect(await result.getAllAsync()).toEqual([{ at: '2024-02-29 08:00:01.020' }]);
+  await expect(statement.executeAsync([new Date(Number.NaN)])).rejects.toThrow('invalid Date');
+  await driver.closeAsync();
+});
