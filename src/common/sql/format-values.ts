@@ -2,8 +2,21 @@ import { printable, type Value } from '../base/index.ts';
 import { formatBlob, plainIdentifier, realText, sqlValue } from './quote.ts';
 import type { Table } from './table-options.ts';
 
-/** Matches text that a spreadsheet would read as a number or formula. A formula could leak data (CSV injection). */
-const FORMULA = /^[=+\-@\t\r]/;
+/** Matches the characters at which a spreadsheet may begin a new cell, depending on its locale and settings. */
+const CELL_BREAK = /[,;\t\r\n]/;
+/**
+ * Matches at the start of a text, or after a cell break, if a spreadsheet would read what follows as a number or formula.
+ * A formula could leak data (CSV injection).
+ */
+const BEFORE_FORMULA = /(?<=^|([,;\t\r\n]))(?=[ "]*[=+\-@])|^(?=[\t\r])/g;
+
+/**
+ * Puts an apostrophe wherever a formula could begin. Quotes protect the file's own separator. They do not protect the
+ * other cell breaks, because a spreadsheet that splits at those finds the quotes in the middle of a cell.
+ */
+function withoutFormulas(text: string, separator: string): string {
+  return text.replace(BEFORE_FORMULA, (_, cellBreak) => (cellBreak === separator ? '' : "'"));
+}
 
 /** Formats a value without escaping or rounding. SQL integers arrive as bigint, so a `number` prints as a float. */
 function exactText(value: Value, nullText: string): string {
@@ -34,9 +47,10 @@ export function formatSeparated(table: Table): string {
     if (mode === 'quote') return sqlValue(value);
     if (isCsv && value === null) return nullText;
     const text = exactText(value, nullText);
-    const hasRisk = table.isForSpreadsheet && typeof value === 'string' && FORMULA.test(text);
-    const safe = hasRisk ? `'${text}` : text;
-    return needsQuotes(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+    const hasRisk = table.isForSpreadsheet === true && typeof value === 'string';
+    const safe = hasRisk ? withoutFormulas(text, separator) : text;
+    const isQuoted = needsQuotes(safe) || (hasRisk && CELL_BREAK.test(safe));
+    return isQuoted ? `"${safe.replaceAll('"', '""')}"` : safe;
   };
   return [...(headers ? [table.columns] : []), ...table.rows]
     .map((row) => row.map(field).join(separator))

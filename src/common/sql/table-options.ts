@@ -28,7 +28,7 @@ export interface TableOptions {
   readonly rowSeparator?: string | undefined;
   /** Name of the table in 'insert', as SQL. Default: "table". */
   readonly table?: string | undefined;
-  /** In 'csv': puts an apostrophe before texts that a spreadsheet would read as a formula. */
+  /** In 'csv': puts an apostrophe wherever a spreadsheet could begin to read a formula. */
   readonly isForSpreadsheet?: boolean | undefined;
 }
 

@@ -130,3 +130,18 @@ test('a dump includes no counters of tables that it leaves out, such as those of
     error: '',
   });
 });
+
+/** Texts as hexadecimal: Latin-1, a lone surrogate, a cut character, NUL, a byte-order mark, a true U+FFFD, nothing. */
+const BYTES = ['4DFC6C6C6572', 'EDA080', '61C3', '610062', 'EFBBBF61', 'EFBFBD', '0AFF27', ''];
+
+test('a dump keeps the bytes of strings that are not UTF-8', async () => {
+  const rows = BYTES.map((hex) => `(CAST(x'${hex}' AS TEXT)), (x'${hex}')`).join(', ');
+  const made = `CREATE TABLE t(x); INSERT INTO t VALUES ${rows};`;
+  const look = 'SELECT typeof(x), hex(x) FROM t;';
+  const stored = BYTES.map((hex) => `text|${hex}\nblob|${hex}\n`).join('');
+  const { text } = await world.run('bytes', `${made}\n.dump`);
+  expect(await world.run('same-bytes', text + look)).toEqual({ text: stored, error: '' });
+  if (!hasSqlite3) return;
+  const input = text + look;
+  expect(execFileSync('sqlite3', [':memory:'], { input, encoding: 'utf8' })).toBe(stored);
+});

@@ -1,5 +1,6 @@
+import { isUtf8 } from 'node:buffer';
 import type { DatabaseConnection } from '../../../client/index.ts';
-import type { Value } from '../../../common/base/index.ts';
+import { QuorateError, type Value } from '../../../common/base/index.ts';
 import {
   plainIdentifier,
   quoteIdentifier,
@@ -10,6 +11,7 @@ import { UsageError } from '../../command.ts';
 import { columnNames, searchContent } from '../load/virtual-tables.ts';
 import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
+import { exactColumn, exactLiteral } from './exact-values.ts';
 import { ended } from './schema.ts';
 
 const USAGE = '[--data-only] [--nosys] [--preserve-rowids] [PATTERN…]';
@@ -26,6 +28,8 @@ interface SchemaObject {
   readonly type: string;
   readonly name: string;
   readonly sql: string;
+  /** The definition as it is stored, which in old files may not be UTF-8. */
+  readonly bytes: Uint8Array;
 }
 
 /** Writes a database as SQL in the format of sqlite3's `.dump`, so that both sqlite3 and this shell can load it. */
@@ -104,10 +108,10 @@ class Dump {
       if (rowid !== undefined) columns.unshift(rowid);
       head += `(${columns.join(',')})`;
     }
-    const select = `SELECT ${columns.join(',')} FROM ${quoteIdentifier(name)}`;
+    const select = `SELECT ${columns.map(exactColumn).join(',')} FROM ${quoteIdentifier(name)}`;
     const options = { integers: 'bigint', signal: this.#session.signal } as const;
     for await (const row of this.#connection.stream(select, [], options)) {
-      this.#line(`${head} VALUES(${Array.from(row, (value) => sqlValue(value)).join(',')});`);
+      this.#line(`${head} VALUES(${Array.from(row, exactLiteral).join(',')});`);
     }
   }
 
@@ -156,6 +160,15 @@ class Dump {
   }
 }
 
+/** Throws TEXT_UNREADABLE for a definition that a dump would change, since SQL has no escapes for names. */
+function checkDefinition({ type, name, bytes }: SchemaObject): void {
+  if (isUtf8(bytes)) return;
+  throw new QuorateError(
+    'TEXT_UNREADABLE',
+    `the definition of the ${type} ${name} is not UTF-8, so a dump would change it: use quorate backup, or dump the other tables by name`,
+  );
+}
+
 async function dump(session: ShellSession, words: readonly string[]): Promise<void> {
   const options = new Set(words.filter((word) => word.startsWith('--')));
   const patterns = words.filter((word) => !word.startsWith('--'));
@@ -176,9 +189,10 @@ async function dump(session: ShellSession, words: readonly string[]): Promise<vo
       ? "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'shadow'"
       : '';
     const objects = await connection.query<SchemaObject>(
-      `SELECT type, name, sql FROM sqlite_schema o
+      `SELECT type, name, sql, CAST(sql AS BLOB) AS bytes FROM sqlite_schema o
         WHERE sql IS NOT NULL AND name NOT IN (${shadows}) AND (${like.join(' OR ') || '1'}) ORDER BY rowid`,
     );
+    for (const object of objects) checkDefinition(object);
     await new Dump(session, connection, options).write(objects);
   } finally {
     session.output.progress.clear();

@@ -3,8 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { sqlValue } from '../../../common/sql/index.ts';
+import { CsvReader } from '../csv/csv-reader.ts';
 import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-output-'));
@@ -148,4 +151,24 @@ test('.help lists every command', async () => {
     expect(text).toContain(`\n${name} `);
   }
   expect((await world.run('help', '.quit 3\nselect 1;')).text).toBe('');
+});
+
+test('no cell is a formula, whichever separator the spreadsheet splits at', async () => {
+  const texts = fc.string({ unit: fc.constantFrom(...'=+-@;,\t\r\n" a'), maxLength: 6 });
+  const rows = fc.sample(fc.tuple(texts, texts), { seed: 1, numRuns: 500 });
+  const values = rows.map((row) => `(${row.map(sqlValue).join(',')})`).join(',');
+  for (const written of [',', ';']) {
+    await world.run(
+      'csv',
+      `.separator '${written}'\n.once --spreadsheet ${path}\nVALUES ${values};`,
+    );
+    const file = readFileSync(path, 'utf8');
+    const reader = new CsvReader(written);
+    const cells = [...reader.add(file), ...reader.end()].flatMap((row) => row.cells);
+    expect(cells.slice(2).map((cell) => cell.replaceAll("'", ''))).toEqual(rows.flat());
+    // With another separator, most quotes are in the middle of a cell, where they protect nothing.
+    const others = [',', ';', '\t'].filter((other) => other !== written);
+    const split = others.flatMap((other) => file.split(new RegExp(`[${other}\r\n]`)));
+    expect([...cells, ...split].filter((cell) => /^[ "]*[=+\-@]/.test(cell))).toEqual([]);
+  }
 });

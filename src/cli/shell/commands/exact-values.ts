@@ -1,0 +1,24 @@
+import { isUtf8 } from 'node:buffer';
+import type { Value } from '../../../common/base/index.ts';
+import { formatBlob, sqlValue } from '../../../common/sql/index.ts';
+
+/*
+ * SQLite stores any bytes as a string, and old files often contain Latin-1. The client decodes strings as UTF-8, which
+ * would replace such bytes. A dump therefore reads strings as blobs, with a first byte that tells them from real blobs.
+ */
+
+const TEXT_MARK = 't';
+
+/** Returns the expression that selects a column for `exactLiteral`. */
+export function exactColumn(column: string): string {
+  const marked = (mark: string): string => `CAST('${mark}' || ${column} AS BLOB)`;
+  return `CASE typeof(${column}) WHEN 'text' THEN ${marked(TEXT_MARK)} WHEN 'blob' THEN ${marked('b')} ELSE ${column} END`;
+}
+
+/** Returns SQL for a value that `exactColumn` has selected, with the same type and the same bytes. */
+export function exactLiteral(value: Value): string {
+  if (!(value instanceof Uint8Array)) return sqlValue(value);
+  const bytes = Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1);
+  if (value[0] !== TEXT_MARK.charCodeAt(0)) return formatBlob(bytes);
+  return isUtf8(bytes) ? sqlValue(bytes.toString()) : `CAST(${formatBlob(bytes)} AS TEXT)`;
+}
