@@ -19,7 +19,7 @@ import { type Actor, CALL_MS, span, type Workload } from './workload.ts';
 const AGES_MS = [50, 300, 2000, 10_000];
 const READ = 'SELECT v FROM version WHERE id = 1';
 /** The leader's SQL thread answers this query. Readers answer the others. */
-const READ_AT_HOME = 'SELECT v /* changes() */ FROM version WHERE id = 1';
+const READ_AT_HOME = `WITH unused AS (SELECT changes()) ${READ}`;
 const RAISE = ['UPDATE version SET v = v + 1 WHERE id = 1', READ];
 
 /**

@@ -1,12 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
-import {
-  firstKeyword,
-  piecesOf,
-  splitStatements,
-  statementStart,
-  surelyReadOnly,
-  TRANSACTION_CONTROL,
-} from '../../common/sql/index.ts';
+import { classify, isOn, splitStatements } from '../../common/sql/index.ts';
 import type { DatabaseRequest, Run } from './link.ts';
 
 /* Predicts from SQL text what a statement does. Unclear statements count as writes that change connection state. */
@@ -15,20 +8,20 @@ type Texts = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
 
 /** Whether a request may change data. Returns true in case of doubt. */
 export function mayWrite({ kind, mode, statements }: Texts): boolean {
-  if (kind === 'statement') return !surelyReadOnly(statements[0].sql);
+  if (kind === 'statement') return !classify(statements[0].sql).isRead;
   return kind !== 'dry-run' && mode !== 'read';
 }
 
 /** Throws SQLITE_READONLY unless a request surely changes nothing. For servers that do not enforce read-only mode. */
 export function refuseWrites({ kind, statements: [{ sql }] }: Texts): void {
-  const reads = surelyReadOnly(sql) || TRANSACTION_CONTROL.has(firstKeyword(sql));
-  if (kind === 'statement' && reads) return;
+  const { isRead, control } = classify(sql);
+  if (kind === 'statement' && (isRead || control !== undefined)) return;
   throw new QuorateError('SQLITE_READONLY', 'a read-only transaction cannot write');
 }
 
 /** Whether a request is a single statement that only reads, so that abandoning it cannot leave changes behind. */
 export function isRead({ kind, statements: [{ sql }] }: Texts): boolean {
-  return kind === 'statement' && surelyReadOnly(sql);
+  return kind === 'statement' && classify(sql).isRead;
 }
 
 export type TransactionEnd = 'commit' | 'rollback';
@@ -52,29 +45,22 @@ export function mayBegin({ kind, statements }: Texts): boolean {
 }
 
 function begins(sql: string): boolean {
-  const keyword = firstKeyword(sql);
-  return keyword === 'BEGIN' || keyword === 'SAVEPOINT';
+  const { kind } = classify(sql);
+  return kind === 'begin' || kind === 'savepoint';
 }
-
-const ROLLBACK: ReadonlySet<string> = new Set(['rollback', 'transaction', ';']);
 
 function endOf(sql: string): TransactionEnd | undefined {
-  const keyword = firstKeyword(sql);
-  if (keyword === 'COMMIT' || keyword === 'END') return 'commit';
-  if (keyword !== 'ROLLBACK') return undefined;
-  // ROLLBACK [TRANSACTION] TO only returns to a savepoint, and leaves the transaction open.
-  return wordsOf(sql).find((word) => !ROLLBACK.has(word)) === 'to' ? undefined : 'rollback';
+  const { kind } = classify(sql);
+  return kind === 'commit' || kind === 'rollback' ? kind : undefined;
 }
-
-const DEFERRED = /^begin(?:\s+deferred)?(?:\s+transaction)?[\s;]*$/i;
 
 /** Whether running this request may make its transaction acquire the database's write lock. */
 export function mayTakeTurn({ write, statements }: Pick<Run, 'write' | 'statements'>): boolean {
   if (!write) return false;
   return statements.some(({ sql }) => {
-    const keyword = firstKeyword(sql);
-    if (keyword === 'BEGIN') return !DEFERRED.test(sql.slice(statementStart(sql)));
-    return keyword !== 'SELECT' && keyword !== 'SAVEPOINT';
+    const { kind, control } = classify(sql);
+    if (kind === 'begin') return (control?.mode ?? 'deferred') !== 'deferred' || !control?.isAlone;
+    return kind !== 'select' && kind !== 'savepoint';
   });
 }
 
@@ -89,21 +75,12 @@ const SETTINGS: ReadonlyMap<string, boolean> = new Map([
   ['legacy_alter_table', false],
   ['reverse_unordered_selects', false],
 ]);
-const ON: ReadonlySet<string> = new Set(['1', 'on', 'true', 'yes']);
-/** A quick filter: SQL without any of these words cannot concern connection state, and need not be tokenised. */
-const SUSPECT = /pragma|attach|detach|temp|last_insert_rowid|changes/i;
-const COUNTERS: ReadonlySet<string> = new Set(['last_insert_rowid', 'changes', 'total_changes']);
-
-/** Returns the tokens of the SQL in lower case, without whitespace and comments. */
-function wordsOf(sql: string): string[] {
-  return Array.from(piecesOf(sql), ({ text }) => text.toLowerCase());
-}
 
 /** Whether a statement may leave state on its connection: a pragma, an attached database or a temporary object. */
 export function leavesState(sql: string): boolean {
-  const keyword = firstKeyword(sql);
-  if (keyword === 'PRAGMA' || keyword === 'ATTACH' || keyword === 'DETACH') return true;
-  return keyword === 'CREATE' && /\btemp/i.test(sql);
+  const { kind, target } = classify(sql);
+  if (kind === 'pragma' || kind === 'attach' || kind === 'detach') return true;
+  return kind === 'create' && target?.schema === 'temp';
 }
 
 /**
@@ -128,17 +105,9 @@ export function checkLone(sql: string): void {
 
 /** Whether a statement sets connection state, such as a pragma, or reads it, such as last_insert_rowid(). */
 export function concernsConnection(sql: string): boolean {
-  if (!SUSPECT.test(sql)) return false;
-  const words = wordsOf(sql);
-  if (words[0] !== 'pragma') return leavesState(sql) || asksForCounters(words);
-  const at = words[2] === '.' ? 3 : 1;
-  const usual = SETTINGS.get(words[at] ?? '');
-  const value = words[at + 2]?.replace(/\W/g, '');
-  return usual !== undefined && value !== undefined && ON.has(value) !== usual;
-}
-
-function asksForCounters(words: readonly string[]): boolean {
-  const end = words.indexOf('returning');
-  const asked = end < 0 ? words : words.slice(0, end);
-  return asked.some((word, at) => COUNTERS.has(word) && asked[at + 1] === '(');
+  const statement = classify(sql);
+  if (statement.pragma === undefined) return leavesState(sql) || statement.readsCounters();
+  const { name, value } = statement.pragma;
+  const usual = SETTINGS.get(name);
+  return usual !== undefined && value !== undefined && isOn(value) !== usual;
 }

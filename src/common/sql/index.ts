@@ -1,5 +1,6 @@
 export * from './bare-text.ts';
 export * from './canonical-schema.ts';
+export * from './classify.ts';
 export * from './definition-parts.ts';
 export * from './dropped-table.ts';
 export * from './format-table.ts';
@@ -8,6 +9,7 @@ export * from './newer-syntax.ts';
 export * from './pragma-refusal.ts';
 export * from './quote.ts';
 export * from './row-log.ts';
+export type { Pragma, StatementKind, Target, TransactionControl } from './statement-head.ts';
 export * from './statement-reader.ts';
 export * from './statement-shape.ts';
 export * from './statement-text.ts';

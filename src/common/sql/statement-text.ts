@@ -1,5 +1,6 @@
+import { classify } from './classify.ts';
 import { CLOSING, closingEnd } from './closing.ts';
-import { IN_WORD, PARAMETER, statementStart } from './tokenizer.ts';
+import { IN_WORD, PARAMETER } from './tokenizer.ts';
 
 /* Facts that a client needs about a statement's text before sending it. */
 
@@ -82,55 +83,7 @@ function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
   }
 }
 
-const WORD = /^[a-z]/i;
-const READING = /^(?:select|values|explain)\b/i;
-const COMMON_TABLE = /^with\b/i;
-/** Matches keywords that write, but not a call of the function replace(). */
-const WRITING = /\b(?:insert|update|delete|replace)\b(?!\s*\()/i;
-
-/** Pragmas that only read, with or without an argument. */
-const LOOKING: ReadonlySet<string> = new Set([
-  'integrity_check',
-  'quick_check',
-  'foreign_key_check',
-  'foreign_key_list',
-  'table_list',
-  'table_info',
-  'table_xinfo',
-  'index_list',
-  'index_info',
-  'index_xinfo',
-  'database_list',
-  'collation_list',
-  'function_list',
-  'module_list',
-  'pragma_list',
-  'compile_options',
-]);
-
-/** Pragmas that only read when they have no argument. */
-const LOOKING_ALONE: ReadonlySet<string> = new Set([
-  'user_version',
-  'application_id',
-  'schema_version',
-  'page_count',
-  'page_size',
-  'freelist_count',
-  'encoding',
-  'auto_vacuum',
-  'journal_mode',
-]);
-
-const PRAGMA = /^pragma\s+(?:[a-z_]\w*\s*\.\s*)?([a-z_]\w*)\s*(.*)$/is;
-const NOTHING = /^[\s;]*$/;
-
 /** Whether a statement is certainly read-only, so that it may run on any node and be retried. False if unsure. */
 export function surelyReadOnly(sql: string): boolean {
-  // Most SQL starts directly with a keyword, so skip leading white space and comments only if it does not.
-  const text = WORD.test(sql) ? sql : sql.slice(statementStart(sql));
-  if (READING.test(text)) return true;
-  if (COMMON_TABLE.test(text)) return !WRITING.test(text);
-  const [, pragma = '', rest = ''] = PRAGMA.exec(text) ?? [];
-  const name = pragma.toLowerCase();
-  return LOOKING.has(name) || (LOOKING_ALONE.has(name) && NOTHING.test(rest));
+  return classify(sql).isRead;
 }

@@ -32,7 +32,8 @@ const NUMBER = `(?:${DIGITS}(?:\\.(?:${DIGITS})?)?|\\.${DIGITS})(?:[eE][+-]?${DI
 
 /** Patterns of the tokens that have no closing delimiter, by kind. */
 const PLAIN: readonly (readonly [TokenKind, string])[] = [
-  ['space', '[ \\t\\n\\f\\r\\ufeff]+'],
+  // SQLite accepts a vertical tab in white space, but not as its first character.
+  ['space', '[ \\t\\n\\f\\r][ \\t\\n\\v\\f\\r]*|\\ufeff+'],
   ['word', `(?![xX]')[A-Za-z_\\u0080-\\uffff]${IN_WORD}*`],
   ['operator', '(?!--|/\\*)(?:->>|->|==|<=|<>|<<|>=|>>|!=|\\|\\||[-+*/%=<>|,&~()]|\\.(?![0-9]))'],
   ['semicolon', ';'],
@@ -110,8 +111,8 @@ export function skipBlank(text: string, from: number): number {
 }
 
 /** Returns the offset of the first statement, skipping white space, comments and `;`. Without one: `text.length`. */
-export function statementStart(text: string): number {
-  let at = skipBlank(text, 0);
+export function statementStart(text: string, from = 0): number {
+  let at = skipBlank(text, from);
   while (text[at] === ';') at = skipBlank(text, at + 1);
   return at;
 }

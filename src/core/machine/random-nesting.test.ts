@@ -6,7 +6,15 @@ import { packed } from '../../../test/support/batches.ts';
 import { logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
 import type { Submit } from './messages.ts';
 import { SqlGuard } from './statement/guard.ts';
-import { content, Follower, rowsOf, submission, useSqlite, World } from './testing/world.ts';
+import {
+  content,
+  Follower,
+  onSqlThread,
+  rowsOf,
+  submission,
+  useSqlite,
+  World,
+} from './testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -17,7 +25,7 @@ const SESSIONS = 3;
 const LONG = 'with recursive c(n) as (select 1 union all select n + 1 from c where n < 60000)';
 const INSERT_LATE = `${LONG} insert into token select ?1 from (select max(n) from c)`;
 const COUNTERS = 'select changes(), last_insert_rowid()';
-const UNIFORM = 'select count(distinct x), 0 /* changes() */ from t';
+const UNIFORM = onSqlThread('select count(distinct x), 0 from t');
 
 interface Client {
   readonly session: number;
@@ -288,7 +296,7 @@ class Run {
     const { world } = this;
     const present = new Set<number>();
     for (const database of DATABASES) {
-      const tokens = world.rows('select id /* changes() */ from token', [], { database });
+      const tokens = world.rows(onSqlThread('select id from token'), [], { database });
       for (const [id] of tokens) present.add(Number(id));
       expect(world.rows(UNIFORM, [], { database })).toEqual([[1, 0]]);
     }

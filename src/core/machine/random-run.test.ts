@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { logIndex, must, randomBelow, SeededRandom } from '../../common/base/index.ts';
-import { content, Follower, rowsOf, useSqlite, World } from './testing/world.ts';
+import { content, Follower, onSqlThread, rowsOf, useSqlite, World } from './testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -132,7 +132,7 @@ class Run {
   readonly later: { readonly request: number; readonly token: number }[] = [];
 
   check(): void {
-    const request = this.world.statement('select sum(money), 0 /* changes() */ from account');
+    const request = this.world.statement(onSqlThread('select sum(money), 0 from account'));
     if (this.world.code(request) !== 'done') return;
     this.sums.push(Number(rowsOf(must(this.world.answers.get(request)))[0][0][0]));
   }
@@ -242,9 +242,9 @@ class Run {
   verify(): void {
     expect(new Set([...this.sums, SUM])).toEqual(new Set([SUM]));
     const { world } = this;
-    expect(world.rows('select sum(money), 0 /* changes() */ from account')).toEqual([[SUM, 0]]);
+    expect(world.rows(onSqlThread('select sum(money), 0 from account'))).toEqual([[SUM, 0]]);
     const present = new Set(
-      world.rows('select id /* changes() */ from token').map(([id]) => Number(id)),
+      world.rows(onSqlThread('select id from token')).map(([id]) => Number(id)),
     );
     for (const [token, seal] of this.tokens) {
       const expected = seal !== undefined && this.world.committedSeals.has(seal);

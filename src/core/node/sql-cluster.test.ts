@@ -118,7 +118,7 @@ describe('with SQLite', () => {
     expect(cluster.node(1n).isLeader()).toBe(true);
     const minimumIndex = result.kind === 'done' ? result.index : logIndex(0);
     // The session's counters live where its writes run, so no reader gets this query; a reader would wait.
-    const reading = query(1n, 'select count(*) /* changes() */ from t', {
+    const reading = query(1n, 'with unused as (select changes()) select count(*) from t', {
       consistency: 'session',
       minimumIndex,
     });

@@ -3,21 +3,21 @@ import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
 import { ENGINE_REST_MS, ENGINE_RESTING_BYTES } from '../../engine/index.ts';
-import { ReaderWorld, useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, ReaderWorld, useSqlite, World } from '../testing/world.ts';
 
 const bytes = readFileSync(
   createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
 );
 useSqlite(bytes);
 
-const LARGE = 'select length(hex(zeroblob(30000000))), 0 /* changes() */';
+const LARGE = 'select length(hex(zeroblob(30000000)))';
 
 test('the SQL thread gives back the memory that a large value has taken', () => {
   const world = new World();
   world.lead();
   world.run('create table t(x)');
   world.settle();
-  expect(world.rows(LARGE)[0]?.[0]).toBe(60_000_000);
+  expect(world.rows(onSqlThread(LARGE))[0]?.[0]).toBe(60_000_000);
   expect(world.machine.statistics().wasmBytes).toBeGreaterThan(ENGINE_RESTING_BYTES);
   world.clock.advance(ENGINE_REST_MS);
   expect(world.machine.statistics().wasmBytes).toBeLessThan(ENGINE_RESTING_BYTES);
@@ -30,7 +30,7 @@ test('a reader gives back its memory when none of its connections is in use', ()
   const { reader } = readers;
   const { engine } = reader;
   readers.rows('begin', { session: 1, transactionTotalMs: 2 * ENGINE_REST_MS });
-  readers.rows(LARGE.replace(', 0 /* changes() */', ''));
+  readers.rows(LARGE);
   expect(engine.memory.buffer.byteLength).toBeGreaterThan(ENGINE_RESTING_BYTES);
   for (let waited = 0; waited <= ENGINE_REST_MS; waited += 1000) {
     readers.rows('select 1', { session: 1 });
@@ -47,7 +47,7 @@ test('a reader goes on afterwards', () => {
   const world = new World();
   world.lead();
   const reader = new ReaderWorld(world.machine.directory, world.clock);
-  expect(reader.rows(LARGE.replace(', 0 /* changes() */', ''))).toEqual([[60_000_000]]);
+  expect(reader.rows(LARGE)).toEqual([[60_000_000]]);
   expect(world.clock.pending).toBeGreaterThan(0);
   world.clock.advance(ENGINE_REST_MS);
   expect(reader.rows('select 1')).toEqual([[1]]);

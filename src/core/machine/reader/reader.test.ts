@@ -76,10 +76,9 @@ describe('reader', () => {
     );
   });
 
-  it('a write after rows were sent is refused, not run again on another thread', () => {
+  it('a batch with a write behind a long WITH is redirected before it sends any rows', () => {
     const { reader } = ready();
     const parameters = { kind: 'positional', values: [] } as const;
-    // A longer text with WITH is taken for a query.
     const write = `with c(n) as (select 9) ${' '.repeat(2048)} insert into t(id) select n from c`;
     const statements = ['select 1', 'select 2', 'select 3', write].map((sql) => {
       return { sql, parameters };
@@ -90,7 +89,8 @@ describe('reader', () => {
       statements: packed(statements),
     });
     reader.send({ kind: 'credit', request, batches: 2 });
-    expect(reader.code(request)).toBe('SQLITE_READONLY');
+    expect(reader.code(request)).toBe('redirect');
+    expect(reader.answers.get(request)?.map(({ rows }) => rows)).toEqual([[]]);
   });
 
   it('refuses a write in a read-only batch instead of redirecting it', () => {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { logIndex } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
-import { content, Follower, useSqlite, World } from '../testing/world.ts';
+import { content, Follower, onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -42,7 +42,7 @@ describe('the end of an epoch', () => {
   it('closes connections, so that no schema cache outlives it (M3)', () => {
     const world = ready();
     world.run('create table a(x, y)');
-    world.run('select 1 /* changes() */ from a');
+    world.run(onSqlThread('select 1 from a'));
     world.unlead();
     // The new leader makes another table with the same schema cookie and root page.
     const other = new World();
@@ -81,7 +81,7 @@ describe('the end of an epoch', () => {
     expect(world.code(world.statement('insert into t(x) values(3)', [], A))).toBe('TX_ABORTED');
     expect(world.code(world.statement('rollback', [], A))).toBe('done');
     expect(world.code(world.statement('insert into t(x) values(4)', [], A))).toBe('done');
-    expect(world.rows('select x, 0 /* changes() */ from t')).toEqual([[4, 0]]);
+    expect(world.rows(onSqlThread('select x, 0 from t'))).toEqual([[4, 0]]);
   });
 
   it('interrupts the statement that runs, and applies only afterwards (M8)', () => {

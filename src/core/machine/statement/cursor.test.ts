@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test, vi } from 'vitest';
-import { useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -31,7 +31,7 @@ test('a script takes work in proportion to its length, whatever letters it has',
   const bytes = decode.mock.calls.reduce((sum, [text]) => sum + (text?.byteLength ?? 0), 0);
   decode.mockRestore();
   expect(bytes).toBeLessThan(10 * script.length);
-  expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[2000, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[2000, 0]]);
 });
 
 test.each([0, 5000])(
@@ -44,7 +44,7 @@ test.each([0, 5000])(
     expect(
       run(`${insert} begin; ${insert} commit; ${insert} begin; ${insert} rollback; ${rest}`),
     ).toBe('done');
-    const found = world.rows('select count(*), 0 /* changes() */ from t where typeof(x) = ?', [
+    const found = world.rows(onSqlThread('select count(*), 0 from t where typeof(x) = ?'), [
       'text',
     ]);
     expect(found).toEqual([[3 * texts.length, 0]]);

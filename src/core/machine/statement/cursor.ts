@@ -8,7 +8,7 @@ import {
   utf8,
   type Value,
 } from '../../../common/base/index.ts';
-import { statementStart } from '../../../common/sql/index.ts';
+import { CLASSIFIED_LENGTH_MAX, statementStart } from '../../../common/sql/index.ts';
 import {
   type ExtensionParameters,
   readParameters,
@@ -18,7 +18,6 @@ import {
 } from '../../../common/wire/index.ts';
 import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts';
 import type { Described, RowFormat, RowMode, Submit } from '../messages.ts';
-import { GUESSED_LENGTH_MAX } from './placement.ts';
 
 /** Iterates over the SQL statements of a request, which may be a single statement, a script or a batch. */
 export interface WorkCursor {
@@ -106,7 +105,7 @@ export class TextCursor implements WorkCursor {
     this.#taken += this.#takenNow;
     // Slice the remaining SQL to avoid quadratic copying. Copy it if short, as it may then be kept as a cache key.
     this.sql =
-      this.#text.length - this.#offset <= GUESSED_LENGTH_MAX
+      this.#text.length - this.#offset <= CLASSIFIED_LENGTH_MAX
         ? fromUtf8(this.#text.subarray(this.#offset))
         : sql.slice(statement.sql.length);
   }

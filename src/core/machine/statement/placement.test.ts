@@ -1,19 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { firstTokens, guess } from './placement.ts';
-
-describe('firstTokens', () => {
-  it('skips comments and quotes', () => {
-    expect(firstTokens('-- a\n /* b */ ; Select "A b" /* ; */ , [c]; drop', 9)).toEqual([
-      'select',
-      'a b',
-      ',',
-      'c',
-    ]);
-    expect(firstTokens('/* open', 3)).toEqual([]);
-    expect(firstTokens("'open", 3)).toEqual(["'open"]);
-  });
-});
+import { guess } from './placement.ts';
 
 describe('guess', () => {
   it.each([
@@ -23,7 +10,9 @@ describe('guess', () => {
     ["with x as (select 1), y(b) as (values (1)) select replace('a', 'delete', 1)", 'reader'],
     ['with x as (select 1) insert into t select * from x', 'shared'],
     ['WITH RECURSIVE x(a) AS NOT MATERIALIZED (VALUES (1)) /* select */ DELETE FROM t', 'shared'],
-    ['with', 'reader'],
+    ['with replace as (select 1) select * from replace', 'reader'],
+    ["select 'changes()'", 'reader'],
+    ['create table reading(temp)', 'shared'],
     ['select last_insert_rowid()', 'shared'],
     ['select changes ()', 'shared'],
     ['insert into t values(1)', 'shared'],

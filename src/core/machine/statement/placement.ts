@@ -1,5 +1,10 @@
 import { QuorateError, SQLITE } from '../../../common/base/index.ts';
-import { findOutside, piecesOf, statementStart, wordsOf } from '../../../common/sql/index.ts';
+import {
+  type Classification,
+  classify,
+  type Pragma,
+  type StatementKind,
+} from '../../../common/sql/index.ts';
 import { pragmaMakesState } from '../../engine/index.ts';
 
 /**
@@ -31,14 +36,10 @@ const STORED_PRAGMAS = new Set([
   'optimize',
 ]);
 
-export const COUNTERS = /\b(?:last_insert_rowid|changes|total_changes)\s*\(/i;
-
-const LONGEST_HEAD = 8;
-
 /** What the text of a statement suggests about it. */
 export interface Guess {
   readonly placement: Placement;
-  /** True if the statement starts with INSERT, UPDATE, DELETE, REPLACE or WITH. Only such writes set `changes()`. */
+  /** True for INSERT, REPLACE, UPDATE and DELETE. Only such writes set `changes()`. */
   readonly isDml: boolean;
   /** INSERT or REPLACE. Only these set the last row id. */
   readonly isInsert: boolean;
@@ -57,125 +58,76 @@ export interface Guess {
   readonly pragma: string | undefined;
 }
 
-const BEGIN = /^\s*begin(?:\s+deferred)?(?:\s+transaction)?[\s;]*$/i;
-const BEGIN_IMMEDIATE = /^\s*begin\s+(?:immediate|exclusive)(?:\s+transaction)?[\s;]*$/i;
-const END = /^\s*(?:commit|end|rollback)(?:\s+transaction)?[\s;]*$/i;
+const MAINTENANCE: ReadonlySet<StatementKind> = new Set([
+  'vacuum',
+  'reindex',
+  'analyze',
+  'alter',
+  'drop',
+]);
 
-function controlOf(sql: string): Guess['control'] {
-  if (BEGIN.test(sql)) return 'begin';
-  if (BEGIN_IMMEDIATE.test(sql)) return 'begin immediate';
-  if (!END.test(sql)) return undefined;
-  return /^\s*rollback/i.test(sql) ? 'rollback' : 'commit';
-}
-
-const DML = new Set(['insert', 'update', 'delete', 'replace', 'with']);
-
-const MAINTENANCE = new Set(['vacuum', 'reindex', 'analyze', 'alter', 'drop']);
-
-/** Caches the results of `guess` by SQL text, since programs repeat a few texts. The cache is cleared when full. */
-const guesses = new Map<string, Guess>();
-const GUESSES_MAX = 1024;
-/** Guesses for SQL longer than this are not cached. */
-export const GUESSED_LENGTH_MAX = 2048;
-
-/** Classifies a statement by its first words. If that is wrong, it is rerouted or refused, but no data is damaged. */
+/** Applies the machine's policy to `classify`. If it is wrong, the statement is rerouted or refused (M12). */
 export function guess(sql: string): Guess {
-  const known = guesses.get(sql);
-  if (known !== undefined) return known;
-  const head = firstTokens(sql, LONGEST_HEAD);
-  const [first, second, third, fourth] = head;
-  const pragma = third === '.' ? (second === 'temp' ? undefined : fourth) : second;
-  const made = {
-    placement: decide(sql, head),
-    isDml: first !== undefined && DML.has(first),
-    isInsert: first === 'insert' || first === 'replace',
-    isMaintenance: MAINTENANCE.has(first ?? '') || (first === 'create' && head.includes('index')),
-    isCommit: first === 'commit' || first === 'end',
-    isRollback: first === 'rollback' && !head.includes('to'),
-    control: controlOf(sql),
-    pragma: first === 'pragma' ? pragma : undefined,
+  const statement = classify(sql);
+  const { kind, pragma, target } = statement;
+  return {
+    placement: placementOf(statement),
+    isDml: statement.isDml,
+    isInsert: kind === 'insert',
+    isMaintenance: MAINTENANCE.has(kind) || target?.type === 'index',
+    isCommit: kind === 'commit',
+    isRollback: kind === 'rollback',
+    control: controlOf(statement),
+    pragma: kind === 'pragma' && pragma?.schema !== 'temp' ? pragma?.name : undefined,
   };
-  if (sql.length <= GUESSED_LENGTH_MAX) {
-    if (guesses.size >= GUESSES_MAX) guesses.clear();
-    guesses.set(sql, made);
-  }
-  return made;
 }
 
-const SAVEPOINT = /^\W*(?:savepoint|release|rollback\s+(?:transaction\s+)?to)\b/i;
+function controlOf({ kind, control }: Classification): Guess['control'] {
+  if (control === undefined || !control.isAlone || control.name !== undefined) return undefined;
+  if (kind === 'commit' || kind === 'rollback') return kind;
+  if (kind !== 'begin') return undefined;
+  return (control.mode ?? 'deferred') === 'deferred' ? 'begin' : 'begin immediate';
+}
 
 /** Throws BATCH_TRANSACTION for a statement that begins or ends a transaction. Savepoints are allowed in a batch. */
 export function checkWithinBatch(sql: string): void {
-  const placement = guess(sql).placement;
-  if ((placement !== 'begin' && placement !== 'end') || SAVEPOINT.test(sql)) return;
+  const { kind } = classify(sql);
+  if (kind !== 'begin' && kind !== 'commit' && kind !== 'rollback') return;
   throw new QuorateError('BATCH_TRANSACTION', 'a batch is a transaction by itself', {
     rawCode: SQLITE.ERROR,
   });
 }
 
-function decide(sql: string, head: readonly string[]): Placement {
-  let at = 0;
-  if (head[0] === 'explain') {
-    at = head[1] === 'query' && head[2] === 'plan' ? 3 : 1;
-    // EXPLAIN executes nothing, but some pragmas act while they are compiled.
-    if (head[at] !== 'pragma') return 'reader';
-  }
-  switch (head[at]) {
+function placementOf(statement: Classification): Placement {
+  // EXPLAIN executes nothing, but some pragmas act while they are compiled.
+  if (statement.pragma !== undefined) return pragmaPlacement(statement.pragma);
+  switch (statement.kind) {
     case 'begin':
     case 'savepoint':
       return 'begin';
     case 'commit':
-    case 'end':
     case 'rollback':
+    case 'rollback to':
     case 'release':
       return 'end';
     case 'attach':
     case 'detach':
       return 'state';
     case 'create':
-      return head.includes('temp') || head.includes('temporary') ? 'state' : 'shared';
-    case 'pragma':
-      return pragmaPlacement(head.slice(at + 1));
+      return statement.target?.schema === 'temp' ? 'state' : 'shared';
     case 'select':
-    case 'values':
-      return COUNTERS.test(sql) ? 'shared' : 'reader';
-    case 'with':
-      return COUNTERS.test(sql) || changesAfterWith(sql) ? 'shared' : 'reader';
-    case undefined:
+      return statement.readsCounters() ? 'shared' : 'reader';
+    case 'explain':
+    case 'empty':
       return 'reader';
     default:
       return 'shared';
   }
 }
 
-const VERBS = ['select', 'values', 'insert', 'replace', 'update', 'delete'];
-
-/** Whether a statement with WITH is an INSERT, UPDATE or DELETE. Long texts are not searched for that. */
-function changesAfterWith(sql: string): boolean {
-  if (sql.length > GUESSED_LENGTH_MAX) return false;
-  const words = wordsOf(sql);
-  return VERBS.indexOf(words[findOutside(words, VERBS)]?.text) > 1;
-}
-
-function pragmaPlacement(words: readonly string[]): Placement {
-  const at = words[1] === '.' ? 2 : 0;
-  const name = words[at] ?? '';
-  const hasArgument = words.length > at + 1;
+function pragmaPlacement({ name, value }: Pragma): Placement {
+  const hasArgument = value !== undefined;
   if (STORED_PRAGMAS.has(name) && (hasArgument || ACTING_PRAGMAS.has(name))) return 'shared';
   if (hasArgument) return pragmaMakesState(name, '') ? 'state' : 'reader';
   return ACTING_PRAGMAS.has(name) ? 'state' : 'reader';
-}
-
-/**
- * Returns the first `count` tokens of the first statement in a text, in lower case, and names without quotes. This is
- * only a hint about the statement; its real effect is read from SQLite afterwards (M12).
- */
-export function firstTokens(sql: string, count: number): readonly string[] {
-  const found: string[] = [];
-  for (const { kind, text } of piecesOf(sql.slice(statementStart(sql)))) {
-    if (found.length === count || kind === 'semicolon') break;
-    const isQuoted = kind === 'quoted' || kind === 'text';
-    found.push((isQuoted ? text.slice(1, -1) : text).toLowerCase());
-  }
-  return found;
 }

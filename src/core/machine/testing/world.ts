@@ -37,6 +37,11 @@ import type {
 import { Reader } from '../reader/reader.ts';
 import type { DirectoryMessage, ReaderDirectory } from '../store-directory.ts';
 
+/** Rewrites a query so that the SQL thread runs it instead of a reader: only that thread knows `changes()`. */
+export function onSqlThread(query: string): string {
+  return `with unused as (select changes()) ${query}`;
+}
+
 let compiled: WebAssembly.Module | undefined;
 
 /** Sets the bytes of sqlite3.wasm. Test files read them, because rooms do not read files. */

@@ -3,7 +3,15 @@ import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { logIndex, must } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
-import { content, Follower, members, ReaderWorld, useSqlite, World } from '../testing/world.ts';
+import {
+  content,
+  Follower,
+  members,
+  onSqlThread,
+  ReaderWorld,
+  useSqlite,
+  World,
+} from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -72,7 +80,7 @@ describe('PRAGMA delete_database', () => {
     world.settle();
     expect(world.code(waiting)).toBe('done');
     world.settle();
-    expect(world.rows('select name /* changes() */ from sqlite_schema')).toEqual([['other']]);
+    expect(world.rows(onSqlThread('select name from sqlite_schema'))).toEqual([['other']]);
   });
 
   it('ends the transaction of a text that has begun', () => {
@@ -167,7 +175,7 @@ describe('PRAGMA delete_database', () => {
     world.run('pragma delete_database', [], A);
     world.run('commit', [], A);
     world.settle();
-    expect(world.rows('select count(*) /* changes() */ from t')).toEqual([[2]]);
+    expect(world.rows(onSqlThread('select count(*) from t'))).toEqual([[2]]);
   });
 
   it('is understood from a C leader while a reader is in the middle', () => {

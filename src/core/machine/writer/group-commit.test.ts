@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { type Limits, must } from '../../../common/base/index.ts';
 import { PageStore } from '../../pages/index.ts';
 import type { Submit } from '../messages.ts';
-import { content, useSqlite, World } from '../testing/world.ts';
+import { content, onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -198,7 +198,7 @@ describe('writes that come together', () => {
       ['insert into late values(2, 20)'],
     ]);
     expect(requests.map((each) => world.code(each))).toEqual(['SQLITE_CONSTRAINT', 'done', 'done']);
-    expect(world.rows('select id /* changes() */ from late', [], { session: 9 })).toEqual([[2]]);
+    expect(world.rows(onSqlThread('select id from late'), [], { session: 9 })).toEqual([[2]]);
   });
 
   it('are rolled back and run again if one of them takes long, and answer only once', () => {

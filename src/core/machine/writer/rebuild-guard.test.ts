@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
-import { useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -28,7 +28,7 @@ beforeEach(() => {
 });
 
 const children = () =>
-  world.rows('select count(*), count(p), 0 /* changes() */ from child')[0]?.slice(0, 2);
+  world.rows(onSqlThread('select count(*), count(p), 0 from child'))[0]?.slice(0, 2);
 const codes = (statements: readonly string[]) =>
   statements.map((sql) => world.code(world.statement(sql, [], IN_SESSION)));
 const batch = (texts: readonly string[], options = {}) => {
@@ -50,7 +50,7 @@ describe('a parent table that is made anew where foreign keys cannot be switched
     expect(codes(['commit'])).toEqual(['done']);
     expect(batch(REBUILD)).toBe('done');
     expect(children()).toEqual([1, 1]);
-    expect(world.rows('select p, 0 /* changes() */ from note')).toEqual([[1, 0]]);
+    expect(world.rows(onSqlThread('select p, 0 from note'))).toEqual([[1, 0]]);
   });
 
   test('is an exception for DROP TABLE: all other statements heed foreign keys', () => {

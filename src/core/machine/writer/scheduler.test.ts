@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import type { Submit, Work } from '../messages.ts';
-import { statementWork, submission, useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, statementWork, submission, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -58,7 +58,7 @@ test('an endless write without a deadline is stopped, and has no effect', () => 
     failure: { code: 'TRANSACTION_TOO_LONG', retryable: false },
   });
   expect(world.clock.now() - start).toBeGreaterThanOrEqual(LIMITS.transactionTotalMs);
-  expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[0, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[0, 0]]);
   expect(world.code(world.statement(INSERT))).toBe('done');
 });
 
@@ -99,7 +99,7 @@ test('while a write runs, other databases are written and read, in order (M8)', 
   const requests = [
     during(10, INSERT, OTHER),
     during(10, 'update t set x = x + 1', OTHER),
-    during(20, 'select x, 0 /* changes() */ from t', OTHER),
+    during(20, onSqlThread('select x, 0 from t'), OTHER),
     during(30, 'begin immediate', { ...OTHER, session: 1 }),
     during(40, INSERT, { ...OTHER, session: 1 }),
     during(50, 'commit', { ...OTHER, session: 1 }),
@@ -112,7 +112,7 @@ test('while a write runs, other databases are written and read, in order (M8)', 
   expect(ended.slice(-7)).toEqual([...requests, endless]);
   expect(requests.map((request) => world.code(request))).toEqual(Array(6).fill('done'));
   world.settle();
-  expect(world.rows('select x, 0 /* changes() */ from t', [], OTHER)).toEqual(
+  expect(world.rows(onSqlThread('select x, 0 from t'), [], OTHER)).toEqual(
     [[8], [7]].map(([x]) => [x, 0]),
   );
 });
@@ -136,7 +136,7 @@ test('a request that waits for the same database times out on schedule, and has 
   expect(waited(deadline)).toBeLessThan(FIRST_TURN_MS + LIMITS.writeQueueMs);
   expect(waited(first)).toBeLessThan(FIRST_TURN_MS + 1.5 * LIMITS.writeQueueMs);
   expect(waited(endless)).toBeGreaterThan(LIMITS.transactionTotalMs);
-  expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[0, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[0, 0]]);
 });
 
 test.each([
@@ -153,7 +153,7 @@ test.each([
     expect(world.code(world.statement(ENDLESS, [], { timeoutMs: 600 }))).toBe('TIMEOUT');
     expect(world.code(next)).toBe('done');
     world.settle();
-    expect(world.rows('select count(*), 0 /* changes() */ from t', [], OTHER)).toEqual([[1, 0]]);
+    expect(world.rows(onSqlThread('select count(*), 0 from t'), [], OTHER)).toEqual([[1, 0]]);
     expect(world.code(world.statement('commit', [], forgotten))).toBe('TX_ABORTED');
   },
 );
@@ -171,7 +171,7 @@ test('a request that waits can be interrupted', () => {
   at(150, () => world.port.put({ kind: 'interrupt', request: waiting }));
   world.statement(ENDLESS, [], { timeoutMs: 250 });
   expect(world.code(waiting)).toBe('SQLITE_INTERRUPT');
-  expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[0, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[0, 0]]);
 });
 
 test('several writes without end, each in a database of its own, end in time, and others go on', () => {
@@ -202,7 +202,7 @@ test('when the epoch ends, everything under way ends, and nothing of it is in ef
   world.seals.length = 0;
   world.lead();
   for (const options of [{}, OTHER]) {
-    expect(world.rows('select count(*), 0 /* changes() */ from t', [], options)).toEqual([[0, 0]]);
+    expect(world.rows(onSqlThread('select count(*), 0 from t'), [], options)).toEqual([[0, 0]]);
   }
 });
 
@@ -273,7 +273,7 @@ test('a script goes on with the statement that was stopped, also into a transact
   const endless = world.statement(ENDLESS, [], { timeoutMs: 20_000 });
   expect([world.code(script), world.code(endless)]).toEqual(['done', 'TIMEOUT']);
   expect(inOrder(world, script, endless)).toEqual([script, endless]);
-  const rows = world.rows('select id, x, 0 /* changes() */ from t', [], OTHER);
+  const rows = world.rows(onSqlThread('select id, x, 0 from t'), [], OTHER);
   expect(rows).toEqual([1, 2, 3, 4, 5, 6].map((x) => [x, x, 0]));
 });
 
@@ -328,5 +328,5 @@ test('a long script lets the suspended statement resume between its own statemen
   const long = world.statement(LONG);
   expect([world.code(long), world.code(script)]).toEqual(['done', 'done']);
   expect(inOrder(world, long, script)).toEqual([long, script]);
-  expect(world.rows('select count(*), 0 /* changes() */ from t', [], OTHER)).toEqual([[300, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'), [], OTHER)).toEqual([[300, 0]]);
 });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import type { Submit, Work } from '../messages.ts';
-import { useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(
@@ -29,7 +29,7 @@ function ready(): World {
 }
 
 /** Number of rows in the table with the foreign key. */
-const children = (world: World) => world.rows('select count(*) /* changes() */ from child')[0]?.[0];
+const children = (world: World) => world.rows(onSqlThread('select count(*) from child'))[0]?.[0];
 
 /** The setting of foreign_keys in a new transaction of another session. */
 function foreignKeys(world: World): unknown {
@@ -83,7 +83,7 @@ describe('a statement that stands alone', () => {
     'pragma user_version = 5',
     'explain pragma foreign_keys = off',
     'insert into child values(20, null) returning last_insert_rowid()',
-    "select 'changes()' where 1 /* changes() */",
+    onSqlThread("select 'changes()' where 1"),
   ])('runs where nothing is lost: %s', (sql) => {
     const world = ready();
     expect(world.end(world.statement(sql))?.kind).toBe('done');
@@ -96,7 +96,7 @@ describe('a statement that stands alone', () => {
       'create trigger t after insert on parent begin insert into log values(last_insert_rowid()); end',
     );
     world.run('insert into parent values(7)');
-    expect(world.rows('select id /* changes() */ from log')).toEqual([[7]]);
+    expect(world.rows(onSqlThread('select id from log'))).toEqual([[7]]);
   });
 });
 
@@ -118,7 +118,7 @@ describe('a script', () => {
     const text = `create temp table seen(id); insert into parent values(5); insert into seen values(last_insert_rowid());
       insert into child select 50, id from seen; insert into child values(51, changes())`;
     expect(world.end(world.submit(script(text)))?.kind).toBe('done');
-    expect(world.rows('select id, parent /* changes() */ from child where id >= 50')).toEqual([
+    expect(world.rows(onSqlThread('select id, parent from child where id >= 50'))).toEqual([
       [50, 5],
       [51, 1],
     ]);

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 
-import { ReaderWorld, rowsOf, useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, ReaderWorld, rowsOf, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -36,7 +36,7 @@ it('a write that keeps the thread for too long fails, and nothing of it has happ
   }
   expect(world.code(world.statement(ENDLESS, [], { timeoutMs: 10 }))).toBe('TIMEOUT');
   expect(world.code(world.statement('insert into t(x) values(1)'))).toBe('done');
-  expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[1, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[1, 0]]);
 });
 
 it('a query that keeps the thread for too long fails, and its open transaction continues', () => {
@@ -48,7 +48,7 @@ it('a query that keeps the thread for too long fails, and its open transaction c
   world.run('insert into t(x) values(1)', [], { session: 1 });
   expect(world.code(world.statement(query, [], { session: 1 }))).toBe('STATEMENT_TOO_LONG');
   world.run('commit', [], { session: 1 });
-  expect(world.rows('select count(*), 0 /* changes() */ from t')).toEqual([[1, 0]]);
+  expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[1, 0]]);
 });
 
 it('a query whose single operation reads many pages fails too, also in a transaction', () => {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import type { Value } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
-import { rowsOf, useSqlite, World } from '../testing/world.ts';
+import { onSqlThread, rowsOf, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -159,7 +159,7 @@ describe('aborts (M12)', () => {
     expect(world.code(world.statement('commit', [], A))).toBe('TX_ABORTED');
     // COMMIT has told the client, so the session starts afresh.
     expect(world.code(world.statement("insert into t values(6, 'f')", [], A))).toBe('done');
-    expect(world.rows('select id from t where 1 /* changes() */')).toEqual([[1], [2], [4], [6]]);
+    expect(world.rows(onSqlThread('select id from t where 1'))).toEqual([[1], [2], [4], [6]]);
   });
 
   it('end a transaction that takes too long although its client is busy', () => {
@@ -258,7 +258,7 @@ describe('aborts (M12)', () => {
     const release = world.statement('release a', [], A);
     expect(world.last(release)?.state.transaction).toBe('none');
     expect(world.last(release)?.observed).toMatchObject({ wrote: true });
-    expect(world.rows('select count(*) /* changes() */ from t')).toEqual([[3]]);
+    expect(world.rows(onSqlThread('select count(*) from t'))).toEqual([[3]]);
   });
 });
 
@@ -472,7 +472,7 @@ describe('scripts and batches', () => {
       failure: { code: 'SQLITE_CONSTRAINT', statementIndex: 1 },
       results: [],
     });
-    expect(world.rows('select count(*) /* changes() */ from t')).toEqual([[4]]);
+    expect(world.rows(onSqlThread('select count(*) from t'))).toEqual([[4]]);
     const sneaky = world.submit({
       action: 'batch',
       mode: 'write',
@@ -556,10 +556,10 @@ describe('scripts and batches', () => {
     expect(world.end(batch)).toMatchObject({ kind: 'done', results: { length: 20 } });
     const stored = values.map((value) => (Object.is(value, -0) ? 0 : value));
     stored[1] = 'named';
-    const read = world.rows('select x from v where 1 /* changes() */ order by id').map(([x]) => x);
+    const read = world.rows(onSqlThread('select x from v where 1 order by id')).map(([x]) => x);
     const exact = (x: Value) => (Number.isSafeInteger(x) ? BigInt(Number(x)) : x);
     expect(read.map(exact)).toEqual(stored.map(exact));
-    expect(world.rows("select count(*) /* changes() */ from v where typeof(x) = 'real'")).toEqual([
+    expect(world.rows(onSqlThread("select count(*) from v where typeof(x) = 'real'"))).toEqual([
       [3],
     ]);
     const surplus = world.submit({
@@ -591,7 +591,7 @@ describe('scripts and batches', () => {
     expect(world.code(bad)).toBe('SQLITE_CONSTRAINT');
     expect(world.last(bad)?.state).toMatchObject({ transaction: 'write', aborted: false });
     world.run('commit', [], A);
-    expect(world.rows('select count(*) /* changes() */ from t')).toEqual([[3]]);
+    expect(world.rows(onSqlThread('select count(*) from t'))).toEqual([[3]]);
   });
 });
 
@@ -602,7 +602,7 @@ describe('limits', () => {
       'with recursive c(n) as (select 3 union all select n + 1 from c where n < 40) insert into t select n, zeroblob(600000) || n from c returning x',
     );
     expect(world.code(failed)).toBe('RESULT_TOO_LARGE');
-    expect(world.rows('select count(*) /* changes() */ from t')).toEqual([[2]]);
+    expect(world.rows(onSqlThread('select count(*) from t'))).toEqual([[2]]);
     world.run('begin', [], A);
     world.run("insert into t values(3, 'c')", [], A);
     const large = world.statement(
@@ -675,7 +675,7 @@ describe('limits', () => {
     expect(world.machine.statistics().wasmBytes).toBeGreaterThan(16 * 1024 * 1024);
     world.run('rollback', [], A);
     expect(world.machine.statistics().wasmBytes).toBeLessThan(16 * 1024 * 1024);
-    expect(world.rows('select length(x), 1 /* changes() */ from t')).toEqual([[20000000, 1]]);
+    expect(world.rows(onSqlThread('select length(x), 1 from t'))).toEqual([[20000000, 1]]);
     world.settle();
   });
 
