@@ -12,6 +12,13 @@ import type {
   TransactionOptions,
 } from '../client/index.ts';
 import { QuorateError, type Value, withResolvers } from '../common/base/index.ts';
+import {
+  classify,
+  isOn,
+  quoteIdentifier,
+  type StatementKind,
+  type TransactionControl,
+} from '../common/sql/index.ts';
 import { copiedTable, droppedTable } from './copied-table.ts';
 
 /**
@@ -31,25 +38,7 @@ export interface AdapterResult<R = Record<string, Value>> {
   readonly lastInsertRowid: bigint | undefined;
 }
 
-/**
- * Matches SQL that consists of one BEGIN statement and nothing else. BEGIN followed by further statements is passed on
- * to Quorate's client, which refuses to run several statements in one SQL string.
- */
-const BEGIN =
-  /^\s*begin(?:\s+(deferred|immediate|exclusive))?(?:\s+transaction)?(\s+readonly)?\s*;?\s*$/i;
-const END = /^\s*(commit|end|rollback)(?:\s+transaction)?\s*;?\s*$/i;
-const SAVEPOINT = /^\s*savepoint\s+(\w+)\s*;?\s*$/i;
-const RELEASE = /^\s*release(?:\s+savepoint)?\s+(\w+)\s*;?\s*$/i;
 const INDEXED = { rows: 'indexed' } as const;
-const KEYS_ON = /^\s*pragma\s+foreign_keys\s*=\s*(?:on|1|true|yes)\s*;?\s*$/i;
-/**
- * Matches statements that may change the state of an SQLite connection, and so need a dedicated connection. Functions
- * that only read such state, such as `changes()`, do not match: a newly opened connection would return wrong values.
- */
-const SETS = /^\s*(?:pragma|attach|create)\b/i;
-const SETS_KEYS = /^\s*pragma\s+foreign_keys\s*=/i;
-/** Matches statements that change the state of an SQLite connection for good, except `PRAGMA foreign_keys`. */
-const LASTS = /^\s*(?:pragma\s(?!\s*foreign_keys\b)[^(]*=|attach\b|create\s+temp)/i;
 
 /**
  * Emulates one SQLite connection for a query builder, on top of Quorate's client. BEGIN opens a transaction of that
@@ -130,9 +119,9 @@ export class AdapterConnection {
       return this.#noted(sql, await place.execute(sql, args, options));
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code !== 'SESSION_STATE') throw error;
-      if (!SETS.test(sql) || place !== this.#database || !canHold(place)) throw error;
+      if (!setsState(sql) || place !== this.#database || !canHold(place)) throw error;
       this.#held = await place.connection();
-      this.#isHeldForMore = LASTS.test(sql);
+      this.#isHeldForMore = setsLastingState(sql);
       this.#isSpent = false;
       const result = await this.#held.execute(sql, args, options);
       this.#loses = error;
@@ -159,8 +148,11 @@ export class AdapterConnection {
     this.#callsOnHeld++;
     try {
       const result = this.#noted(sql, await held.execute(sql, args, options));
-      this.#isHeldForMore ||= LASTS.test(sql);
-      if (SETS_KEYS.test(sql)) this.#isSpent = KEYS_ON.test(sql);
+      this.#isHeldForMore ||= setsLastingState(sql);
+      const { pragma } = classify(sql);
+      if (pragma?.name === 'foreign_keys' && pragma.value !== undefined) {
+        this.#isSpent = isOn(pragma.value);
+      }
       return result;
     } finally {
       this.#callsOnHeld--;
@@ -186,18 +178,24 @@ export class AdapterConnection {
    * other statements it returns undefined synchronously, so that the caller can send them in the order of the calls.
    */
   #control(sql: string): Promise<void> | undefined {
-    const begin = BEGIN.exec(sql);
-    if (begin !== null) return this.#begin(modeOf(begin));
-    const savepoint = SAVEPOINT.exec(sql)?.[1];
-    if (savepoint !== undefined && this.#transaction === undefined) {
-      return this.#beginWith(savepoint);
-    }
-    const released = RELEASE.exec(sql)?.[1];
-    if (released !== undefined && released === this.#outermost) return this.#finish(sql, true);
-    const end = END.exec(sql)?.[1].toLowerCase();
-    if (end !== undefined) return this.#finish(sql, end !== 'rollback');
+    const { kind, control } = classify(sql);
+    // If further statements follow, the SQL is passed on to Quorate's client, which refuses it.
+    if (control?.isAlone === true) return this.#controlTransaction(sql, kind, control);
     const isCopied = this.#copied !== undefined && droppedTable(sql) === this.#copied;
     return isCopied ? this.#dropCopied(sql) : undefined;
+  }
+
+  #controlTransaction(
+    sql: string,
+    kind: StatementKind,
+    control: TransactionControl,
+  ): Promise<void> | undefined {
+    if (kind === 'begin') return this.#begin(modeOf(control));
+    if (kind === 'commit' || kind === 'rollback') return this.#finish(sql, kind === 'commit');
+    const { name } = control;
+    if (name === undefined) return undefined;
+    if (kind === 'savepoint' && this.#transaction === undefined) return this.#beginWith(name);
+    return kind === 'release' && name === this.#outermost ? this.#finish(sql, true) : undefined;
   }
 
   async #finish(sql: string, keep: boolean): Promise<void> {
@@ -219,7 +217,7 @@ export class AdapterConnection {
   async #beginWith(savepoint: string): Promise<void> {
     await this.#begin('write');
     this.#outermost = savepoint;
-    await this.#place().execute(`SAVEPOINT ${savepoint}`);
+    await this.#place().execute(`SAVEPOINT ${quoteIdentifier(savepoint)}`);
   }
 
   async #begin(mode: TransactionMode): Promise<void> {
@@ -321,9 +319,25 @@ export class AdapterConnection {
  * Returns the transaction mode for a BEGIN statement (READONLY is libSQL's keyword). A plain BEGIN gets 'write', since
  * a transaction that starts as a reader fails at its first write if another transaction has written meanwhile.
  */
-function modeOf([, kind, readonly]: RegExpExecArray): TransactionMode {
-  if (readonly !== undefined) return 'read';
-  return kind?.toLowerCase() === 'deferred' ? 'deferred' : 'write';
+function modeOf({ mode, name }: TransactionControl): TransactionMode {
+  if (name === 'readonly') return 'read';
+  return mode === 'deferred' ? 'deferred' : 'write';
+}
+
+/**
+ * Whether a statement may change the state of an SQLite connection, and so needs a dedicated connection. Functions that
+ * only read such state, such as `changes()`, do not count: a newly opened connection would return wrong values.
+ */
+function setsState(sql: string): boolean {
+  return classify(sql).kind === 'pragma' || setsLastingState(sql);
+}
+
+/** Whether a statement changes the state of an SQLite connection for good. `PRAGMA foreign_keys` does not count. */
+function setsLastingState(sql: string): boolean {
+  const { kind, pragma, target, isRead } = classify(sql);
+  if (kind === 'pragma')
+    return pragma?.value !== undefined && !isRead && pragma.name !== 'foreign_keys';
+  return kind === 'attach' || (kind === 'create' && target?.schema === 'temp');
 }
 
 function canHold(place: AdapterPlace): place is Database {

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { connect } from '../../app/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { TABLE_MODES } from '../../common/sql/index.ts';
+import { classify, type StatementKind, TABLE_MODES } from '../../common/sql/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOrLocal } from '../connection.ts';
 import { silence, tellDatabase } from '../databases.ts';
@@ -20,9 +20,23 @@ const NO_COMMIT = 'the input ended inside a transaction, which was rolled back; 
 const ROLLED_BACK =
   'the input ended inside a transaction, which was rolled back: nothing of it is stored';
 const INTERRUPTED_CODE = 130;
+const USUAL_STATEMENTS: ReadonlySet<StatementKind> = new Set([
+  'select',
+  'insert',
+  'update',
+  'delete',
+  'create',
+  'alter',
+  'drop',
+  'pragma',
+  'explain',
+  'begin',
+]);
+
 /** Detects SQL given in place of the database name, which would open an empty database and do nothing. */
-const STATEMENT =
-  /^\s*(select|with|values|insert|replace|update|delete|create|alter|drop|pragma|explain|begin)\s/i;
+function looksLikeSql(name: string): boolean {
+  return /\S\s/.test(name) && USUAL_STATEMENTS.has(classify(name).kind);
+}
 
 export const shellCommand: Command = {
   name: 'shell',
@@ -55,7 +69,7 @@ async function runShell(input: CommandInput): Promise<number> {
   // With --servers the database has no default, so that a dump is not loaded into the wrong one.
   const isUnnamed = input.has('servers') && input.positionals.length === 0;
   if (isUnnamed) throw new UsageError('name the database');
-  if (rest.length === 0 && STATEMENT.test(name)) {
+  if (rest.length === 0 && looksLikeSql(name)) {
     throw new UsageError(`the database comes before the SQL: quorate shell app "${name}"`);
   }
   const timeout = input.number('timeout', 1, 2 ** 31 - 1) ?? 30_000;

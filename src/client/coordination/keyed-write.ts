@@ -1,6 +1,6 @@
 import { fromHexadecimal, hexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
-import { NOW_MS } from '../../common/sql/index.ts';
+import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { invalidArgument, withOutcome } from '../errors.ts';
@@ -41,8 +41,12 @@ const KEEP_COUNTERS = KEEP.replace(
   `?, ?, json_array(json_object('columns', json_array(), 'columnTypes', json_array(), 'rows', json_array(),
     'rowsAffected', changes(), 'lastInsertRowid', cast(last_insert_rowid() as text)))`,
 );
-/** Matches statements that return no rows, only the counters `rowsAffected` and `lastInsertRowid`. */
-const COUNTED = /^\s*(?:insert|replace|update|delete)\b(?![\s\S]*\breturning\b)/i;
+
+/** Whether a statement returns no rows, only the counters `rowsAffected` and `lastInsertRowid`. */
+function returnsOnlyCounters(sql: string): boolean {
+  const statement = classify(sql);
+  return statement.isDml && !statement.hasReturning();
+}
 
 /** The part of a statement's result that is stored as JSON with the idempotency key, to be returned on a retry. */
 interface KeptResult extends Omit<StatementResult, 'lastInsertRowid'> {
@@ -95,7 +99,7 @@ export async function keyedWrite(
   };
   // An idempotency key is usually new, so first send the write and the key as one batch, in one round trip. If that
   // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
-  let isBrief = texts.length === 1 && fence === undefined && COUNTED.test(texts[0].sql);
+  let isBrief = texts.length === 1 && fence === undefined && returnsOnlyCounters(texts[0].sql);
   let doubt: QuorateError | undefined;
   for (;;) {
     const options = { signal, timeoutMs: call.remainingMs };

@@ -7,7 +7,7 @@ import {
   sameAddress,
   withResolvers,
 } from '../../common/base/index.ts';
-import { surelyReadOnly } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { NotAnswered, withoutTransaction } from '../errors.ts';
 import type { StatementInfo } from '../types.ts';
@@ -197,7 +197,7 @@ export class PlainLink implements Link {
       const finalize = { type: 'finalize', db: 0, statement: prepared.statement } as const;
       await connection.expect('empty', finalize, call);
       const parameters = Array.from({ length: prepared.parameters }, () => '');
-      return { readonly: surelyReadOnly(sql), parameters, columns: [], columnTypes: [] };
+      return { readonly: classify(sql).isRead, parameters, columns: [], columnTypes: [] };
     });
   }
 

@@ -1,5 +1,5 @@
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { firstKeyword, placeholdersOf, surelyReadOnly } from '../../common/sql/index.ts';
+import { classify, placeholdersOf } from '../../common/sql/index.ts';
 import {
   type ClientRequest,
   parameterSchema,
@@ -13,10 +13,8 @@ import type { RowsHandler, Run, StatementText } from './link.ts';
 import type { PlainConnection } from './plain-connection.ts';
 import { refuseWrites } from './statement-effects.ts';
 
-const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'REPLACE', 'WITH']);
 /** SQLite's text for success. A C dqlite node fails with it if a statement sent as a Query has no result columns. */
 const NO_COLUMNS = 'not an error';
-const RETURNING = /\breturning\b/i;
 
 /** The connection, request and row handler that all statements of one request share. */
 interface PlainRun {
@@ -39,19 +37,19 @@ async function runStatement(
   const parameters = positional(statement);
   const exact = statement.parameters.kind === 'positional' && statement.parameters.exact;
   const sent = { db: 0n, sql, schema: parameterSchema(parameters.length), parameters, exact };
-  const reading = surelyReadOnly(sql);
-  const keyword = firstKeyword(sql);
-  const ending = keyword === 'COMMIT' || keyword === 'END' || keyword === 'RELEASE';
+  const classified = classify(sql);
+  const { kind, isDml, isRead: reading } = classified;
+  const ending = kind === 'commit' || kind === 'release';
   const committing = !reading && (!inTransaction || ending);
-  const returning = CHANGING.has(keyword) && !reading && RETURNING.test(sql);
+  const returning = classified.hasReturning();
   const execute = async (): Promise<StatementResult> => {
     const request = { type: 'exec-sql', ...sent } as const;
     const result = await connection.expect('result', request, call, committing);
-    const rowsAffected = CHANGING.has(keyword) ? Number(result.rowsAffected) : 0;
+    const rowsAffected = isDml ? Number(result.rowsAffected) : 0;
     const lastInsertRowid = rowsAffected > 0 ? result.lastInsertRowid : 0n;
     return { rowsAffected, lastInsertRowid, columns: [], columnTypes: [] };
   };
-  if (!reading && keyword !== 'PRAGMA' && !returning) return execute();
+  if (!reading && kind !== 'pragma' && !returning) return execute();
   if (returning && old) {
     throw new QuorateError('NOT_SUPPORTED', 'this server cannot replicate RETURNING', {
       outcome: 'rolled-back',
@@ -79,7 +77,7 @@ async function runStatement(
   } catch (error) {
     // C dqlite refuses a Query request for a pragma without result columns, so resend it as an Exec request.
     const isWithoutColumns = error instanceof QuorateError && error.message === NO_COLUMNS;
-    if (keyword !== 'PRAGMA' || !isWithoutColumns) throw error;
+    if (kind !== 'pragma' || !isWithoutColumns) throw error;
     return execute();
   }
   const columnTypes = columns.map(() => '');

@@ -1,5 +1,5 @@
 import { checkOption, QuorateError } from '../../common/base/index.ts';
-import { surelyReadOnly } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
 import type { DatabaseRequest, RowsHandler, Run, RunEnd, StatementText } from '../links/link.ts';
@@ -141,7 +141,7 @@ export abstract class ExecutorBase implements Executor {
     if (mode !== undefined) checkOption('batch(statements, mode, options): mode', mode, MODE);
     const texts = toStatements(statements);
     if (texts.length === 0) return [];
-    const reading = texts.every(({ sql }) => surelyReadOnly(sql));
+    const reading = texts.every(({ sql }) => classify(sql).isRead);
     return this.collect('batch', texts, options, mode ?? (reading ? 'read' : 'write'));
   }
 

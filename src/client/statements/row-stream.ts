@@ -1,5 +1,5 @@
 import { QuorateError, type Value, withResolvers } from '../../common/base/index.ts';
-import { surelyReadOnly } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
 import type { DatabaseRequest, RowsHandler, Run, StatementText } from '../links/link.ts';
@@ -177,7 +177,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     this.#arrivals.leave();
     this.#current = [];
     this.#error = undefined;
-    if (isRunning && surelyReadOnly(this.#text.sql)) {
+    if (isRunning && classify(this.#text.sql).isRead) {
       this.#call?.end(new QuorateError('ABORTED', 'the stream was left early'));
     }
     return { done: true, value: undefined };

@@ -1,8 +1,6 @@
-import { firstKeyword } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import type { StatementText } from '../links/link.ts';
 
-const CHANGING: ReadonlySet<string> = new Set(['INSERT', 'UPDATE', 'DELETE', 'REPLACE']);
-const RETURNING = /\breturning\b/i;
 const STATEMENTS_MAX = 1_000;
 /** Maximum total length of the text and blob parameters in one request, in characters and bytes. */
 const LENGTH_MAX = 256 * 1024;
@@ -44,9 +42,8 @@ export class BatchParts {
     const isShort = ms < this.#fastestMs + LONG_MS;
     this.#size = isShort ? Math.min(this.#size * GROWTH, STATEMENTS_MAX) : 1;
     const [{ sql }] = part;
-    if (part.length === 1 && CHANGING.has(firstKeyword(sql)) && !RETURNING.test(sql)) {
-      this.#known.add(sql);
-    }
+    const statement = classify(sql);
+    if (part.length === 1 && statement.isDml && !statement.hasReturning()) this.#known.add(sql);
   }
 }
 

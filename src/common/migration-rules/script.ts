@@ -1,5 +1,6 @@
 import { QuorateError } from '../base/index.ts';
 import {
+  classify,
   firstKeyword,
   firstPlaceholder,
   sameName,
@@ -36,7 +37,7 @@ const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 const WRITING = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH', 'ALTER', 'DROP']);
 const ON = new Set(['on', 'true', 'yes', '1']);
 const TRANSACTION = new Set(['BEGIN', 'COMMIT', 'END']);
-const OF_SQLITE = /^\s*create\s+table\s+["'`[]?sqlite_(?:sequence|stat[134])\b/i;
+const SQLITE_TABLES = new Set(['sqlite_sequence', 'sqlite_stat1', 'sqlite_stat3', 'sqlite_stat4']);
 /** These pragmas work only outside of a transaction, so they are removed from the text. */
 const LIFTED_PRAGMAS = new Set(['foreign_keys', 'legacy_alter_table', 'defer_foreign_keys']);
 
@@ -63,7 +64,7 @@ export function schemaScript(sql: string): SchemaScript {
     for (const word of words) names.add(word);
     if (WRITING.has(keyword)) for (const word of words) writes.add(word);
     // Skip BEGIN, COMMIT and END, and CREATE TABLE for SQLite's own tables, which schema dumps may contain.
-    if (TRANSACTION.has(keyword) || OF_SQLITE.test(statement)) continue;
+    if (TRANSACTION.has(keyword) || createsSqliteTable(statement)) continue;
     // Parameters are refused, because SQLite would silently bind NULL to them.
     const placeholder = firstPlaceholder(statement);
     const refusal =
@@ -107,6 +108,11 @@ export function schemaScript(sql: string): SchemaScript {
     definesSchema,
     recreates,
   };
+}
+
+function createsSqliteTable(statement: string): boolean {
+  const { kind, target } = classify(statement);
+  return kind === 'create' && target?.type === 'table' && SQLITE_TABLES.has(target.name);
 }
 
 /** Returns why a statement that begins with this keyword, in capitals, cannot be in a migration; undefined = it can. */

@@ -350,3 +350,42 @@ describe('classify', () => {
     expect([statement.kind, statement.hasReturning()]).toEqual(['delete', true]);
   });
 });
+
+describe('isRead', () => {
+  it.each([
+    'SELECT 1',
+    '  -- a comment\n values (1)',
+    'WITH c AS (SELECT 1) SELECT * FROM c',
+    'PRAGMA integrity_check',
+    'pragma main.quick_check(5);',
+    'PRAGMA table_info(t)',
+    'PRAGMA user_version ;',
+    "SELECT * FROM pragma_table_info('t')",
+  ])('%s', (sql) => expect(classify(sql).isRead).toBe(true));
+
+  it.each([
+    'INSERT INTO t VALUES (1)',
+    'WITH c AS (SELECT 1) REPLACE INTO t SELECT * FROM c',
+    'PRAGMA user_version = 7',
+    'PRAGMA user_version(7)',
+    'PRAGMA foreign_keys = OFF',
+    'PRAGMA incremental_vacuum',
+    '',
+  ])('not: %s', (sql) => expect(classify(sql).isRead).toBe(false));
+});
+
+it.each([
+  ['select 1', true],
+  ['  -- why\n /* and */ SELECT 1', true],
+  ['values (1)', true],
+  ['with x as (select 1) select * from x', true],
+  ['with x as (select 1) insert into t select * from x', false],
+  ['explain query plan delete from t', true],
+  ['insert into t values (1)', false],
+  ['-- select\ndelete from t', false],
+  ['pragma user_version = 3', false],
+  ['selects', false],
+  ['', false],
+])('%s reads only: %s', (sql, reading) => {
+  expect(classify(sql).isRead).toBe(reading);
+});

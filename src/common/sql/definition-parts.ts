@@ -1,3 +1,4 @@
+import { classify } from './classify.ts';
 import { firstKeyword, splitStatements } from './statements.ts';
 import { find, findOutside, isAt, type Word, wordsOf } from './words.ts';
 
@@ -8,9 +9,8 @@ import { find, findOutside, isAt, type Word, wordsOf } from './words.ts';
 export function definitionParts(sql: string): string[] {
   const words = wordsOf(sql);
   if (!isAt(words, 0, 'create')) return [];
-  const kind = words.find(({ text }) => /^(?:table|index|view|trigger|virtual)$/.test(text));
-  switch (kind?.text) {
-    case 'virtual':
+  switch (classify(sql).target?.type) {
+    case 'virtual table':
       return [];
     case 'view': {
       const as = find(words, ['as']);
@@ -25,7 +25,8 @@ export function definitionParts(sql: string): string[] {
 
 /** Whether a statement is CREATE TABLE … AS SELECT. */
 export function createsFromQuery(sql: string): boolean {
-  return /^\s*create\s+(?:temp(?:orary)?\s+)?table\b[^(]*\bas\b/i.test(sql);
+  const { kind, target } = classify(sql);
+  return kind === 'create' && target?.type === 'table' && findOutside(wordsOf(sql), ['as']) >= 0;
 }
 
 function triggerParts(sql: string, words: readonly Word[]): string[] {

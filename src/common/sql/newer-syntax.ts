@@ -1,3 +1,4 @@
+import { classify } from './classify.ts';
 import { piecesOf } from './tokenizer.ts';
 
 /** Syntax that older releases of SQLite cannot read. */
@@ -32,7 +33,7 @@ export function newerSyntax(definition: string): NewerSyntax | undefined {
   const open: Parenthesis[] = [];
   let last = '';
   let beforeLast = '';
-  const isTable = /^\s*create\s+table\b/i.test(definition);
+  const isTable = classify(definition).target?.type === 'table';
   for (const token of piecesOf(definition)) {
     const text = token.kind === 'text' || token.kind === 'quoted' ? "'" : token.text.toLowerCase();
     // The query of CREATE TABLE … AS SELECT is not stored in the schema, so it may use any syntax.

@@ -1,4 +1,3 @@
-import { classify } from './classify.ts';
 import { CLOSING, closingEnd } from './closing.ts';
 import { IN_WORD, PARAMETER } from './tokenizer.ts';
 
@@ -81,9 +80,4 @@ function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
       at = start + placeholder.length;
     }
   }
-}
-
-/** Whether a statement is certainly read-only, so that it may run on any node and be retried. False if unsure. */
-export function surelyReadOnly(sql: string): boolean {
-  return classify(sql).isRead;
 }

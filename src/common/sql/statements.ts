@@ -20,16 +20,6 @@ export function splitStatements(text: string): string[] {
   return [...statements, last.slice(0, end)];
 }
 
-/** First keywords of the statements that control transactions and savepoints. */
-export const TRANSACTION_CONTROL: ReadonlySet<string> = new Set([
-  'BEGIN',
-  'COMMIT',
-  'END',
-  'ROLLBACK',
-  'SAVEPOINT',
-  'RELEASE',
-]);
-
 /** Returns the first word of a text in capital letters; '' if it begins with something else. */
 export function firstKeyword(text: string): string {
   const { kind, start, end } = tokenAt(text, statementStart(text));

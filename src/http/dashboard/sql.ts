@@ -7,7 +7,7 @@ import {
   runRaw,
 } from '../../client/index.ts';
 import type { Value } from '../../common/base/index.ts';
-import { firstKeyword, splitStatements, surelyReadOnly } from '../../common/sql/index.ts';
+import { classify, splitStatements } from '../../common/sql/index.ts';
 import type { Cell, SqlReport, StatementReport } from '../../dashboard/public.ts';
 import { withDatabase } from '../context.ts';
 import { failureOf } from '../hrana/failure.ts';
@@ -69,7 +69,8 @@ export const reportSql: Call = async (question, context, signal): Promise<SqlRep
 
 /** Whether SQL is safe for a read-only replica. EXPLAIN is not: it is refused there if its SQL changes a setting. */
 function isPlainRead(sql: string): boolean {
-  return surelyReadOnly(sql) && firstKeyword(sql) !== 'EXPLAIN';
+  const { isRead, kind } = classify(sql);
+  return isRead && kind !== 'explain';
 }
 
 type RunOne = (sql: string, rows: ShownRows) => Promise<number>;
@@ -100,7 +101,7 @@ async function runOne(
   options: CallOptions,
 ): Promise<number> {
   // Abort a read once it has more rows than are shown. A write is not aborted: it has ended when its rows arrive.
-  const enough = way.mode === 'read' || surelyReadOnly(sql) ? rows.enough : undefined;
+  const enough = way.mode === 'read' || classify(sql).isRead ? rows.enough : undefined;
   const signal = AbortSignal.any([options.signal, enough].filter((each) => each !== undefined));
   const statements = [{ sql, parameters: NO_VALUES }];
   const request = { ...way, statements, rows: () => rows.handler() };
@@ -116,7 +117,7 @@ async function runOne(
 
 /** Whether the statement updates SQLite's `changes()`. After any other statement, that count is a stale value. */
 function changes(sql: string): boolean {
-  return ['INSERT', 'UPDATE', 'DELETE', 'REPLACE', 'WITH'].includes(firstKeyword(sql));
+  return classify(sql).isDml;
 }
 
 class ShownRows {

@@ -1,16 +1,7 @@
 import type { Database, DatabaseConnection, StatementInfo } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
-import {
-  firstKeyword,
-  placeholdersOf,
-  splitStatements,
-  TRANSACTION_CONTROL,
-} from '../../common/sql/index.ts';
+import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
 import { columnsJson } from './result-text.ts';
 
-const QUERIES = new Set(['SELECT', 'VALUES', 'WITH']);
-/** First keywords of the statements that SQLite reports as read-only (`sqlite3_stmt_readonly`). */
-const READING = new Set(['SELECT', 'VALUES', 'EXPLAIN', ...TRANSACTION_CONTROL]);
 /** Matches a column name such as `id:1`. SQLite adds such a suffix to duplicate column names in a subquery. */
 const REPEATED = /^(.*):\d+$/s;
 
@@ -25,7 +16,7 @@ export async function describe(
     ? await describedWithin(sql, connection)
     : await database.prepare(sql).describe();
   const names = parameters.map((name) => ({ name: name || null }));
-  const isExplain = firstKeyword(sql) === 'EXPLAIN';
+  const isExplain = classify(sql).kind === 'explain';
   return `{"params":${JSON.stringify(names)},"cols":${columnsJson(columns, columnTypes)},"is_explain":${isExplain},"is_readonly":${readonly}}`;
 }
 
@@ -38,23 +29,20 @@ async function describedWithin(
   connection: DatabaseConnection,
 ): Promise<StatementInfo> {
   const [statement = sql] = splitStatements(sql);
-  const keyword = firstKeyword(sql);
+  const { kind, control } = classify(sql);
   const { count, names } = placeholdersOf(sql);
   const values = Array.from({ length: count }, () => null);
   const parameters = values.map((_, i) => names.get(i + 1)?.replace(/^\?$/, '') ?? '');
   // EXPLAIN reveals errors and proves that the text is a single statement, so it is safe to use as a subquery.
-  await connection.execute(keyword === 'EXPLAIN' ? sql : `EXPLAIN ${sql}`, values);
-  const noQuery = { readonly: READING.has(keyword), columns: [], columnTypes: [], parameters };
-  if (!QUERIES.has(keyword)) return noQuery;
-  const query = `SELECT * FROM (${statement.replace(/;\s*$/, '')}\n) LIMIT 0`;
-  try {
-    const { columns, columnTypes } = await connection.execute(query, values);
-    return { readonly: true, columns: columns.map(asWritten), columnTypes, parameters };
-  } catch (error) {
-    // A statement that begins with WITH may be a write, which fails as a subquery. Describe it as having no columns.
-    if (error instanceof QuorateError && error.code === 'SQLITE_ERROR') return noQuery;
-    throw error;
+  await connection.execute(kind === 'explain' ? sql : `EXPLAIN ${sql}`, values);
+  if (kind !== 'select') {
+    // SQLite also reports transaction control as read-only (`sqlite3_stmt_readonly`).
+    const readonly = kind === 'explain' || control !== undefined;
+    return { readonly, columns: [], columnTypes: [], parameters };
   }
+  const query = `SELECT * FROM (${statement.replace(/;\s*$/, '')}\n) LIMIT 0`;
+  const { columns, columnTypes } = await connection.execute(query, values);
+  return { readonly: true, columns: columns.map(asWritten), columnTypes, parameters };
 }
 
 function asWritten(name: string, position: number, columns: readonly string[]): string {

@@ -1,6 +1,6 @@
 import type { DatabaseRequest } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { firstKeyword, surelyReadOnly, TRANSACTION_CONTROL } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 
 /** Error codes with which a read-only request fails if its statement writes or changes connection state. */
 const REFUSALS = new Set(['SQLITE_READONLY', 'BATCH_TRANSACTION', 'SESSION_STATE']);
@@ -22,15 +22,21 @@ export async function reading<T>(run: () => Promise<T>, message = MESSAGE): Prom
  * PRAGMA takes effect as soon as it is compiled, even under EXPLAIN.
  */
 export function requireReading(sql: string): void {
-  const keyword = firstKeyword(sql);
-  const isExplained = keyword === 'EXPLAIN' && /\bpragma\b/i.test(sql);
-  if (TRANSACTION_CONTROL.has(keyword) || keyword === 'WITH') return;
-  if (isExplained || !surelyReadOnly(sql)) throw new QuorateError('SQLITE_READONLY', MESSAGE);
+  const { kind, control, pragma, isRead } = classify(sql);
+  const isExplainedPragma = kind === 'explain' && pragma !== undefined;
+  if (control !== undefined || (isRead && !isExplainedPragma)) return;
+  throw new QuorateError('SQLITE_READONLY', MESSAGE);
+}
+
+/** Whether this is libSQL's `BEGIN TRANSACTION READONLY`. SQLite itself takes READONLY for a name, and ignores it. */
+export function beginsReadOnly(sql: string): boolean {
+  const { kind, control } = classify(sql);
+  return kind === 'begin' && control?.name === 'readonly';
 }
 
 /** Turns any BEGIN into a plain one, so that a read-only transaction does not wait for the write lock. */
 export function withoutTurn(request: DatabaseRequest): DatabaseRequest {
   const [statement] = request.statements;
-  if (firstKeyword(statement.sql) !== 'BEGIN') return request;
+  if (classify(statement.sql).kind !== 'begin') return request;
   return { ...request, statements: [{ ...statement, sql: 'BEGIN' }] };
 }

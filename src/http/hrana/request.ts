@@ -1,6 +1,6 @@
 import type { StatementText } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { firstKeyword, placeholdersOf } from '../../common/sql/index.ts';
+import { classify, placeholdersOf } from '../../common/sql/index.ts';
 import { type Fields, integerOf, listOf, ProtocolError, recordOf, textOf } from './fields.ts';
 import type { SqlTexts } from './sql-texts.ts';
 import { decodeValue } from './value.ts';
@@ -49,7 +49,7 @@ export function bound({ sql, values, named }: Statement): StatementText {
     for (const [number] of numbers) all[number - 1] = value;
   }
   // EXPLAIN runs nothing, so a plan can be requested without values.
-  const explains = firstKeyword(sql) === 'EXPLAIN';
+  const explains = classify(sql).kind === 'explain';
   const complete = Array.from({ length: count }, (_, at): Value => {
     const value = all[at];
     // A parameter number that the SQL skips, such as 2 in `?1, ?3`, needs no value.

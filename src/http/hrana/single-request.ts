@@ -1,5 +1,5 @@
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { firstKeyword, TRANSACTION_CONTROL } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { type Failure, failureOf } from './failure.ts';
@@ -45,7 +45,7 @@ interface JsonBatch {
 /** `POST /`, from before Hrana: statements in one transaction, with plain JSON values. */
 export const answerStatements: Answer = async (exchange, body, streams) => {
   const statements = listOf(body.statements, 'statements').map(decodeQuery);
-  if (statements.some(({ sql }) => TRANSACTION_CONTROL.has(firstKeyword(sql)))) {
+  if (statements.some(({ sql }) => classify(sql).control !== undefined)) {
     throw new ProtocolError(
       'all statements are one transaction: leave out BEGIN, COMMIT and the like',
     );

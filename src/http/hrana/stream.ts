@@ -10,18 +10,13 @@ import {
   type StatementText,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import {
-  droppedTable,
-  firstKeyword,
-  statementStart,
-  TRANSACTION_CONTROL,
-} from '../../common/sql/index.ts';
+import { classify, droppedTable } from '../../common/sql/index.ts';
 import type { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import { enterStream } from '../places.ts';
 import { describe } from './description.ts';
 import { failureOf } from './failure.ts';
-import { reading, requireReading, withoutTurn } from './read-only.ts';
+import { beginsReadOnly, reading, requireReading, withoutTurn } from './read-only.ts';
 import {
   bareStatement,
   bound,
@@ -35,9 +30,6 @@ import { ResultText } from './result-text.ts';
 import { partsOf } from './script-parts.ts';
 import { runWholeTransaction } from './whole-transaction.ts';
 
-/** Matches libSQL's `BEGIN TRANSACTION READONLY`. SQLite itself takes READONLY for a name, and ignores it. */
-const READ_ONLY = /^BEGIN\s+(?:TRANSACTION\s+)?READONLY\s*;?\s*$/i;
-const PLAIN = new Set(['SELECT', 'VALUES', 'WITH', 'INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 /** Number of a batch's statements that are sent before the first is answered. */
 const AHEAD = 32;
 const INTEGERS = { integers: 'bigint' } as const;
@@ -206,7 +198,7 @@ export class SqlStream {
     }
     const connection = await this.#open();
     if (this.#readsOnly && !this.#isOpen) await this.#readOnly(connection, false);
-    if (!this.#isOpen && READ_ONLY.test(sql.slice(statementStart(sql)))) {
+    if (!this.#isOpen && beginsReadOnly(sql)) {
       await this.#readOnly(connection, true);
     }
     const result = await this.#noticing(() => runRaw(connection, asked, options));
@@ -217,7 +209,7 @@ export class SqlStream {
   /** Runs a statement for a read-only client: as a read batch, or inside a transaction under `PRAGMA query_only`. */
   async #read(request: DatabaseRequest, options: CallOptions): Promise<StatementResult> {
     const [{ sql }] = request.statements;
-    if (!this.#isOpen && !TRANSACTION_CONTROL.has(firstKeyword(sql))) {
+    if (!this.#isOpen && classify(sql).control === undefined) {
       const alone: DatabaseRequest = { ...request, kind: 'batch', mode: 'read' };
       return lastOf(await runRaw(this.database, alone, options));
     }
@@ -304,7 +296,7 @@ export class SqlStream {
 
 /** Whether a statement creates connection state. DETACH does not: it only removes earlier state. */
 function makesState(sql: string): boolean {
-  return leavesState(sql) && firstKeyword(sql) !== 'DETACH';
+  return leavesState(sql) && classify(sql).kind !== 'detach';
 }
 
 /** Returns the last result, which is that of the client's statement, since `run` may insert a PRAGMA before it. */
@@ -314,5 +306,6 @@ function lastOf(results: readonly StatementResult[]): StatementResult {
 
 /** Whether a statement neither begins nor ends a transaction, nor changes the meaning of later ones. */
 function isPlain({ sql }: Statement): boolean {
-  return PLAIN.has(firstKeyword(sql));
+  const { kind, isDml } = classify(sql);
+  return kind === 'select' || isDml;
 }

@@ -5,14 +5,12 @@ import {
   runRaw,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { droppedTable, surelyReadOnly } from '../../common/sql/index.ts';
+import { classify, droppedTable, type StatementKind } from '../../common/sql/index.ts';
 import type { Share } from '../budget.ts';
+import { beginsReadOnly } from './read-only.ts';
 import { bound, type Condition, type Step } from './request.ts';
 import { ResultText } from './result-text.ts';
 
-const BEGIN = /^BEGIN(?: TRANSACTION)?(?: (IMMEDIATE|DEFERRED|READONLY))?;?$/i;
-const COMMIT = /^COMMIT;?$/i;
-const ROLLBACK = /^ROLLBACK;?$/i;
 const EMPTY = '{"cols":[],"rows":[],"affected_row_count":0,"last_insert_rowid":null}';
 
 /**
@@ -32,10 +30,9 @@ export async function runWholeTransaction(
   if (inner === undefined || inner.some(({ statement }) => droppedTable(statement.sql))) {
     return undefined;
   }
-  const isRead = inner.every(({ statement }) => surelyReadOnly(statement.sql));
-  const asked = BEGIN.exec(steps[0].statement.sql.trim())?.[1]?.toUpperCase();
+  const isRead = inner.every(({ statement }) => classify(statement.sql).isRead);
   // If the batch must be read-only but might contain a write, run it step by step, so that the error names the write.
-  if ((readOnly || asked === 'READONLY') && !isRead) return undefined;
+  if ((readOnly || beginsReadOnly(steps[0].statement.sql)) && !isRead) return undefined;
   const texts = inner.map(({ statement }) => new ResultText(statement.wantsRows, share));
   const rows = (): RowsHandler => {
     const handlers = texts.map((text) => text.handler());
@@ -65,17 +62,22 @@ function mayRunAgain({ code, outcome, statementIndex }: QuorateError): boolean {
 
 function innerSteps(steps: readonly Step[]): readonly Step[] | undefined {
   const [first, ...rest] = steps;
-  if (first?.condition !== undefined || !BEGIN.test(first?.statement.sql.trim() ?? '')) {
+  if (first === undefined || first.condition !== undefined || !isOnly('begin', first)) {
     return undefined;
   }
   const last = rest.at(-1);
-  const isEnded = last !== undefined && ROLLBACK.test(last.statement.sql.trim());
+  const isEnded = last !== undefined && isOnly('rollback', last);
   const commitAt = steps.length - (isEnded ? 2 : 1);
   const inner = steps.slice(1, commitAt);
-  if (inner.length === 0 || !COMMIT.test(steps[commitAt].statement.sql.trim())) return undefined;
+  if (inner.length === 0 || !isOnly('commit', steps[commitAt])) return undefined;
   if (isEnded && !isFailureOf(last.condition, commitAt)) return undefined;
   const follow = steps.slice(1, commitAt + 1);
   return follow.every(({ condition }, i) => isSuccessOf(condition, i)) ? inner : undefined;
+}
+
+function isOnly(wanted: StatementKind, { statement }: Step): boolean {
+  const { kind, control } = classify(statement.sql);
+  return kind === wanted && control?.isAlone === true;
 }
 
 /** Whether `condition` means "statement number `step` succeeded", optionally with "and the transaction is open". */

@@ -1,3 +1,5 @@
+import { classify } from '../../../common/sql/index.ts';
+
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', '0': '\0' };
 
 /**
@@ -14,9 +16,6 @@ export function wordsOf(line: string): string[] {
   return words;
 }
 
-const VERB =
-  /^\s*(?:select|insert|update|delete|replace|with|values|create|drop|alter|begin|commit|end|rollback|savepoint|release|pragma|explain|analyze|reindex|vacuum|attach|detach)\b/i;
-
 /**
  * Groups command-line arguments into the dot commands and SQL texts to run, in order. A dot command may come before
  * SQL. Each may be one quoted argument or several unquoted ones.
@@ -27,7 +26,8 @@ export function textsOf(args: readonly string[]): string[] {
   for (const arg of args) {
     const isWhole = /\s/.test(arg.trim());
     const isCommand = arg.trimStart().startsWith('.');
-    const begins = isCommand || (isWhole && VERB.test(arg));
+    const { kind } = classify(arg);
+    const begins = isCommand || (isWhole && kind !== 'invalid' && kind !== 'empty');
     if (isOpen && !begins) texts.push(`${texts.pop()} ${arg}`);
     else texts.push(arg);
     isOpen = !(isCommand && isWhole);

@@ -1,13 +1,16 @@
-import { insertValues } from '../../../common/sql/index.ts';
+import { classify, insertValues } from '../../../common/sql/index.ts';
 
-const OWN = /^(?:create\s+(?:table|index)|insert\s+into)\s+["'`[]?__quorate_schema_/i;
 const HISTORY = /^["'`[]?__quorate_schema_history\b/i;
 /** Matches the start of a row of the migration history (seq, ns, version, name) and captures the name. */
 const APPLIED = /^\(\s*\d+\s*,\s*'(?:[^']|'')*'\s*,\s*\d+\s*,\s*'([^']+)'/;
 
 /** Whether a statement of a dump creates or fills one of Quorate's migration tables, which users cannot write. */
 export function isOfMigrations(sql: string): boolean {
-  return OWN.test(sql);
+  const { kind, target } = classify(sql);
+  return (
+    (kind === 'create' || kind === 'insert') &&
+    target?.name.startsWith('__quorate_schema_') === true
+  );
 }
 
 /**

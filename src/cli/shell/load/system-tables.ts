@@ -1,8 +1,6 @@
-import { insertValues } from '../../../common/sql/index.ts';
+import { classify, find, insertValues, wordsOf } from '../../../common/sql/index.ts';
 
-const CREATE = /^create\s+table\s+(?:if\s+not\s+exists\s+)?["'`[]?(sqlite_s(?:equence|tat\d))\b/i;
-const INSERT = /^insert\s+into\s+["'`[]?(sqlite_s(?:equence|tat\d))\b/i;
-const EMPTIED = /^delete\s+from\s+["'`[]?sqlite_sequence["'`\]]?\s*;?$/i;
+const SYSTEM_TABLE = /^sqlite_s(?:equence|tat\d)$/;
 /** SQLite creates sqlite_sequence with the first table that uses AUTOINCREMENT. */
 const SEQUENCE_MADE = [
   'CREATE TABLE IF NOT EXISTS quorate_counting(id INTEGER PRIMARY KEY AUTOINCREMENT)',
@@ -16,11 +14,13 @@ const STATISTICS_MADE = ['ANALYZE sqlite_schema'];
  * statistics of existing tables.
  */
 export function systemStatements(sql: string, isDump: boolean): readonly string[] | undefined {
-  if (isDump && EMPTIED.test(sql)) return SEQUENCE_MADE;
-  const created = CREATE.exec(sql)?.[1].toLowerCase();
-  if (created !== undefined) return created === 'sqlite_sequence' ? SEQUENCE_MADE : STATISTICS_MADE;
-  const table = INSERT.exec(sql)?.[1].toLowerCase();
-  const insert = table === undefined ? undefined : insertValues(sql);
+  const { kind, target } = classify(sql);
+  if (target?.type !== 'table' || !SYSTEM_TABLE.test(target.name)) return undefined;
+  const table = target.name;
+  if (kind === 'create') return table === 'sqlite_sequence' ? SEQUENCE_MADE : STATISTICS_MADE;
+  const isEmptied = kind === 'delete' && find(wordsOf(sql), ['where']) < 0;
+  if (isDump && isEmptied && table === 'sqlite_sequence') return SEQUENCE_MADE;
+  const insert = insertValues(sql);
   if (insert === undefined) return undefined;
   // Drop the rowids that `.dump --preserve-rowids` writes: the target's internal table assigns its own.
   const isNumbered = /^\(\s*["'`[]?(?:_?rowid_?|oid)\b/i.test(insert.columns);

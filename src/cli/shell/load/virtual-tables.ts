@@ -1,10 +1,12 @@
 import type { Executor } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import {
+  classify,
   formatLiteral,
   type InsertValues,
   insertValues,
   isAt,
+  isOn,
   nameAt,
   nameIn,
   quoteIdentifier,
@@ -12,12 +14,9 @@ import {
   wordsOf,
 } from '../../../common/sql/index.ts';
 
-const WRITABLE = /^pragma\s+writable_schema\s*=\s*"?(\w+)"?\s*;?$/i;
 /** Matches the INSERT into sqlite_schema with which a dump creates a virtual table. */
 const SCHEMA_ROW =
   /^insert\s+into\s+"?sqlite_(?:schema|master)"?\s*\([\w\s,]*\)\s*values\s*\(\s*'table'\s*,\s*'(?:[^']|'')*'\s*,\s*'(?:[^']|'')*'\s*,\s*0\s*,\s*('create virtual table (?:[^']|'')*')\s*\)\s*;?$/i;
-const CREATE = /^create\s+(?:virtual\s+)?table\b/i;
-const END = /^(?:commit|end)\b/i;
 const SHADOWS = "SELECT name FROM pragma_table_list WHERE type = 'shadow'";
 /** Matches the two rows (averages and structure) that the `_data` shadow table has even for an empty FTS5 table. */
 const FTS5_OWN_ROWS = /^\((?:1|10),/;
@@ -51,13 +50,14 @@ export class VirtualTables {
 
   /** Returns what to run instead of a statement; undefined: the statement itself. Throws QuorateError. */
   async translated(sql: string): Promise<readonly string[] | undefined> {
-    const writable = WRITABLE.exec(sql)?.[1];
-    if (writable !== undefined)
-      return /^(?:off|0|no|false|reset)$/i.test(writable) ? this.#finish() : [];
-    if (END.test(sql)) return [...this.#finish(), sql];
+    const { kind, pragma } = classify(sql);
+    if (pragma?.name === 'writable_schema' && pragma.value !== undefined) {
+      return isOn(pragma.value) ? [] : this.#finish();
+    }
+    if (kind === 'commit') return [...this.#finish(), sql];
     const row = SCHEMA_ROW.exec(sql)?.[1];
     const create = row === undefined ? sql : unquoted(row);
-    const words = CREATE.test(create) ? wordsOf(create) : [];
+    const words = createsTable(create) ? wordsOf(create) : [];
     const isVirtual = isAt(words, 1, 'virtual');
     const { end } = nameAt(words, isVirtual ? 3 : 2);
     const insert = this.#tables.size === 0 ? undefined : insertValues(sql);
@@ -102,6 +102,12 @@ export class VirtualTables {
     const shadows = await connection.query<{ name: string }>(SHADOWS);
     for (const shadow of shadows) this.#shadows.add(shadow.name.toLowerCase());
   }
+}
+
+function createsTable(sql: string): boolean {
+  const { kind, target } = classify(sql);
+  if (kind !== 'create' || target === undefined || target.schema === 'temp') return false;
+  return target.type === 'table' || target.type === 'virtual table';
 }
 
 export async function columnNames(connection: Executor, table: string): Promise<string[]> {

@@ -1,17 +1,14 @@
 import { QuorateError, SQLITE } from '../../../common/base/index.ts';
 import {
+  classify,
   droppedTable,
+  isOn,
   quoteIdentifier,
   REFERRING_TABLES,
-  statementStart,
 } from '../../../common/sql/index.ts';
 import type { Connection, Statement } from '../../engine/index.ts';
 import { SchemaSql } from '../migration/sql.ts';
-import { guess } from '../statement/placement.ts';
 import type { WriterSession } from './session.ts';
-
-const KEYS =
-  /^pragma\s+(?:main\s*\.\s*)?foreign_keys\s*(?:=|\()\s*['"]?(?:(off|no|false|0)|on|yes|true|1)\b/i;
 
 /**
  * Runs a statement of a transaction, other than INSERT, UPDATE or DELETE. Programs rebuild a table as SQLite's
@@ -25,8 +22,10 @@ export function runKeepingReferences<T>(
   sql: string,
   run: () => T,
 ): T {
-  const keys = KEYS.exec(sql.slice(statementStart(sql)));
-  if (keys !== null) session.keysOffInVain = keys[1] !== undefined;
+  const { pragma } = classify(sql);
+  if (pragma?.name === 'foreign_keys' && pragma.value !== undefined) {
+    session.keysOffInVain = !isOn(pragma.value);
+  }
   const table = session.keysOffInVain ? droppedTable(sql) : undefined;
   if (table === undefined || new SchemaSql(connection).count('PRAGMA foreign_keys') !== 1) {
     return run();
@@ -67,7 +66,8 @@ export function refusedCommit(
   const { sql } = statement;
   if (session.droppedAlone.size === 0) return undefined;
   try {
-    if (guess(sql).isCommit || session.isReleasedBy(sql)) checkReferences(session, connection);
+    if (classify(sql).kind === 'commit' || session.isReleasedBy(sql))
+      checkReferences(session, connection);
     return undefined;
   } catch (error) {
     statement.release();

@@ -1,5 +1,5 @@
 import { assert } from '../../../common/base/index.ts';
-import { firstKeyword } from '../../../common/sql/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import type { Connection } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
 import type { Begun, RequestFailure, SessionState } from '../messages.ts';
@@ -89,12 +89,14 @@ export class WriterSession extends SqlSession {
   /** Records which statement has begun the transaction. */
   begunBy(sql: string): void {
     this.inTransaction = true;
-    this.#savepoint = firstKeyword(sql) === 'SAVEPOINT' ? lastWord(sql) : undefined;
+    const { kind, control } = classify(sql);
+    this.#savepoint = kind === 'savepoint' ? control?.name : undefined;
   }
 
   /** Whether a statement releases the savepoint that began the transaction, which commits it. */
   isReleasedBy(sql: string): boolean {
-    return firstKeyword(sql) === 'RELEASE' && lastWord(sql) === this.#savepoint;
+    const { kind, control } = classify(sql);
+    return kind === 'release' && control?.name === this.#savepoint;
   }
 
   /** Resets the tracking of `PRAGMA foreign_keys = OFF`. Call this at the end of a transaction or batch. */
@@ -110,10 +112,6 @@ export class WriterSession extends SqlSession {
     this.forgetKeys();
     this.migration = undefined;
   }
-}
-
-function lastWord(sql: string): string | undefined {
-  return /([^\s;]+)[\s;]*$/.exec(sql)?.[1].toLowerCase();
 }
 
 export type SessionJob = Job<WriterSession>;
