@@ -1,4 +1,5 @@
 export * from './checksum.ts';
+export * from './column-change.ts';
 export * from './copy-readiness.ts';
 export * from './declaration.ts';
 export * from './dry-run-report.ts';
