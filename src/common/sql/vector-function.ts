@@ -1,4 +1,8 @@
-import { isAt, wordsOf } from './words.ts';
+import { firstKeyword } from './statements.ts';
+import { findOutside, isAt, type Word, wordsOf } from './words.ts';
+
+/** The table in which libSQL lists its vector indexes. */
+export const LIBSQL_INDEX_LIST = 'libsql_vector_meta_shadow';
 
 const VECTOR_FUNCTION =
   /^(?:vector(?:32|_extract|_distance_cos|_distance_l2|_top_k)?|libsql_vector_idx)$/;
@@ -9,8 +13,39 @@ const NAMES_TABLE = /^(?:table|exists|into|on|references|\.)$/;
 export function vectorFunction(definition: string): string | undefined {
   const words = wordsOf(definition);
   const call = words.find(({ kind, text }, i) => {
-    const isCall = kind === 'word' && VECTOR_FUNCTION.test(text) && isAt(words, i + 1, '(');
+    const isCall = kind !== 'text' && VECTOR_FUNCTION.test(text) && isAt(words, i + 1, '(');
     return isCall && !(text === 'vector' && NAMES_TABLE.test(words[i - 1]?.text ?? ''));
   });
   return call?.text;
+}
+
+/** Returns the name of the table in which libSQL keeps the content of a vector index. */
+export function libsqlShadowOf(index: string): string {
+  return `${index}_shadow`;
+}
+
+/** Whether a statement that SQLite has compiled is a CREATE INDEX that calls `libsql_vector_idx` anywhere. */
+export function isVectorDefinition(sql: string): boolean {
+  if (firstKeyword(sql) !== 'CREATE') return false;
+  const words = wordsOf(sql);
+  if (!isAt(words, 1, 'index') && !isAt(words, 1, 'unique', 'index')) return false;
+  const start = indexColumnsAt(words);
+  return words.some((_, at) => at > start && isVectorIndexCall(words, at));
+}
+
+export function isVectorIndexCall(words: readonly Word[], at: number): boolean {
+  return words[at]?.text === 'libsql_vector_idx' && isAt(words, at + 1, '(');
+}
+
+/** Returns the position of the parenthesis that opens the columns of a CREATE INDEX. The table's name is before it. */
+export function indexColumnsAt(words: readonly Word[]): number {
+  // ON is a reserved word, so it cannot be a name without quotes.
+  return findOutside(words, ['on']) + 2;
+}
+
+/** Returns the condition of a CREATE INDEX without comments at its end; undefined = the index holds all rows. */
+export function indexCondition(sql: string): string | undefined {
+  const words = wordsOf(sql);
+  const where = findOutside(words, ['where']);
+  return where < 0 ? undefined : sql.slice(words[where + 1].start, words.at(-1)?.end);
 }

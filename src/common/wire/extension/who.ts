@@ -19,11 +19,15 @@ export const LARGE_DATABASES = 4n;
 /** Capability bit: the node has the vector functions that a schema may use, and allows triggers that log changes. */
 export const NEW_TRIGGERS = 8n;
 
+/** Capability bit: the node reads any valid definition of a vector index, such as one with comments. */
+export const VECTOR_DEFINITIONS = 16n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
  */
-export const ABILITIES = LARGE_TRANSACTIONS | CLUSTER_NAMES | LARGE_DATABASES | NEW_TRIGGERS;
+export const ABILITIES =
+  LARGE_TRANSACTIONS | CLUSTER_NAMES | LARGE_DATABASES | NEW_TRIGGERS | VECTOR_DEFINITIONS;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

@@ -4,8 +4,18 @@ import type { MemberProgram } from '../messages.ts';
 import { Members } from './members.ts';
 
 function membersBeside(make: MemberProgram['make'], can: Partial<MemberProgram> = {}): Members {
-  const cannot = { largeTransactions: false, largeDatabases: false, newTriggers: false };
-  const all = { largeTransactions: true, largeDatabases: true, newTriggers: true };
+  const cannot = {
+    largeTransactions: false,
+    largeDatabases: false,
+    newTriggers: false,
+    vectorDefinitions: false,
+  };
+  const all = {
+    largeTransactions: true,
+    largeDatabases: true,
+    newTriggers: true,
+    vectorDefinitions: true,
+  };
   const members = new Members(LIMITS);
   members.all = [
     { id: '1', address: 'a:1', make: 'quorate', ...all },
@@ -47,4 +57,16 @@ test('definitions that need vectors or the log of changed rows wait until all me
   expect(
     membersBeside('c').definitionRefused('CREATE TABLE vector(v F32_BLOB(3))'),
   ).toBeUndefined();
+});
+
+test.each([
+  "CREATE INDEX i ON t(libsql_vector_idx(v, 'metric=L2'))",
+  'CREATE INDEX i ON t(libsql_vector_idx(v) /* by angle */)',
+  'CREATE INDEX i ON t(libsql_vector_idx(v)) -- by angle',
+  'CREATE INDEX i ON t("libsql_vector_idx"(v) DESC)',
+])('%s waits until all members can read it', (index) => {
+  const older = membersBeside('quorate', { newTriggers: true });
+  expect(older.definitionRefused(index)).toMatch(/^b:1 runs an older version, which cannot read/);
+  const current = membersBeside('quorate', { newTriggers: true, vectorDefinitions: true });
+  expect(current.definitionRefused(index)).toBeUndefined();
 });

@@ -1,6 +1,12 @@
 import { LIMITS, type Limits, limitNamed, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
-import { newerSyntax, ROW_LOG, vectorFunction } from '../../../common/sql/index.ts';
+import {
+  isVectorDefinition,
+  newerSyntax,
+  ROW_LOG,
+  vectorFunction,
+} from '../../../common/sql/index.ts';
 import type { MemberProgram } from '../messages.ts';
+import { isPlainVectorIndex } from './plain-vector-index.ts';
 
 /** Limit on changed pages awaiting a log entry if there are C dqlite nodes, which keep their log in memory (M13). */
 const UNSEALED_PAGES_WITH_C = 64;
@@ -89,7 +95,7 @@ export class Members {
    * when it leads.
    */
   definitionRefused(sql: string): string | undefined {
-    return this.#abilityRefused(sql) ?? this.#syntaxRefused(sql);
+    return this.#abilityRefused(sql) ?? this.#vectorIndexRefused(sql) ?? this.#syntaxRefused(sql);
   }
 
   #abilityRefused(sql: string): string | undefined {
@@ -104,6 +110,16 @@ export class Members {
       return `${all} does not answer, and may run an older version, which cannot write to a table with ${what}: start or remove that member first`;
     }
     return `${all} runs an older version or C dqlite, which cannot write to a table with ${what}: upgrade or replace that member first`;
+  }
+
+  #vectorIndexRefused(sql: string): string | undefined {
+    const lacking = this.#addressesOf((one) => !one.vectorDefinitions && one.make !== 'unknown');
+    if (lacking.length === 0 || !isVectorDefinition(sql) || isPlainVectorIndex(sql))
+      return undefined;
+    return (
+      `${lacking.join(', ')} runs an older version, which cannot read this definition of a vector index: upgrade that member first, ` +
+      "or write it as ON table (libsql_vector_idx(column, 'setting')), with settings in lower case and without comments"
+    );
   }
 
   /** Returns why a C node could not read the schema. Such a node would stop at the next write and at every start. */

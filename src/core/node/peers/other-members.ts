@@ -3,6 +3,7 @@ import {
   LARGE_DATABASES,
   LARGE_TRANSACTIONS,
   NEW_TRIGGERS,
+  VECTOR_DEFINITIONS,
   type WhoAnswer,
   type WhoQuestion,
 } from '../../../common/wire/index.ts';
@@ -107,6 +108,7 @@ export class OtherMembers {
         largeTransactions: isSelf || this.can(id, LARGE_TRANSACTIONS),
         largeDatabases: isSelf || this.can(id, LARGE_DATABASES),
         newTriggers: isSelf || this.can(id, NEW_TRIGGERS),
+        vectorDefinitions: isSelf || this.can(id, VECTOR_DEFINITIONS),
       };
     });
   }
