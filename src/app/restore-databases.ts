@@ -2,6 +2,7 @@ import { logIndex } from '../common/base/index.ts';
 import { foundWithDatabases } from '../core/node/index.ts';
 import { checkAborted } from './abort.ts';
 import { type DatabaseFile, openDatabaseFile } from './files/database-file.ts';
+import { LibsqlIndexes } from './files/libsql-indexes.ts';
 import { refuseUnusableObjects } from './files/unusable-objects.ts';
 import type { NewDirectory } from './new-directory.ts';
 import type { RestoreOptions, RestoreResult } from './options.ts';
@@ -28,13 +29,15 @@ export async function restoreDatabases(
     for (const [name, path] of Object.entries(options.databases)) {
       files.push(await openDatabaseFile(name, path, read));
     }
-    if (options.allowUnusable !== true) await refuseUnusableObjects(files, sqliteModule());
+    if (options.allowUnusable !== true) refuseUnusableObjects(files, sqliteModule());
+    const libsqlIndexes = new LibsqlIndexes(sqliteModule());
+    const databases = files.map((file) => libsqlIndexes.converted(file));
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
     checkAborted(signal, 'the restore');
     // Start the new log at a high index: a client session may wait for an index that it saw in the old cluster.
     const index = logIndex(Date.now());
-    await foundWithDatabases(disk, { ...identity, index, databases: files });
-    return { databases: files.map(({ name, pages }) => ({ name, pages })) };
+    await foundWithDatabases(disk, { ...identity, index, databases });
+    return { databases: databases.map(({ name, pages }) => ({ name, pages })) };
   } finally {
     for (const file of files) await file.close();
   }

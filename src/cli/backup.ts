@@ -19,6 +19,7 @@ export const backupCommand: Command = {
     "A pattern means all databases that it matches: '*', or 'customer-*'. Exit code 1 when one of them failed.\n" +
     'quorate restore begins a new cluster with it, and any SQLite can read it. To have all databases saved regularly and checked, start nodes\n' +
     'with --backup-every and --backup-to.\n' +
+    'sqlite3 checks a file with vector indexes only with pragma quick_check; docs/backups.md has the full check.\n' +
     'A process that is killed meanwhile leaves FILE.….partial, which can be removed.',
   options: {
     ...CONNECTION_OPTIONS,

@@ -6,7 +6,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { messageOf, must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { StoredFile, SystemRandom, systemClock } from '../../common/platform/index.ts';
 import { Engine } from '../../core/engine/index.ts';
-import type { PageSource } from '../../core/pages/index.ts';
+import { filePages, type PageSource } from '../../core/pages/index.ts';
 import { sqliteModule } from '../threads/sqlite-module.ts';
 import type { CheckedFile, CheckThreadData } from './check-files.ts';
 
@@ -16,30 +16,11 @@ import type { CheckedFile, CheckThreadData } from './check-files.ts';
 const chunk = new Uint8Array(256 * PAGE_SIZE_BYTES);
 const LOW_PRIORITY = 15;
 
-/**
- * Wraps a database file in the page interface through which Quorate's SQLite reads. Pages are read on demand, so the
- * database need not fit into memory. The handle that `find` returns for a page is simply its page number.
- */
 function pagesOf(file: StoredFile): PageSource {
-  const pages = file.sizeBytes / PAGE_SIZE_BYTES;
-  const version = { generation: 1, root: 1, pages, change: 1, schema: 0, index: 0 };
-  const read = (page: number, target: Uint8Array = new Uint8Array(PAGE_SIZE_BYTES)): Uint8Array => {
-    if (file.read((page - 1) * PAGE_SIZE_BYTES, target) === PAGE_SIZE_BYTES) return target;
+  return filePages(file.sizeBytes / PAGE_SIZE_BYTES, (page, target) => {
+    if (file.read((page - 1) * PAGE_SIZE_BYTES, target) === PAGE_SIZE_BYTES) return;
     throw new QuorateError('BACKUP_DAMAGED', `the file ends in page ${page}`);
-  };
-  return {
-    memory: {
-      find: (_root, page) => page,
-      page: read,
-      pageIn: (_root, page) => read(page),
-      copy: (page, target, at) => read(page, target.subarray(at, at + PAGE_SIZE_BYTES)),
-    },
-    published: version,
-    pinPublished: () => ({ version, usable: true, writes: false }),
-    release: () => undefined,
-    isNewest: () => true,
-    isHead: () => true,
-  };
+  });
 }
 
 /** The SQLite instance for all checks, since each instance takes megabytes. It is replaced if a check throws. */

@@ -1,3 +1,4 @@
+import { readSync } from 'node:fs';
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
 import { LIMITS, messageOf, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { keyIdIn } from '../../common/platform/index.ts';
@@ -7,6 +8,7 @@ import {
   headerTextEncoding,
   LOCK_BYTE_PAGE,
   pageOneProblem,
+  type ReadPage,
 } from '../../core/pages/index.ts';
 import { fileKind, shellQuoted } from './file-kind.ts';
 
@@ -23,8 +25,8 @@ const NUMBERS_OF_PROGRAMS =
 /** An SQLite file being imported into a cluster, whose databases have 4096-byte pages and are in WAL mode. */
 export interface DatabaseFile extends InitialDatabase {
   readonly path: string;
-  /** Returns one page of the file. The header in page 1 is adjusted for the cluster (WAL mode and page count). */
-  page(pageNumber: number): Promise<Uint8Array>;
+  /** Reads one page of the file. The header in page 1 is adjusted for the cluster (WAL mode and page count). */
+  readonly readPage: ReadPage;
   close(): Promise<void>;
 }
 
@@ -60,10 +62,10 @@ export async function openDatabaseFile(
       name,
       path,
       pages,
-      page: async (pageNumber) =>
-        pageNumber === 1
-          ? pageOne
-          : await readAt(path, file, (pageNumber - 1) * PAGE_SIZE_BYTES, PAGE_SIZE_BYTES),
+      readPage: (page, target) => {
+        if (page === 1) target.set(pageOne);
+        else readPageSync(path, file, page, target);
+      },
       async *chunks() {
         const lockByteAt = (LOCK_BYTE_PAGE - 1) * PAGE_SIZE_BYTES;
         const sizeBytes = pages * PAGE_SIZE_BYTES;
@@ -103,6 +105,17 @@ async function readAt(
     filled += bytesRead;
   }
   return chunk;
+}
+
+/** Reads synchronously, because SQLite asks for the page in the middle of a statement. */
+function readPageSync(path: string, file: FileHandle, page: number, target: Uint8Array): void {
+  let bytesRead: number;
+  try {
+    bytesRead = readSync(file.fd, target, 0, PAGE_SIZE_BYTES, (page - 1) * PAGE_SIZE_BYTES);
+  } catch (error) {
+    throw cannotRead(path, error);
+  }
+  if (bytesRead < PAGE_SIZE_BYTES) throw notUsable(path, 'it became shorter while it was read');
 }
 
 /** Returns a fingerprint of size and modification time, which changes when the file is written. */

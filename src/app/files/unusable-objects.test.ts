@@ -23,7 +23,7 @@ async function judge(script: string): Promise<string> {
   execFileSync('sqlite3', [path], { input: `PRAGMA synchronous = OFF;\n${script}` });
   const file = await openDatabaseFile('app', path, () => undefined);
   try {
-    await refuseUnusableObjects([file], module);
+    refuseUnusableObjects([file], module);
     return '';
   } catch (error) {
     expect(error).toMatchObject({ code: 'SCHEMA_UNUSABLE' });
@@ -54,14 +54,13 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     expect(await judge(script)).toBe('');
   });
 
-  it('may have vector indexes, but not those of libSQL, which SQLite sees as empty', async () => {
-    const table = 'CREATE TABLE t(v F32_BLOB(2)); CREATE TABLE other(v);';
+  it('may have vector indexes, but only on 32-bit floats', async () => {
     const index = `PRAGMA writable_schema = ON; CREATE INDEX near ON t(v);
       UPDATE sqlite_schema SET sql = 'CREATE INDEX near ON t(libsql_vector_idx(v))' WHERE name = 'near';`;
-    expect(await judge(table + index)).toBe('');
-    const said = await judge(`${table} CREATE TABLE near_shadow(index_key, data); ${index}`);
-    expect(said).toContain(
-      'index near (libSQL keeps its content elsewhere, so queries would miss rows: create it again',
+    const shadow = 'CREATE TABLE near_shadow(index_key, data);';
+    expect(await judge(`CREATE TABLE t(v F32_BLOB(2)); ${shadow} ${index}`)).toBe('');
+    expect(await judge(`CREATE TABLE t(v F64_BLOB(2)); ${shadow} ${index}`)).toContain(
+      'index near (vector index: unexpected vector column type: F64_BLOB(2)',
     );
   });
 
@@ -91,10 +90,12 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     bytes.writeUInt32BE(9_999, 108);
     writeFileSync(path, bytes);
     const file = await openDatabaseFile('app', path, () => undefined);
-    await expect(refuseUnusableObjects([file], module)).rejects.toMatchObject({
-      code: 'NOT_A_DATABASE',
-      message: 'its schema is damaged: it refers to page 9999',
-    });
+    expect(() => refuseUnusableObjects([file], module)).toThrow(
+      expect.objectContaining({
+        code: 'NOT_A_DATABASE',
+        message: 'its schema is damaged: it refers to page 9999',
+      }),
+    );
     await file.close();
   });
 

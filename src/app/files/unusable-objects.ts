@@ -1,6 +1,6 @@
 import { must, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
 import { SystemRandom, systemClock } from '../../common/platform/index.ts';
-import { quoteIdentifier, vectorFunction } from '../../common/sql/index.ts';
+import { quoteIdentifier } from '../../common/sql/index.ts';
 import { type Connection, Engine } from '../../core/engine/index.ts';
 import { PageStore, RESERVED_BYTES_AT, SlotArena, TreePage } from '../../core/pages/index.ts';
 import type { DatabaseFile } from './database-file.ts';
@@ -17,9 +17,6 @@ const NOT_OF_THE_BUILD = /^no such (table|column)|already exists|^object name re
 /** Errors for features that other builds of SQLite may have, and that this one lacks or forbids in a schema. */
 const OF_THE_BUILD =
   /^no such (module|function|collation sequence)|^unsafe use of|^wrong number of arguments/;
-/** Why a libSQL vector index cannot be restored: to plain SQLite, such an index looks empty. */
-const OF_LIBSQL =
-  'libSQL keeps its content elsewhere, so queries would miss rows: create it again after the restore';
 const MISSING_TABLE = /^no such table: (?:main\.)?(.*)$/;
 
 interface SchemaObject {
@@ -33,12 +30,12 @@ interface SchemaObject {
  * Throws QuorateError SCHEMA_UNUSABLE if a file has tables, indexes, views or triggers that the SQLite of this package
  * cannot run, since other builds may have more modules and functions. Reads the schema only.
  */
-export async function refuseUnusableObjects(
+export function refuseUnusableObjects(
   files: readonly DatabaseFile[],
   module: WebAssembly.Module,
-): Promise<void> {
+): void {
   for (const file of files) {
-    const store = await schemaStore(file);
+    const store = schemaStore(file);
     const engine = new Engine(module, { clock: systemClock, random: new SystemRandom() });
     const found = unusableObjects(engine, store);
     engine.closeAll();
@@ -53,10 +50,10 @@ export async function refuseUnusableObjects(
 }
 
 /** Loads only the pages of a file's sqlite_schema table. Throws NOT_A_DATABASE if they are no valid b-tree. */
-async function schemaStore(file: DatabaseFile): Promise<PageStore> {
+function schemaStore(file: DatabaseFile): PageStore {
   const store = new PageStore(new SlotArena());
   const known = new Set<number>();
-  const load = async (number: number): Promise<Uint8Array> => {
+  const load = (number: number): Uint8Array => {
     if (!(number >= 1 && number <= file.pages) || known.has(number)) {
       throw new QuorateError(
         'NOT_A_DATABASE',
@@ -64,14 +61,15 @@ async function schemaStore(file: DatabaseFile): Promise<PageStore> {
       );
     }
     known.add(number);
-    const image = await file.page(number);
+    const image = new Uint8Array(PAGE_SIZE_BYTES);
+    file.readPage(number, image);
     store.loadPage(number, image, 0);
     return image;
   };
   const tree = [1];
   let usableBytes = PAGE_SIZE_BYTES;
   for (let number = tree.pop(); number !== undefined; number = tree.pop()) {
-    const image = await load(number);
+    const image = load(number);
     if (number === 1) usableBytes -= image[RESERVED_BYTES_AT];
     const node = TreePage.read(image, number, usableBytes);
     if (node?.isOfTable !== true) {
@@ -80,7 +78,7 @@ async function schemaStore(file: DatabaseFile): Promise<PageStore> {
     tree.push(...node.children);
     for (let [next, bytes] of node.overflows) {
       for (; bytes > 0; bytes -= usableBytes - 4) {
-        const overflow = await load(next);
+        const overflow = load(next);
         next = new DataView(overflow.buffer, overflow.byteOffset).getUint32(0);
       }
     }
@@ -103,11 +101,7 @@ function unusableObjects(engine: Engine, store: PageStore): string[] {
   // Create virtual tables first, since they create their own shadow tables and would fail if those existed.
   for (const table of of('table')) if (VIRTUAL.test(table.sql)) trial.table(table);
   for (const table of of('table')) if (!VIRTUAL.test(table.sql)) trial.table(table);
-  for (const index of of('index')) {
-    const isOfLibsql = objects.some(({ name }) => name === `${index.name}_shadow`);
-    if (isOfLibsql && vectorFunction(index.sql) !== undefined) trial.tell(index, OF_LIBSQL);
-    else trial.create(index);
-  }
+  for (const index of of('index')) trial.create(index);
   for (const view of of('view')) trial.create(view);
   for (const view of of('view')) trial.use(view, [`select * from ${quoteIdentifier(view.name)}`]);
   for (const trigger of of('trigger')) trial.trigger(trigger);
@@ -139,7 +133,7 @@ class Trial {
     connection.execute('begin');
   }
 
-  tell({ type, name }: SchemaObject, reason: string): void {
+  #tell({ type, name }: SchemaObject, reason: string): void {
     this.found.push(`${type} ${name} (${reason})`);
     this.#unusable.add(name.toLowerCase());
   }
@@ -148,8 +142,8 @@ class Trial {
     const reason = this.#failure(() => this.#connection.execute(object.sql));
     if (reason === undefined) return true;
     const lacking = this.#lacking(reason);
-    if (lacking !== undefined) this.tell(object, lacking);
-    else if (!NOT_OF_THE_BUILD.test(reason)) this.tell(object, reason);
+    if (lacking !== undefined) this.#tell(object, lacking);
+    else if (!NOT_OF_THE_BUILD.test(reason)) this.#tell(object, reason);
     return false;
   }
 
@@ -172,7 +166,7 @@ class Trial {
       if (reason === undefined) continue;
       const told = OF_THE_BUILD.test(reason) ? reason : this.#lacking(reason);
       if (told === undefined) continue;
-      this.tell(object, told);
+      this.#tell(object, told);
       return;
     }
   }

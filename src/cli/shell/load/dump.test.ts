@@ -278,3 +278,23 @@ test('an error names its line within a long statement', async () => {
   const script = `create table w(x);\n\ninsert into w values\n(1),\n(2),\n(3 4);`;
   expect((await world.run('lines', script)).error).toMatch(/near "4": syntax error.*\[line 6\]$/);
 });
+
+test('a dump of libSQL leaves the shadow tables of its vector indexes out', async () => {
+  const dump = `PRAGMA foreign_keys=OFF;
+BEGIN TRANSACTION;
+CREATE TABLE doc(id integer primary key, v F32_BLOB(1));
+INSERT INTO doc VALUES(1,X'0000803f');
+CREATE TABLE libsql_vector_meta_shadow ( name TEXT PRIMARY KEY, metadata BLOB ) WITHOUT ROWID;
+INSERT INTO libsql_vector_meta_shadow VALUES('Near',X'01');
+CREATE TABLE Near_shadow (index_key  INTEGER , data BLOB, PRIMARY KEY (index_key));
+INSERT INTO Near_shadow VALUES(1,X'01');
+CREATE TABLE doc_shadow(colour);
+INSERT INTO doc_shadow VALUES('grey');
+CREATE INDEX Near_shadow_idx ON Near_shadow (index_key);
+CREATE INDEX Near on doc(libsql_vector_idx(v));
+COMMIT;
+select group_concat(name) from sqlite_schema; select * from doc_shadow;
+select id from vector_top_k('Near', '[1]', 1);`;
+  const text = 'doc,doc_shadow,Near\ngrey\n1\n';
+  expect(await world.run('libsql', dump)).toEqual({ text, error: '' });
+});

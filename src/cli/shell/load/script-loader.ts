@@ -2,6 +2,7 @@ import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
 import { causeOf } from '../errors.ts';
 import type { ShellSession } from '../session.ts';
+import { LibsqlShadows } from './libsql-shadows.ts';
 import { furthestApplied, isOfMigrations } from './migration-tables.ts';
 import { isMissingReference, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
@@ -27,6 +28,7 @@ export class ScriptLoader {
   readonly #runner: StatementRunner;
   readonly #queue: StatementQueue;
   readonly #virtualTables: VirtualTables;
+  readonly #libsqlShadows = new LibsqlShadows();
   /** INSERTs to retry later, by table: the first one that violated a foreign key, and all later ones of its table. */
   readonly #waiting = new Map<string, FoundStatement[]>();
   #hasJustBegun = false;
@@ -51,6 +53,7 @@ export class ScriptLoader {
       this.#applied = furthestApplied(this.#applied, sql);
       return;
     }
+    if (this.#libsqlShadows.isLeftOut(sql)) return;
     const instead =
       systemStatements(sql, this.#isDump) ?? (await this.#virtualTables.translated(sql));
     for (const each of instead ?? [sql]) await this.#queue.add({ ...statement, sql: each });
