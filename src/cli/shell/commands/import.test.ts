@@ -308,6 +308,15 @@ delete from t;\n.import "${path}" t\n.mode list\nselect quote(a) from t;`;
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
 });
 
+test('vectors, other blobs and infinite numbers keep their types in an export and import', async () => {
+  const script = `create table t(a FLOAT32(1), b F32_BLOB(1), c, d uuid, e real, f numeric, g text, h text);
+insert into t values(vector32('[1]'), vector32('[2]'), x'01', x'02', 9e999, -9e999, 'x''03''', 'Inf');
+.mode csv\n.once "${path}"\nselect * from t;
+delete from t;\n.import "${path}" t\n.mode quote\nselect * from t;`;
+  const text = "x'0000803f',x'00000040',x'01',x'02',9e999,-9e999,'x''03''','Inf'\n";
+  expect(await world.run(`i${++databases}`, script)).toEqual({ text, error: '' });
+});
+
 test('a point that may separate thousands is reported', async () => {
   const table = 'create table item(id integer primary key, name text, price integer);';
   const content = 'id;name;price\n1;a;1.234\n2;b;7\n3;c;0.125\n';

@@ -32,9 +32,12 @@ const TEXT_TYPE = new RegExp(
   'i',
 );
 const APPROXIMATE_TYPE = /real|floa|doub/i;
-const BLOB_TYPE = /blob/i;
+/** Matches column types with text affinity. In these, a cell that looks like a blob is taken for a text. */
+const STRING_TYPE = /char|clob|text/i;
 /** A blob as `.mode csv` writes it. */
 const BLOB = /^x'(?:[0-9a-f]{2})*'$/;
+/** An infinite number as `.mode csv` writes it. */
+const INFINITE = /^-?Inf$/;
 const NUMBER_TYPE = /bool|int|num|dec|real|floa|doub/i;
 const TRUE_WORD = /^(?:t|yes|y|on)$/;
 const FALSE_WORD = /^(?:f|no|n|off)$/;
@@ -150,7 +153,7 @@ export class RowWriter {
         `line ${line}: ${cell} for ${name} has more digits than a number keeps, and would be rounded: a column of the type TEXT keeps them all, one of the type REAL takes it as it comes`,
       );
     }
-    if (BLOB_TYPE.test(type) && BLOB.test(cell)) return Buffer.from(cell.slice(2, -1), 'hex');
+    if (!STRING_TYPE.test(type) && BLOB.test(cell)) return Buffer.from(cell.slice(2, -1), 'hex');
     if (isTextMadeNumber(cell, type)) {
       throw new QuorateError(
         'CSV_ROW',
@@ -158,6 +161,7 @@ export class RowWriter {
       );
     }
     if (TEXT_TYPE.test(type)) return cell;
+    if (INFINITE.test(cell) && NUMBER_TYPE.test(type)) return Number(`${cell}inity`);
     if (!OTHER_NUMBER.test(cell)) {
       const truth = truthOf(cell, type);
       if (truth !== 'unclear') return truth ?? this.#textForNumber(cell, type, line);
