@@ -15,6 +15,19 @@ export interface EngineOptions {
    * total limit, only one per cache, which is 16 MiB for a temporary table.
    */
   readonly cacheBytes?: number | undefined;
+  /** For tests only: makes statements fail halfway. */
+  readonly faults?: Faults | undefined;
+}
+
+/** Where a statement can be ended: at an operation of SQLite's virtual machine, a page read or an allocation. */
+export type FaultPoint = 'step' | 'page' | 'allocation';
+
+export interface Faults {
+  /**
+   * Asked at each point of the running statement `sql`. True makes an allocation fail. At a step or a page read it
+   * uses up the statement's budget, if it has one (`ConnectionHooks.exhaust`).
+   */
+  strikes(point: FaultPoint, sql: string): boolean;
 }
 
 export interface ConnectionOptions {
@@ -55,6 +68,11 @@ export interface ConnectionHooks {
   progress?(mayNest: boolean): boolean;
   /** Called before SQLite reads a page from the VFS. Return true to interrupt the statement (SQLITE_INTERRUPT). */
   pageRead?(): boolean;
+  /**
+   * Called for an injected fault. Treats the running statement as if it had just exceeded its budget, and returns true
+   * to interrupt it. Returns false if the statement has no budget.
+   */
+  exhaust?(): boolean;
   /** Called after a schema change was compiled. Return a message to refuse the statement. */
   definition?(sql: string): string | undefined;
   /** Lets the owner answer a pragma (named in lower case) in place of SQLite; undefined = handle it as usual. */

@@ -163,7 +163,9 @@ export class PageVfs {
       file.refusal = TOO_OLD;
       return SQLITE.ABORT;
     }
-    if (file.hooks.pageRead?.() === true) return SQLITE.INTERRUPT;
+    if (file.hooks.pageRead?.() === true || file.isExhausted(this.#library, 'page')) {
+      return SQLITE.INTERRUPT;
+    }
     const { writes } = pin;
     // Fail the read if the node has lost leadership, which discarded this transaction's write lock and changes.
     if (!writes && file.lock >= LOCK.reserved) return SQLITE.IOERR_READ;

@@ -1,4 +1,5 @@
 import { assert, baseName, QuorateError, SQLITE } from '../../common/base/index.ts';
+import { FaultInjector, type InjectorExports } from './fault-injector.ts';
 import type { EngineOptions } from './options.ts';
 import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
 import { sqliteImports } from './sqlite-imports.ts';
@@ -33,6 +34,8 @@ export interface SqlFunction {
  */
 export class SqliteLibrary {
   readonly exports: SqliteExports;
+  /** Set only in tests that inject faults. */
+  readonly faults: FaultInjector | undefined;
   readonly bindSafeInteger: NumberFunction;
   readonly columnDoubleOfInteger: NumberFunction;
   /** sqlite3_last_insert_rowid as a double, which is exact for safe integers. */
@@ -60,8 +63,13 @@ export class SqliteLibrary {
     this.#refresh();
     const instance = new WebAssembly.Instance(module, imports);
     // The exports of a WASM instance have no types; `sqlite-exports.ts` declares the ones used.
-    this.exports = instance.exports as unknown as SqliteExports;
+    const exports = instance.exports as unknown as InjectorExports;
+    this.exports = exports;
     this.exports.__wasm_call_ctors();
+    if (options.faults !== undefined) {
+      this.faults = new FaultInjector(this, exports, options.faults);
+      this.exports = this.faults.exports;
+    }
     // Turn off SQLite's 20 preallocated cache pages per connection, which dominate the memory of a small database. The
     // C wrapper cannot pass this option's third argument, but SQLite then reads 0 from its still unused stack.
     this.exports.sqlite3__wasm_config_ii(CONFIG_PAGECACHE, 0, 0);

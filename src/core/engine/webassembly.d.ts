@@ -19,7 +19,7 @@ declare namespace WebAssembly {
   }
   class Table {
     readonly length: number;
-    get(index: number): unknown;
+    get(index: number): (...args: number[]) => number;
     set(index: number, value: unknown): void;
     grow(count: number): number;
   }

@@ -35,19 +35,22 @@ export class DirectRun {
   readonly #accepted = new WeakSet<Statement>();
 
   constructor(limit: RunLimit) {
+    const exhaust = (): boolean => this.#spent(true);
     if ('budget' in limit) {
       const { budget } = limit;
       this.#statementMs = 0;
       this.hooks = {
         progress: () => this.#spent(++this.#progressed >= budget.progress),
         pageRead: () => this.#spent(++this.#pages > budget.pages),
+        exhaust,
       };
     } else {
       const { statementMs, nowMs } = limit;
       this.#statementMs = statementMs;
       const isLate = (): boolean => statementMs !== 0 && this.#isLate(nowMs());
       // One SQLite operation may read many pages, so page reads check the time too. Only every 16th does, for speed.
-      this.hooks = { progress: isLate, pageRead: () => ++this.#pages % 16 === 0 && isLate() };
+      const pageRead = (): boolean => ++this.#pages % 16 === 0 && isLate();
+      this.hooks = { progress: isLate, pageRead, exhaust };
     }
   }
 

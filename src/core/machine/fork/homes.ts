@@ -21,7 +21,7 @@ const IDLE_MAX = 256;
 export type EngineLimit = readonly [id: number, value: number];
 
 /** What a thread needs in order to read the committed versions of databases. */
-export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile'> {
+export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'faults'> {
   /** Returns the registry in which databases are looked up by name. Not called before the first read. */
   readonly directory: () => ReaderDirectory;
   /** Returns the compiled SQLite. Called at the first read. */
@@ -112,9 +112,8 @@ export class Homes {
   }
 
   #open(database: string, source: ReadableStore, epoch: number): ForkHome {
-    const { run, module, clock, random, temporaryFile } = this.options;
-    const { strictness, engineLimits = [] } = this.options;
-    const engine = this.#engine ?? new Engine(module(), { clock, random, temporaryFile });
+    const { run, module, strictness, engineLimits = [] } = this.options;
+    const engine = this.#engine ?? new Engine(module(), this.options);
     this.#engine = engine;
     // Open the connection on an empty store: opening makes SQLite read the schema, which could need a disk read.
     const store = new ForkStore(source.memory);

@@ -109,6 +109,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       return (shared !== undefined && ++shared.progress > SHARED_PROGRESS_MAX) || stops;
     },
     pageRead: this.#readsPage.bind(this),
+    exhaust: this.#exhaust.bind(this),
     // Accept `PRAGMA delete_database` without doing anything. It takes effect at COMMIT (writer/sealer.ts).
     pragma: (name) => (name === 'delete_database' ? {} : undefined),
   };
@@ -307,6 +308,16 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     if (request === undefined || this.#statementMs === 0) return false;
     if (this.#clock.now() - this.#started < this.#statementMs) return false;
     request.stop ??= 'statement';
+    return true;
+  }
+
+  /** Ends the running statement, if it is one that is run again: a write of a group commit, or a repeatable one. */
+  #exhaust(): boolean {
+    const request = this.running;
+    if (request === undefined) return false;
+    if (this.#shared !== undefined) return true;
+    if (!request.isRepeatable || this.hasUnansweredCommit) return false;
+    request.stop ??= 'preempted';
     return true;
   }
 
