@@ -1,9 +1,54 @@
 // Deliberate bugs in transactions on the caller's thread, and in the turn to write.
 
 const file = 'core/machine/writer/turns.test.ts';
+const attempts = 'core/machine/failed-attempts.test.ts';
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const turns = [
+  {
+    name: 'failed-attempt-moves-with-its-pages',
+    rule: 'M21',
+    patches: [
+      [
+        'core/machine/fork/fork.ts',
+        '      this.#undoAttempt(error);\n',
+        '      this.#isUnsecured = true;\n',
+      ],
+    ],
+    directed: [attempts, 'when a value exceeds the limit of its thread'],
+  },
+  {
+    name: 'short-write-has-no-savepoint',
+    rule: 'M21',
+    patches: [
+      [
+        'core/machine/fork/fork.ts',
+        'attempt(() => connection.savepoint.rollBack());',
+        'attempt(() => connection.savepoint.release());',
+      ],
+    ],
+    directed: [attempts, 'when a write without loops fails in its trigger'],
+  },
+  {
+    name: 'strict-table-is-a-conflict',
+    rule: 'M21',
+    patches: [['core/machine/statement/failure.ts', ' && code !== SQLITE.CONSTRAINT_DATATYPE', '']],
+    directed: [attempts, 'in a group commit, when a STRICT table refuses a row'],
+  },
+  {
+    name: 'interrupt-is-a-finding',
+    rule: 'M22',
+    patches: [['core/engine/page-vfs.ts', '      file.isInterrupted = true;\n', '']],
+    directed: [attempts, 'a check that runs out of pages in a fork'],
+  },
+  {
+    name: 'check-trusts-old-search-index',
+    rule: 'M23',
+    patches: [
+      ['core/engine/statement.ts', 'traits.checksIntegrity;', 'traits.checksIntegrity && false;'],
+    ],
+    directed: [attempts, 'after others have written to a full-text index'],
+  },
   {
     name: 'turn-of-somebody-else',
     rule: 'M4',

@@ -13,6 +13,7 @@ export const SQLITE = {
   FULL: 13,
   CANTOPEN: 14,
   TOOBIG: 18,
+  CONSTRAINT: 19,
   AUTH: 23,
   RANGE: 25,
   ROW: 100,
@@ -22,6 +23,7 @@ export const SQLITE = {
   IOERR_WRITE: 778,
   IOERR_NOMEM: 3082,
   BUSY_SNAPSHOT: 517,
+  CONSTRAINT_DATATYPE: 3091,
 } as const;
 
 /** SQLite's storage classes, with the numbers of sqlite3_column_type. */

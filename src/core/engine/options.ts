@@ -44,6 +44,11 @@ export interface ConnectionOptions {
    * (SQLITE_AUTH). Default all.
    */
   readonly functions?: ReadonlySet<string>;
+  /**
+   * Refuses all pragmas (SQLITE_AUTH), also those behind table-valued functions and virtual tables. For connections
+   * with lowered limits, whose errors an integrity check would report as damage (M22). Default false.
+   */
+  readonly refusesPragmas?: boolean;
   /** SQLite's page cache, in pages; default 2000. */
   readonly cachePages?: number;
   readonly hooks?: ConnectionHooks;

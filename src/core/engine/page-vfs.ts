@@ -164,6 +164,7 @@ export class PageVfs {
       return SQLITE.ABORT;
     }
     if (file.hooks.pageRead?.() === true || file.isExhausted(this.#library, 'page')) {
+      file.isInterrupted = true;
       return SQLITE.INTERRUPT;
     }
     const { writes } = pin;

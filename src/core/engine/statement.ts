@@ -8,10 +8,12 @@ import {
 } from '../../common/base/index.ts';
 import { type DoubleQuotes, writtenNames } from './exact-names.ts';
 import type { Execution } from './execution.ts';
+import { refreshVirtualTables } from './integrity-check.ts';
 import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts';
 import { RowTriggers } from './row-triggers.ts';
 import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
-import { SCRATCH_BYTES, type SqliteLibrary } from './sqlite-library.ts';
+import { SCRATCH_BYTES, type SqliteLibrary, sqliteError } from './sqlite-library.ts';
+import type { Traits } from './traits.ts';
 
 /** Maximum number of UTF-8 bytes for one UTF-16 code unit. */
 const BYTES_PER_UNIT = 3;
@@ -31,12 +33,6 @@ interface Columns {
   readonly types: readonly string[];
 }
 
-/** What the authorizer finds out while a statement is compiled. */
-export type Traits = Record<
-  'makesSessionState' | 'changesObjects' | 'definesSchema' | 'usesCounters',
-  boolean
->;
-
 /** A compiled statement of one connection. */
 export class Statement {
   readonly sql: string;
@@ -54,6 +50,8 @@ export class Statement {
   readonly changesObjects: boolean;
   /** True if the statement uses last_insert_rowid(), changes() or total_changes(), even in a view or trigger. */
   readonly usesCounters: boolean;
+  /** False for a plain INSERT of one row without triggers, which SQLite refuses before it writes anything. */
+  readonly mayWriteSeveralRows: boolean;
   /** sqlite3_stmt_readonly: true if the statement does not change the database, as with BEGIN and COMMIT. */
   readonly readonly: boolean;
   readonly parameterCount: number;
@@ -63,6 +61,7 @@ export class Statement {
   readonly #library: SqliteLibrary;
   readonly #exports: SqliteExports;
   readonly #released: (statement: Statement) => void;
+  readonly #checksIntegrity: boolean;
   #at: Pointer;
   #running = false;
   #rowTriggers: RowTriggers | undefined;
@@ -89,6 +88,8 @@ export class Statement {
     this.definesSchema = traits.definesSchema;
     this.changesObjects = traits.changesObjects;
     this.usesCounters = traits.usesCounters;
+    this.mayWriteSeveralRows = traits.mayWriteSeveralRows;
+    this.#checksIntegrity = traits.checksIntegrity;
     this.readonly = this.#exports.sqlite3_stmt_readonly(at) !== 0;
     this.parameterCount = this.#exports.sqlite3_bind_parameter_count(at);
     this.hasColumns = this.#exports.sqlite3_column_count(at) > 0;
@@ -221,9 +222,11 @@ export class Statement {
       const changesObjects = this.changesObjects && !this.isExplain;
       this.#rowTriggers = changesObjects ? RowTriggers.before(this.#execution) : undefined;
       this.#execution.begin(this);
+      if (this.#checksIntegrity) refreshVirtualTables(this.#execution);
       this.#running = true;
     }
     const code = this.#exports.sqlite3_step(at);
+    if (this.#execution.file.isInterrupted) this.#refuseFindings(code);
     if (code === SQLITE.ROW) return true;
     this.#running = false;
     if (code === SQLITE.DONE) {
@@ -237,6 +240,14 @@ export class Statement {
     const error = this.#execution.errorOf(code);
     this.reset();
     this.#rowTriggers?.restore();
+    throw error;
+  }
+
+  /** Fails a query that has gone on after an interrupt, since its rows may describe the interrupt as damage (M22). */
+  #refuseFindings(code: number): void {
+    if (!this.readonly || !this.hasColumns || (code !== SQLITE.ROW && code !== SQLITE.DONE)) return;
+    const error = this.#library.takeFailure() ?? sqliteError(SQLITE.INTERRUPT, 'interrupted');
+    this.reset();
     throw error;
   }
 

@@ -79,8 +79,6 @@ export class DirectRun {
           this.#accepted.add(statement);
         }
         const taken = take(statement);
-        // Check the limit even without an error: an interrupted integrity check lists unread pages as damaged.
-        if (this.#tooLong) throw this.#statementTooLong(undefined);
         statement.release();
         return taken;
       } catch (error) {

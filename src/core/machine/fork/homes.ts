@@ -8,6 +8,7 @@ import {
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../fence/schema-fence.ts';
 import type { RequestFailure } from '../messages.ts';
+import { LOOK } from '../statement/run.ts';
 import type { ReadableStore, ReaderDirectory } from '../store-directory.ts';
 import type { DirectRun } from './direct-run.ts';
 import { Verdicts } from './verdicts.ts';
@@ -100,6 +101,26 @@ export class Homes {
     return fence.check(version, source.memory, declaration, writes, () => connection);
   }
 
+  /** Loads the schema of the version being read with the limits lifted, because a definition may exceed them. */
+  loadSchema(home: ForkHome): void {
+    const { engineLimits } = this.options;
+    const { connection, store } = home;
+    const { schema } = store.head;
+    if (home.schema === schema || engineLimits === undefined) return;
+    for (const [id] of engineLimits) connection.limit(id, 2 ** 30);
+    let failure: QuorateError | undefined;
+    try {
+      connection.execute(LOOK);
+      home.schema = schema;
+    } catch (error) {
+      // After any other exception, SQLite must not be called again.
+      if (!(error instanceof QuorateError)) throw error;
+      failure = error;
+    }
+    for (const [id, value] of engineLimits) connection.limit(id, value);
+    if (failure !== undefined) throw failure;
+  }
+
   take(database: string, source: ReadableStore, epoch: number): ForkHome {
     if (this.#isInterrupted) this.abandon();
     // Reuse a connection only within one leadership period: two leaders' schemas may have the same cookie (M3).
@@ -121,6 +142,7 @@ export class Homes {
       cachePages: CACHE_PAGES,
       shared: true,
       hooks: run.hooks,
+      refusesPragmas: engineLimits.length > 0,
       ...strictness,
     });
     connection.pinPolicy = 'head';
@@ -145,7 +167,8 @@ export class Homes {
     this.#busy.delete(home);
     unpin(home);
     if (!isUsable) return;
-    this.#idle.push(home);
+    if (connection.isAsNew) this.#idle.push(home);
+    else connection.close();
     if (this.#idle.length > IDLE_MAX) this.#idle.shift()?.connection.close();
     const isLarge = (this.#engine?.memory.buffer.byteLength ?? 0) > this.options.engineBytes;
     if (isLarge && this.#busy.size === 0) this.#closeEngine();

@@ -1,9 +1,11 @@
 import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts';
+import { operationsOf } from '../statement/bytecode.ts';
 import { guess } from '../statement/placement.ts';
 
 /**
- * How a statement may run outside the SQL thread. `short`: to its end. `query`: with a time limit. `long`: with a time
- * limit, after saving earlier writes (an interrupted write makes SQLite roll them back). `elsewhere`: not at all.
+ * How a statement may run outside the SQL thread. `query`: with a time limit. `short`: a write without loops, which
+ * needs no time limit. `long`: a write that may be interrupted or end the transaction, so that earlier writes must be
+ * saved first. `elsewhere`: not at all.
  */
 export type Verdict = 'short' | 'query' | 'long' | 'elsewhere';
 
@@ -12,16 +14,17 @@ const VERDICTS_MAX = 1000;
 /** SQLite opcodes that indicate a loop or scan, whose run time can grow with the size of the database. */
 const LOOPS: ReadonlySet<string> = new Set(
   (
-    'Next Prev SorterNext SorterSort Sort Rewind Last VNext VUpdate VFilter VOpen RowSetRead RowSetTest Clear Destroy Count ' +
+    'Next Prev SorterNext SorterSort Sort Rewind Last VNext VFilter VOpen RowSetRead RowSetTest Clear Destroy Count ' +
     'IntegrityCk DecrJumpZero IfPos Yield InitCoroutine Gosub'
   ).split(' '),
 );
-/** Opcodes with a lasting effect on the connection or its schema. */
-const STATEFUL: ReadonlySet<string> = new Set(
-  'AutoCommit Savepoint Vacuum ParseSchema CreateBtree SetCookie LoadAnalysis'.split(' '),
+/**
+ * Opcodes with a lasting effect on the connection or its schema, and writes to virtual tables. Those do much of their
+ * work at COMMIT, where no limit applies.
+ */
+const ELSEWHERE: ReadonlySet<string> = new Set(
+  'AutoCommit Savepoint Vacuum ParseSchema CreateBtree SetCookie LoadAnalysis VUpdate'.split(' '),
 );
-/** Conflict handling that ends the transaction (OE_Rollback), or keeps half of a statement's changes (OE_Fail). */
-const CONFLICTS: ReadonlySet<number> = new Set([1, 3]);
 
 /** Caches how to run each SQL text that a connection has seen. Valid while the schema stays the same. */
 export class Verdicts {
@@ -54,22 +57,12 @@ function judge(
   if (statement.sql.length !== sql.length || statement.definesSchema) return 'elsewhere';
   if (statement.readonly) return statement.hasColumns ? 'query' : 'elsewhere';
   if (!guess(sql).isDml) return 'elsewhere';
-  const program = connection.prepare(`EXPLAIN ${sql}`, quotes);
-  if (program === undefined) return 'elsewhere';
   let verdict: Verdict = 'short';
-  try {
-    while (program.step()) {
-      const operation = program.text(1);
-      // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's internal COMMITs.
-      const isDeferred = operation === 'FkCounter' && program.integer(2) !== 0;
-      const isConflict = operation.startsWith('Halt') && CONFLICTS.has(Number(program.integer(3)));
-      // A virtual table resolves conflicts itself, so the conflict mode is an operand of VUpdate.
-      const isOfModule = operation === 'VUpdate' && CONFLICTS.has(Number(program.integer(6)));
-      if (isDeferred || isConflict || isOfModule || STATEFUL.has(operation)) return 'elsewhere';
-      if (LOOPS.has(operation)) verdict = 'long';
-    }
-  } finally {
-    program.release();
+  for (const { name, operand, conflict } of operationsOf(connection, sql, quotes)) {
+    // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's private COMMITs.
+    const isDeferred = name === 'FkCounter' && operand !== 0;
+    if (isDeferred || ELSEWHERE.has(name)) return 'elsewhere';
+    if (LOOPS.has(name) || conflict === 'rollback') verdict = 'long';
   }
   return verdict;
 }

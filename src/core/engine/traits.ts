@@ -1,0 +1,41 @@
+import { ACTION } from './authorizer.ts';
+import { isIntegrityCheck } from './integrity-check.ts';
+import type { Pointer } from './sqlite-exports.ts';
+import type { SqliteLibrary } from './sqlite-library.ts';
+
+/** First letter of the table-valued pragmas, and the bit that makes a letter lower case. */
+const LETTER_P = 0x70;
+const LOWER_CASE = 0x20;
+
+/** What the authorizer finds out while a statement is compiled, before it has seen any action. */
+export const NO_TRAITS = {
+  makesSessionState: false,
+  changesObjects: false,
+  definesSchema: false,
+  usesCounters: false,
+  checksIntegrity: false,
+  hasInsert: false,
+  mayWriteSeveralRows: false,
+};
+
+export type Traits = typeof NO_TRAITS;
+
+/** Notes the traits that depend on the most frequent actions. Their arguments are too many to decode them all. */
+export function noteTraits(
+  traits: Traits,
+  action: number,
+  first: Pointer,
+  library: SqliteLibrary,
+): void {
+  if (action === ACTION.INSERT) {
+    traits.mayWriteSeveralRows ||= traits.hasInsert;
+    traits.hasInsert = true;
+  } else if (action === ACTION.SELECT || action === ACTION.UPDATE || action === ACTION.DELETE) {
+    traits.mayWriteSeveralRows = true;
+  } else if (
+    action === ACTION.PRAGMA ||
+    (action === ACTION.READ && (library.bytes[first] | LOWER_CASE) === LETTER_P)
+  ) {
+    traits.checksIntegrity ||= isIntegrityCheck(library.text(first));
+  }
+}

@@ -1,0 +1,155 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { describe, expect, it } from 'vitest';
+import { LIMITS, SeededRandom } from '../../common/base/index.ts';
+import { Forks } from './fork/forks.ts';
+import { ShortReader } from './fork/short-reader.ts';
+import { ForkClient, forksOf } from './testing/fork-client.ts';
+import { ReaderWorld, sqlite, useSqlite, World } from './testing/world.ts';
+
+useSqlite(
+  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
+);
+
+function ready(...schema: readonly string[]): World {
+  const world = new World();
+  world.lead();
+  for (const sql of schema) world.run(sql);
+  world.settle();
+  return world;
+}
+
+function stored(world: World, sql: string): unknown[] {
+  world.settle();
+  return new ReaderWorld(world.machine.directory, world.clock).rows(sql).flat().map(Number);
+}
+
+function shortForks({ machine, clock }: World): Forks {
+  const { engineBytes } = LIMITS;
+  const random = new SeededRandom(3);
+  const directory = () => machine.directory;
+  return Forks.short({ module: sqlite, clock, random, directory, engineBytes });
+}
+
+const ACCOUNTS = [
+  'create table account (id integer primary key, cents integer, factor real) strict',
+  'insert into account values (1, 100, 2), (2, 101, 0.5)',
+];
+/** Doubles the first account, and is refused at the second. */
+const HALFWAY = 'update account set cents = cents * factor';
+
+describe('a failed attempt leaves nothing behind (M21)', () => {
+  it('in a fork, when a value exceeds the limit of its thread', () => {
+    const world = ready(
+      'create table product (id integer primary key, price, description)',
+      "insert into product values (1, 100, 'a'), (2, 100, 'b'), (3, 100, hex(zeroblob(10000)))",
+    );
+    const client = new ForkClient(world, 1, shortForks(world));
+    client.begin();
+    client.run('update product set price = price + 1 where id = 1');
+    expect(client.run('update product set price = price + 10')).toEqual({ rows: [], affected: 3 });
+    client.commit();
+    expect(client.here).toBe(1);
+    expect(stored(world, 'select price from product')).toEqual([111, 110, 110]);
+  });
+
+  it('in a fork, when a write without loops fails in its trigger', () => {
+    const world = ready(
+      'create table item (id integer primary key, count, text)',
+      'create table history (text)',
+      'create trigger noted after update on item begin insert into history values (new.text || new.text); end',
+      "insert into item values (1, 0, 'a'), (2, 0, hex(zeroblob(5000)))",
+    );
+    const client = new ForkClient(world, 1, shortForks(world));
+    client.begin();
+    for (const id of [1, 2]) client.run(`update item set count = count + 1 where id = ${id}`);
+    client.commit();
+    expect(client.here).toBe(1);
+    expect(stored(world, 'select count from item')).toEqual([1, 1]);
+    expect(stored(world, 'select length(text) from history')).toEqual([2, 20_000]);
+  });
+
+  it.each(['a fork', 'the SQL thread'])('on %s, when a STRICT table refuses a row', (place) => {
+    const world = ready(...ACCOUNTS);
+    const client = new ForkClient(world, 1, forksOf(world));
+    if (place === 'a fork') client.begin();
+    else client.onSqlThread('begin');
+    client.run('insert into account values (3, 7, 1)');
+    expect(client.run(HALFWAY)).toBe('SQLITE_CONSTRAINT');
+    client.commit();
+    expect(stored(world, 'select cents from account')).toEqual([100, 101, 7]);
+  });
+
+  it('in a group commit, when a STRICT table refuses a row', () => {
+    const world = ready(...ACCOUNTS);
+    const requests = world.together([['insert into account values (3, 7, 1)'], [HALFWAY]]);
+    expect(requests.map((request) => world.code(request))).toEqual(['done', 'SQLITE_CONSTRAINT']);
+    expect(stored(world, 'select cents from account')).toEqual([100, 101, 7]);
+  });
+
+  it('or its error says that the outcome is unknown, when FAIL keeps the work of a trigger', () => {
+    const world = ready(
+      'create table item (name unique)',
+      'create table tried (name)',
+      'create trigger noted before insert on item begin insert into tried values (1); end',
+      "insert into item values ('a')",
+    );
+    const of = { session: 1 };
+    world.run('begin', [], of);
+    const outcomes = ['abort', 'fail'].map((mode) => {
+      const end = world.end(world.statement(`insert or ${mode} into item values ('a')`, [], of));
+      return end.kind === 'failed' ? end.failure.outcome : end.kind;
+    });
+    world.run('commit', [], of);
+    expect(outcomes).toEqual([undefined, 'unknown']);
+    expect(stored(world, 'select count(*) from tried')).toEqual([2]);
+  });
+});
+
+describe('a limit of a fast path is no finding of a check (M22)', () => {
+  const CHECKS = ['pragma integrity_check', 'select * from pragma_integrity_check'];
+
+  it.each(CHECKS)('%s on a table with long values', (sql) => {
+    const world = ready(
+      'create virtual table note using fts5 (text)',
+      'insert into note values (hex(zeroblob(10000)))',
+    );
+    const reader = new ShortReader(shortForks(world));
+    expect(reader.read('main.db', '', sql, (statement) => statement.step())).toBeUndefined();
+  });
+
+  it('a check that runs out of pages in a fork', () => {
+    const world = ready(...ACCOUNTS);
+    const forks = forksOf(world, { budget: { progress: 1e9, pages: 0 } });
+    const client = new ForkClient(world, 1, forks);
+    client.begin();
+    expect(client.run(CHECKS[1])).toEqual({ rows: [['ok']], affected: 0 });
+  });
+});
+
+describe('a pooled connection is as good as new (M23)', () => {
+  it('after SQLite has rolled back a transaction that wrote to an R*Tree', () => {
+    const world = ready('create virtual table place using rtree (id, x0, x1)', ...ACCOUNTS);
+    const [first, second] = [{ session: 1 }, { session: 2 }];
+    world.run('begin', [], first);
+    world.run('insert into place values (1, 1, 2)', [], first);
+    const conflict = world.statement('insert or rollback into account values (1, 5, 1)', [], first);
+    expect(world.code(conflict)).toBe('SQLITE_CONSTRAINT');
+    world.run('update account set cents = 3');
+    world.run('begin', [], second);
+    expect(world.rows('select cents from account', [], second)).toEqual([[3], [3]]);
+  });
+
+  it.each(['pragma integrity_check', 'select * from pragma_quick_check'])(
+    'for %s, after others have written to a full-text index',
+    (sql) => {
+      const world = ready('create virtual table note using fts5 (text)');
+      const reader = new ReaderWorld(world.machine.directory, world.clock);
+      for (let round = 0; round < 4; round++) {
+        for (let i = 0; i < 5; i++) world.run(`insert into note values ('note ${round} ${i}')`);
+        world.settle();
+        expect(reader.rows(sql)).toEqual([['ok']]);
+      }
+    },
+  );
+});
