@@ -95,6 +95,7 @@ async function step(
 ): Promise<string | undefined> {
   // One that a batch begins ends with it.
   if (isAtomic && sql.startsWith('savepoint')) return undefined;
+  const wasInTransaction = Boolean(visit.isInTransaction);
   let answer: Answer | undefined;
   let failure: Failure | undefined;
   try {
@@ -112,8 +113,9 @@ async function step(
     const code = PRIMARY[Number(Reflect.get(error as object, 'resultCode')) & 255] ?? '?';
     if (failure !== undefined) {
       if (!failure.code.startsWith(code)) equal('code', failure.code, code);
-      // With Knex a transaction is over after a COMMIT that fails.
-      if (COMMIT.test(sql) && visit.isInTransaction === false && sqlite.inTransaction) {
+      // With Knex a transaction is over after a COMMIT that fails. One that a SAVEPOINT has begun is not its own.
+      const isOver = wasInTransaction && visit.isInTransaction === false;
+      if (COMMIT.test(sql) && isOver && sqlite.inTransaction) {
         sqlite.run('rollback');
       }
       return undefined;
