@@ -11,6 +11,7 @@ export const ACTION = {
   CREATE_VIEW: 8,
   DELETE: 9,
   DROP_INDEX: 10,
+  DROP_TABLE: 11,
   DROP_VIEW: 17,
   INSERT: 18,
   PRAGMA: 19,

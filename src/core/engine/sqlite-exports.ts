@@ -4,6 +4,9 @@ export type Pointer = number;
 /** SQLITE_TRANSIENT: SQLite copies a text or blob at once. */
 export const TRANSIENT = -1;
 
+/** SQLITE_STMTSTATUS_REPREPARE: asks sqlite3_stmt_status how often a statement was recompiled. */
+export const STATUS_REPREPARE = 5;
+
 /** Flags of SQL functions, each with SQLITE_UTF8. */
 export const FUNCTION = {
   /** SQLITE_INNOCUOUS: allowed in triggers and views, although the schema is not trusted. */
@@ -48,6 +51,9 @@ export interface SqliteExports {
   sqlite3_last_insert_rowid(db: Pointer): bigint;
   sqlite3_set_last_insert_rowid(db: Pointer, rowid: bigint): void;
   sqlite3_progress_handler(db: Pointer, operations: number, call: Pointer, data: Pointer): void;
+  sqlite3_preupdate_hook(db: Pointer, call: Pointer, data: Pointer): Pointer;
+  sqlite3_preupdate_old(db: Pointer, column: number, out: Pointer): number;
+  sqlite3_preupdate_new(db: Pointer, column: number, out: Pointer): number;
   sqlite3_set_authorizer(db: Pointer, call: Pointer, data: Pointer): number;
   sqlite3__wasm_db_config_ip(db: Pointer, option: number, value: number, out: Pointer): number;
   sqlite3_create_function_v2(
@@ -71,6 +77,7 @@ export interface SqliteExports {
   sqlite3_result_text(context: Pointer, text: Pointer, bytes: number, destroy: number): void;
   sqlite3_result_error_toobig(context: Pointer): void;
   sqlite3_result_error_nomem(context: Pointer): void;
+  sqlite3_value_int64(value: Pointer): bigint;
   sqlite3_value_double(value: Pointer): number;
   sqlite3_value_type(value: Pointer): number;
   sqlite3_value_text(value: Pointer): Pointer;
@@ -126,6 +133,7 @@ export interface SqliteExports {
   sqlite3_column_count(statement: Pointer): number;
   sqlite3_column_name(statement: Pointer, column: number): Pointer;
   sqlite3_column_decltype(statement: Pointer, column: number): Pointer;
+  sqlite3_column_value(statement: Pointer, column: number): Pointer;
   sqlite3_column_type(statement: Pointer, column: number): number;
   sqlite3_column_int64(statement: Pointer, column: number): bigint;
   sqlite3_column_double(statement: Pointer, column: number): number;

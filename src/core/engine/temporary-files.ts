@@ -13,13 +13,13 @@ const SECTOR_BYTES = 4096;
 const TAIL_BYTES = 1024 * 1024;
 const FIRST_BYTES = 16 * 1024;
 
-type CreateFile = (() => TemporaryFile) | undefined;
+export type CreateFile = (() => TemporaryFile) | undefined;
 
 /**
- * A temporary file of SQLite whose end is buffered in memory. A small file never reaches the disk, and a journal's many
+ * A temporary file whose end is buffered in memory. A small file never reaches the disk, and a journal's many
  * short writes become a few long ones.
  */
-class BufferedFile {
+export class BufferedFile {
   /** The buffer of a closed or emptied file, kept for the next file. */
   static #spare = new Uint8Array(FIRST_BYTES);
   readonly #create: CreateFile;
