@@ -50,7 +50,7 @@ function sqlite3(file: string, command: string): string {
 
 const SCHEMA = `
   create table doc (id integer primary key, kind, v F32_BLOB(2));
-  create index near on doc (libsql_vector_idx(v, 'metric=l2'));
+  create index near on doc (libsql_vector_idx(v, 'metric=L2') /* by distance */);
   create index odd on doc (libsql_vector_idx(v)) where kind = 1;
   create table word (w text primary key, v FLOAT32(2)) without rowid;
   create index words on word (libsql_vector_idx(v));`;

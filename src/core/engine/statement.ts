@@ -219,6 +219,7 @@ export class Statement {
   step(): boolean {
     const at = this.#pointer();
     if (!this.#running) {
+      this.#checkVectors();
       const changesObjects = this.changesObjects && !this.isExplain;
       this.#rowTriggers = changesObjects ? RowTriggers.before(this.#execution) : undefined;
       this.#execution.begin(this);
@@ -243,6 +244,15 @@ export class Statement {
     throw error;
   }
 
+  /** Makes sure that the connection checks the vectors that this statement writes. */
+  #checkVectors(): void {
+    const { vectorChecks } = this.#execution;
+    if (this.readonly || !vectorChecks.areNeededFor(this) || this.isExplain) return;
+    // If this fails, the counters and the error must be those of this statement, not of the previous one.
+    this.#execution.begin(this);
+    vectorChecks.beforeWrite(this);
+  }
+
   /** Fails a query that has gone on after an interrupt, since its rows may describe the interrupt as damage (M22). */
   #refuseFindings(code: number): void {
     if (!this.readonly || !this.hasColumns || (code !== SQLITE.ROW && code !== SQLITE.DONE)) return;
@@ -258,6 +268,7 @@ export class Statement {
   runRows(rows: PackedRows): RowsRun {
     if (this.#running) this.reset();
     const at = this.#pointer();
+    this.#checkVectors();
     this.#execution.begin(this);
     return new PackedRowsLoop(this.#execution, this, at).run(rows);
   }

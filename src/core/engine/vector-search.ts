@@ -60,9 +60,9 @@ export class VectorSearch {
         return undefined;
       }),
       call('iiiiii', (cursor, _plan, _text, _count, values) =>
-        this.#advance(cursor, () => this.#search(cursor, values >> 2)),
+        this.#reporting(cursor, () => this.#search(cursor, values >> 2)),
       ),
-      call('ii', (cursor) => this.#advance(cursor)),
+      call('ii', (cursor) => this.#reporting(cursor, () => this.#advance(cursor))),
       call('ii', (cursor) => (this.#queries.has(cursor) ? 0 : 1)),
       call('iiii', (cursor, context, column) =>
         column === PARAMETERS ? void row(cursor).answer(context) : undefined,
@@ -110,14 +110,10 @@ export class VectorSearch {
     return code;
   }
 
-  /** Moves to the next row, or to the first row of a new `search`. */
-  #advance(cursor: Pointer, search?: () => NestedQuery): number {
+  /** Runs the work of a cursor, and hands its SqlError to SQLite. Returns a result code. */
+  #reporting(cursor: Pointer, work: () => void): number {
     try {
-      if (search !== undefined) {
-        this.#end(cursor);
-        this.#queries.set(cursor, search());
-      }
-      if (this.#queries.get(cursor)?.step() !== true) this.#end(cursor);
+      work();
       return SQLITE.OK;
     } catch (error) {
       if (!(error instanceof SqlError)) throw error;
@@ -125,12 +121,18 @@ export class VectorSearch {
     }
   }
 
+  #advance(cursor: Pointer): void {
+    if (this.#queries.get(cursor)?.step() !== true) this.#end(cursor);
+  }
+
   #end(cursor: Pointer): void {
     this.#queries.get(cursor)?.end();
     this.#queries.delete(cursor);
   }
 
-  #search(cursor: Pointer, values: number): NestedQuery {
+  /** Begins a search, and moves to its first row. */
+  #search(cursor: Pointer, values: number): void {
+    this.#end(cursor);
     const library = this.#library;
     const { exports, words } = library;
     const db = words[(words[cursor >> 2] >> 2) + 3];
@@ -154,7 +156,18 @@ export class VectorSearch {
     }
     const column = quoteIdentifier(index.column);
     const sql = `select ${key}, vector_distance_${metric}(${column}, ?) from main.${quoteIdentifier(table)}
-      where ${column} is not null ${where && `and (${where})`} order by 2 nulls last, 1 limit ${BigInt(count)}`;
-    return new NestedQuery({ library, db }, sql, [bytes]);
+      where ${column} is not null and (${where ?? 1}) order by 2 nulls last, 1 limit ${BigInt(count)}`;
+    this.#queries.set(cursor, new NestedQuery({ library, db }, sql, [bytes]));
+    try {
+      this.#advance(cursor);
+    } catch (error) {
+      if (!(error instanceof SqlError) || !error.message.startsWith('vector_distance:'))
+        throw error;
+      // Older versions could store a vector of another length. Skipping its row would hide the row silently.
+      const rows = `${column} is not null and length(vector32(${column})) <> ${4 * dimensions}`;
+      throw new SqlError(
+        `vector index(search): ${table} has vectors without ${dimensions} dimensions; update or delete the rows where ${rows}`,
+      );
+    }
   }
 }

@@ -19,6 +19,7 @@ describe('functions for vectors answer as those of libSQL', () => {
       '[1,2.12346,3e-07,100000,1e+06,1.23457e+06,0.0001,1e-05,Inf,4,0.5,5]',
     ],
     ["vector_extract(x'0000C07F')", '[NaN]'],
+    ["vector_extract(x'0000803F01')", '[1]'],
     ["vector_extract(vector('[]'))", '[]'],
     ["typeof(vector('[]'))", 'blob'],
     ["hex(vector('[1.10101010101010101]'))", 'E6ED8C3F'],
@@ -133,6 +134,24 @@ describe('a vector index', () => {
     expect(nearest(pair)).toEqual([2, 1]);
   });
 
+  test.each([
+    "-- on other(x)\ncreate index i on item (\n libsql_vector_idx(v /* ) */, 'metric=L2') -- it's near\n) -- end",
+    `create unique index main.i on 'item' (("LIBSQL_VECTOR_IDX"(([v]), ('METRIC=l2'))) desc)`,
+    "create index i on item (libsql_vector_idx(v, 'metric=cos', 'metric=l2')) where id > 0 -- all",
+  ])('can be written as %j', (definition) => {
+    const pair = items();
+    pair.write(definition);
+    pair.write("insert into item values (6, 'a', '[90,9]')");
+    expect(nearest(pair, 'i')).toEqual([1, 2, 5, 3, 6]);
+  });
+
+  test('returns rowids even if a column is named rowid', () => {
+    const pair = new EnginePair();
+    pair.write(`create table t(rowid text, v F32_BLOB(2)); create index near on t(libsql_vector_idx(v));
+      insert into t values ('x', '[1,1]')`);
+    expect(nearest(pair)).toEqual([1]);
+  });
+
   test('refuses vectors of other lengths, and values that are not vectors', () => {
     const pair = items();
     const write = (sql: string) => () => pair.writer.execute(sql);
@@ -187,7 +206,7 @@ describe('a vector index', () => {
   ])('cannot be made on (%s)', (columns, message) => {
     const pair = items();
     pair.write('alter table item add column z F32_BLOB(0)');
-    const create = (): void => pair.writer.execute(`create index i on item(${columns})`);
+    const create = (): void => pair.writer.execute(`-- near\ncreate index i on item(${columns})`);
     expect(create).toThrow(expect.objectContaining({ message }));
     expect(one(pair.writer, "select count(*) from sqlite_schema where name = 'i'")).toBe(0);
   });
@@ -215,7 +234,7 @@ describe('a vector index', () => {
   test.skipIf(!hasSqlite3)('leaves the file readable for SQLite without these functions', () => {
     const image = dump(items().store);
     expect(nativeSqlite(image, "select count(*), group_concat(kind, '') from item")).toBe(
-      '5|ababa'.replace('ababa', 'abaab'),
+      '5|abaab',
     );
     expect(nativeSqlite(image, '.dump')).toContain(
       'CREATE INDEX near on item(libsql_vector_idx(v));',

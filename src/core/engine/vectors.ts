@@ -3,9 +3,10 @@ import type { Connection } from './connection.ts';
 import { SqlError } from './nested-query.ts';
 import { FUNCTION, type Pointer } from './sqlite-exports.ts';
 import type { SqlFunction, SqliteLibrary } from './sqlite-library.ts';
-import { indexedDimensions } from './vector-index.ts';
+import { CHECK_FUNCTION } from './vector-checks.ts';
 
 const DIMENSIONS_MAX = 65536;
+const FLOAT32_TYPE = 1;
 /** Names of SQLite's types by number, as in libSQL's messages. */
 const TYPES = ['', 'INTEGER', 'FLOAT', 'TEXT', 'BLOB', 'NULL'];
 const NUMBER = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
@@ -29,8 +30,13 @@ export class Vectors {
   constructor(library: SqliteLibrary, connections: ReadonlyMap<Pointer, Connection>) {
     this.#library = library;
     const { exports } = library;
-    const define = (name: string, arity: number, answer: Answer): SqlFunction =>
-      library.sqlFunction(name, arity, FUNCTION.pure, (context, values) => {
+    const define = (
+      name: string,
+      arity: number,
+      answer: Answer,
+      flags: number = FUNCTION.pure,
+    ): SqlFunction =>
+      library.sqlFunction(name, arity, flags, (context, values) => {
         try {
           answer(context, [library.words[values], library.words[values + 1]]);
         } catch (error) {
@@ -55,6 +61,8 @@ export class Vectors {
         // An undefined distance (NaN) needs no special case, because SQLite turns NaN into NULL.
         exports.sqlite3_result_double(context, Math.fround(between(a, b)));
       };
+    const check: Answer = (_context, [value, dimensions]) =>
+      this.#checkIndexed(value, exports.sqlite3_value_double(dimensions));
     this.functions = [
       define('vector', 1, vector),
       define('vector32', 1, vector),
@@ -64,17 +72,25 @@ export class Vectors {
       }),
       define('vector_distance_cos', 2, distance(cosineDistance)),
       define('vector_distance_l2', 2, distance(euclideanDistance)),
-      // Called for each indexed row. Checks the dimensions and returns NULL, as searches never read the index.
+      // Returns NULL, as searches never read the index. SQLite also calls it for rows that it deletes or verifies, and
+      // does not say for which index. So it checks values only during CREATE INDEX; `VectorChecks` checks later writes.
       define('libsql_vector_idx', -1, (context, [value]) => {
-        if (exports.sqlite3_value_type(value) === COLUMN_TYPE.null) return;
-        const { length } = this.#read(value);
         const connection = connections.get(exports.sqlite3_user_data(context));
-        const expected = [...(connection ? indexedDimensions(connection) : [])];
-        if (expected.length === 0 || expected.includes(length)) return;
-        const dimensions = `${length} != ${expected.join(' or ')}`;
-        throw new SqlError(`vector index(insert): dimensions are different: ${dimensions}`);
+        const dimensions = connection?.vectorChecks.newIndexDimensions;
+        if (dimensions !== undefined) this.#checkIndexed(value, dimensions);
       }),
+      define(CHECK_FUNCTION, 2, check, FUNCTION.directOnly),
     ];
+  }
+
+  /** Throws SqlError unless a value is NULL or a vector with this number of dimensions. */
+  #checkIndexed(value: Pointer, dimensions: number): void {
+    if (this.#library.exports.sqlite3_value_type(value) === COLUMN_TYPE.null) return;
+    const { length } = this.#read(value);
+    if (length === dimensions) return;
+    throw new SqlError(
+      `vector index(insert): dimensions are different: ${length} != ${dimensions}`,
+    );
   }
 
   /** Returns a copy of the bytes of a vector. Throws SqlError. */
@@ -93,13 +109,11 @@ export class Vectors {
       );
     }
     const start = exports.sqlite3_value_blob(value);
-    const size = exports.sqlite3_value_bytes(value);
-    const bytes = this.#library.buffer.subarray(start, start + size);
-    if (type === COLUMN_TYPE.text) return this.#parse(bytes);
-    if (size % 2 === 1) {
-      const cure = 'only vectors of 32-bit floats are supported';
-      throw new SqlError(`vector: unexpected binary type: ${bytes[size - 1]}; ${cure}`);
-    }
+    const end = start + exports.sqlite3_value_bytes(value);
+    const stored = this.#library.buffer.subarray(start, end);
+    if (type === COLUMN_TYPE.text) return this.#parse(stored);
+    const bytes = withoutTypeByte(stored);
+    const size = bytes.length;
     if (size % 4 > 0) throw new SqlError(`vector: ${size} bytes are no list of 32-bit floats`);
     checkLength(size / 4);
     if (start % 4 === 0) return new Float32Array(memory.buffer, start, size / 4);
@@ -113,6 +127,15 @@ export class Vectors {
     }
     return this.#vectorOfText;
   }
+}
+
+/** In libSQL, a blob of odd length ends with a byte that gives the type of its numbers. Throws SqlError for others. */
+function withoutTypeByte(blob: Buffer): Buffer {
+  if (blob.length % 2 === 0) return blob;
+  const type = blob[blob.length - 1];
+  if (type === FLOAT32_TYPE) return blob.subarray(0, -1);
+  const rule = 'only vectors of 32-bit floats are supported';
+  throw new SqlError(`vector: unexpected binary type: ${type}; ${rule}`);
 }
 
 function checkLength(length: number): void {
