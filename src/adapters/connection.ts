@@ -56,8 +56,8 @@ export class AdapterConnection {
   /** Number of calls in progress on the dedicated connection (`#held`). Knex may run several at the same time. */
   #callsOnHeld = 0;
   #transaction: Transaction | undefined;
-  /** Name of the savepoint that began the open transaction; undefined if BEGIN did, or if none is open. */
-  #outermost: string | undefined;
+  /** Names of the open savepoints, if the first of them began the transaction; empty if BEGIN did. */
+  #savepoints: string[] = [];
   /** Error that `release()` will return. Set while the program has a transaction or pragmas that would be lost. */
   #loses: QuorateError | undefined;
   /** Table whose rows the query builder has just copied in order to alter it, and which it will drop next. */
@@ -180,32 +180,35 @@ export class AdapterConnection {
   #control(sql: string): Promise<void> | undefined {
     const { kind, control } = classify(sql);
     // If further statements follow, the SQL is passed on to Quorate's client, which refuses it.
-    if (control?.isAlone === true) return this.#controlTransaction(sql, kind, control);
+    if (control?.isAlone === true) return this.#controlTransaction(kind, control);
     const isCopied = this.#copied !== undefined && droppedTable(sql) === this.#copied;
     return isCopied ? this.#dropCopied(sql) : undefined;
   }
 
-  #controlTransaction(
-    sql: string,
-    kind: StatementKind,
-    control: TransactionControl,
-  ): Promise<void> | undefined {
+  #controlTransaction(kind: StatementKind, control: TransactionControl): Promise<void> | undefined {
     if (kind === 'begin') return this.#begin(modeOf(control));
-    if (kind === 'commit' || kind === 'rollback') return this.#finish(sql, kind === 'commit');
+    if (kind === 'commit' || kind === 'rollback') return this.#finish(kind === 'commit');
     const { name } = control;
     if (name === undefined) return undefined;
     if (kind === 'savepoint' && this.#transaction === undefined) return this.#beginWith(name);
-    return kind === 'release' && name === this.#outermost ? this.#finish(sql, true) : undefined;
+    if (this.#savepoints.length === 0) return undefined;
+    // A name may be used again, and then means the innermost savepoint.
+    const at = this.#savepoints.lastIndexOf(name);
+    if (kind === 'release' && at === 0) return this.#finish(true);
+    if (kind === 'savepoint') this.#savepoints.push(name);
+    else if (at >= 0) this.#savepoints.length = kind === 'release' ? at : at + 1;
+    return undefined;
   }
 
-  async #finish(sql: string, keep: boolean): Promise<void> {
+  async #finish(keep: boolean): Promise<void> {
     this.#place();
     const transaction = this.#transaction;
     if (transaction === undefined) {
-      throw new QuorateError('SQLITE_ERROR', `cannot ${sql}: no transaction is active`);
+      const verb = keep ? 'commit' : 'rollback';
+      throw new QuorateError('SQLITE_ERROR', `cannot ${verb} - no transaction is active`);
     }
     this.#loses = undefined;
-    this.#outermost = undefined;
+    this.#savepoints = [];
     this.#copied = undefined;
     // If the commit fails, `#transaction` stays set, so that the query builder can still send its ROLLBACK.
     if (keep) await transaction.commit();
@@ -216,14 +219,14 @@ export class AdapterConnection {
   /** As in SQLite, a savepoint outside of a transaction begins one, and releasing that savepoint commits it. */
   async #beginWith(savepoint: string): Promise<void> {
     await this.#begin('write');
-    this.#outermost = savepoint;
+    this.#savepoints = [savepoint];
     await this.#place().execute(`SAVEPOINT ${quoteIdentifier(savepoint)}`);
   }
 
   async #begin(mode: TransactionMode): Promise<void> {
     this.#place();
     if (this.#transaction !== undefined) {
-      throw new QuorateError('TRANSACTION_OPEN', 'cannot begin a transaction within a transaction');
+      throw new QuorateError('TRANSACTION_OPEN', 'cannot start a transaction within a transaction');
     }
     const database = this.#held ?? this.#database;
     this.#callsOnHeld++;
@@ -260,7 +263,7 @@ export class AdapterConnection {
   /** Runs a query and yields its rows one by one, each as a plain object with a property for each column. */
   async *stream<R>(
     sql: string,
-    values: readonly unknown[],
+    values: Parameters,
     options?: CallOptions,
   ): AsyncGenerator<R, undefined> {
     const place = this.#place();
@@ -307,7 +310,7 @@ export class AdapterConnection {
     this.#loses = undefined;
     this.#transaction = undefined;
     this.#held = undefined;
-    this.#outermost = undefined;
+    this.#savepoints = [];
     this.#copied = undefined;
     await transaction?.rollback();
     await held?.close();

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { CallbackConnection } from '../callback-connection.ts';
+import { CallbackConnection } from '../callbacks/connection.ts';
+import { Statement } from '../callbacks/statement.ts';
 import type { AdapterResult, Parameters } from '../connection.ts';
 
 /**
@@ -7,6 +8,25 @@ import type { AdapterResult, Parameters } from '../connection.ts';
  * pool directly, such as rate-limiter-flexible. These may still make calls after returning the connection to the pool.
  */
 export class KnexConnection extends CallbackConnection {
+  run(sql: string, ...rest: unknown[]): this {
+    new Statement(this, this, sql).run(...rest);
+    return this;
+  }
+
+  get(sql: string, ...rest: unknown[]): this {
+    new Statement(this, this, sql).get(...rest);
+    return this;
+  }
+
+  all(sql: string, ...rest: unknown[]): this {
+    new Statement(this, this, sql).all(...rest);
+    return this;
+  }
+
+  serialize(run?: () => void): void {
+    run?.();
+  }
+
   override async execute<R>(sql: string, bindings: Parameters): Promise<AdapterResult<R>> {
     try {
       return await super.execute<R>(togetherText(sql), bindings, true);
@@ -15,10 +35,7 @@ export class KnexConnection extends CallbackConnection {
     }
   }
 
-  override async *stream<R>(
-    sql: string,
-    bindings: readonly unknown[],
-  ): AsyncGenerator<R, undefined> {
+  override async *stream<R>(sql: string, bindings: Parameters): AsyncGenerator<R, undefined> {
     try {
       yield* super.stream<R>(sql, bindings);
     } catch (error) {
@@ -30,9 +47,6 @@ export class KnexConnection extends CallbackConnection {
     await this.settled();
     return super.release(end);
   }
-
-  /** Ignores the error: a caller that passes no callback does not need the result. */
-  protected override unheard(): void {}
 }
 
 /**

@@ -95,7 +95,7 @@ test('calls run in order, in a transaction of their connection, which close() ro
   });
   await new Promise((resolve) => db.close(resolve));
   expect(await database.query('select * from shop')).toEqual([]);
-  expect(await call(db, 'get', 'select 1')).toMatchObject({ error: { code: 'TX_CLOSED' } });
+  expect(await call(db, 'get', 'select 1')).toMatchObject({ error: { code: 'SQLITE_MISUSE' } });
 });
 
 test('a table that Sequelize rebuilds keeps the rows that refer to it', async () => {
@@ -115,4 +115,28 @@ test('a table that Sequelize rebuilds keeps the rows that refer to it', async ()
   expect(await database.query("select 1 from sqlite_schema where name = 'shop_backup'")).toEqual(
     [],
   );
+});
+
+test('the `this` of a callback is a Statement, from which alone Sequelize reads the ids of a bulk insert', async () => {
+  const { self } = await call(await open(), 'run', "insert into shop (name) values ('a'), ('b')");
+  expect(self).toEqual({ lastID: 2, changes: 2 });
+  expect(self?.constructor.name).toBe('Statement');
+});
+
+test('only exec runs a second statement', async () => {
+  const db = await open();
+  const two = "insert into shop (name) values (null); insert into shop (name) values (';')";
+  expect(await call(db, 'run', two)).toMatchObject({ error: null });
+  expect(await new Promise((resolve) => db.exec(two, resolve))).toBe(null);
+  expect(await database.query('select id from shop')).toHaveLength(3);
+  const emitted = new Promise((resolve) => db.once('error', resolve).exec(two));
+  expect(await emitted).toMatchObject({ code: 'SQLITE_CONSTRAINT' });
+});
+
+test('releasing an inner savepoint of the same name commits nothing', async () => {
+  const db = await open();
+  const script = `savepoint s; insert into shop (name) values ('a'); savepoint s; release s;
+    rollback to s; release s`;
+  expect(await new Promise((resolve) => db.exec(script, resolve))).toBe(null);
+  expect(await database.query('select id from shop')).toEqual([]);
 });

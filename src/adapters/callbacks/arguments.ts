@@ -1,0 +1,55 @@
+import { mapParameters, type Parameters } from '../connection.ts';
+
+/** A callback in the style of the package `sqlite3`. Its `this` is the statement or database that was called. */
+export type Callback = (this: object, error: unknown, answer?: unknown) => void;
+
+/** The arguments of a call after its SQL. */
+export interface CallArguments {
+  /** Undefined if the call has none, so that a prepared statement keeps those that it has. */
+  readonly parameters: Parameters | undefined;
+  readonly callback: Callback | undefined;
+}
+
+/** Reads parameters (one by one, or in one array or object), followed by an optional callback. */
+export function callArguments(rest: readonly unknown[]): CallArguments {
+  const callback = callbackOf(rest);
+  const parameters = parametersOf(callback === undefined ? rest : rest.slice(0, -1));
+  return { parameters, callback };
+}
+
+export function callbackOf(rest: readonly unknown[]): Callback | undefined {
+  const last = rest.at(-1);
+  return typeof last === 'function' ? (last as Callback) : undefined;
+}
+
+/** Calls a callback. An error that it throws becomes an unhandled rejection, and is never taken for one of the SQL. */
+export function notify(
+  callback: Callback | undefined,
+  self: object,
+  ...args: [error: unknown, answer?: unknown]
+): void {
+  try {
+    callback?.apply(self, args);
+  } catch (error) {
+    void Promise.reject(error);
+  }
+}
+
+function parametersOf(given: readonly unknown[]): Parameters | undefined {
+  const [first] = given;
+  const isAll = given.length === 1 && typeof first === 'object' && first !== null;
+  const isValue = first instanceof Date || first instanceof RegExp || ArrayBuffer.isView(first);
+  const all = isAll && !isValue ? (first as Parameters) : given;
+  if (Object.keys(all).length === 0) return undefined;
+  // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
+  return given.every((value) => value === undefined) ? [] : mapParameters(all, converted);
+}
+
+/** Converts a value as the package `sqlite3` does. */
+function converted(value: unknown): unknown {
+  if (value instanceof Date) return converted(value.getTime());
+  if (value instanceof RegExp) return String(value);
+  if (Number.isNaN(value)) return null;
+  if (!ArrayBuffer.isView(value)) return value;
+  return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+}

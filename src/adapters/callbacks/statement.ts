@@ -1,0 +1,170 @@
+import { QuorateError } from '../../common/base/index.ts';
+import { classify, statementStart } from '../../common/sql/index.ts';
+import type { AdapterConnection, Parameters } from '../connection.ts';
+import { type Callback, callArguments, callbackOf, notify } from './arguments.ts';
+
+type PlainRow = Record<string, unknown>;
+
+/** What a statement needs of its connection. */
+export interface StatementHost extends Pick<AdapterConnection, 'execute' | 'stream'> {
+  /** Runs a task after all earlier ones. */
+  enqueue(task: () => Promise<void>): void;
+  /** Passes an error to a callback, whose `this` is `self`, or handles it if the call has none. */
+  report(error: unknown, callback: Callback | undefined, self: object): void;
+}
+
+/**
+ * A statement of the package `sqlite3`. It holds only its SQL and parameters: the node caches compiled statements. Calls
+ * run in order with all others of the connection.
+ */
+export class Statement<Owner> {
+  /** Sequelize reads the ids of a bulk insert only from a class of this name, which a bundler might change. */
+  static readonly name = 'Statement';
+  /** Id of the row that the last call inserted; 0 if it inserted none. */
+  declare lastID: number;
+  /** Number of rows that the last call changed. */
+  declare changes: number;
+  readonly #host: StatementHost;
+  readonly #database: Owner;
+  readonly #sql: string;
+  #parameters: Parameters = [];
+  /** Rows that further calls of `get` return; undefined = the next `get` runs the statement. */
+  #unread: Iterator<PlainRow, undefined> | undefined;
+  #isFinalized = false;
+
+  /** `database` is what `finalize` returns. */
+  constructor(host: StatementHost, database: Owner, sql: string) {
+    if (typeof sql !== 'string') throw new TypeError('SQL query expected');
+    this.#host = host;
+    this.#database = database;
+    this.#sql = sql;
+  }
+
+  get sql(): string {
+    return this.#sql;
+  }
+
+  /** Without a callback nothing is checked, and the first call that runs the statement reports its errors. */
+  bind(...rest: unknown[]): this {
+    return this.#call(rest, async () => {
+      if (callbackOf(rest) !== undefined) await this.#compile(this.#parameters);
+    });
+  }
+
+  reset(callback?: Callback): this {
+    return this.#call([callback].filter(Boolean), async () => {
+      this.#unread = undefined;
+    });
+  }
+
+  run(...rest: unknown[]): this {
+    return this.#call(rest, async () => {
+      this.#unread = (await this.#execute()).slice(1).values();
+    });
+  }
+
+  /** Without parameters, each call returns the next row, until `reset`. */
+  get(...rest: unknown[]): this {
+    return this.#call(rest, async () => {
+      this.#unread ??= (await this.#execute()).values();
+      return this.#unread.next().value;
+    });
+  }
+
+  all(...rest: unknown[]): this {
+    return this.#call(rest, () => this.#all());
+  }
+
+  /** Returns an object with a property for each value of the first column: the second column, or the row if wider. */
+  map(...rest: unknown[]): this {
+    return this.#call(rest, async () => {
+      const entries = (await this.#all()).map((row) => {
+        const values = Object.values(row);
+        return [values[0], values.length > 2 ? row : values[1]];
+      });
+      return Object.fromEntries(entries);
+    });
+  }
+
+  /** Streams the rows to a callback. A second callback gets their number at the end. */
+  each(...rest: unknown[]): this {
+    const hasTwo = callbackOf(rest) !== undefined && callbackOf(rest.slice(0, -1)) !== undefined;
+    const complete = hasTwo ? callbackOf(rest) : undefined;
+    const { parameters, callback } = callArguments(hasTwo ? rest.slice(0, -1) : rest);
+    this.#host.enqueue(async () => {
+      let count = 0;
+      try {
+        this.#begin(parameters);
+        for await (const row of this.#host.stream(this.#sql, this.#parameters)) {
+          count++;
+          notify(callback, this, null, row);
+        }
+        this.#unread = [].values();
+      } catch (error) {
+        // The package reports SQL that does not compile only to the last callback.
+        const isInvalid = hasTwo && (await this.#compile([]).catch(() => 'invalid')) === 'invalid';
+        this.#host.report(error, isInvalid ? complete : callback, this);
+        if (isInvalid) return;
+      }
+      notify(complete, this, null, count);
+    });
+    return this;
+  }
+
+  finalize(callback?: Callback): Owner {
+    this.#call([callback].filter(Boolean), async () => {
+      this.#isFinalized = true;
+      this.#unread = undefined;
+    });
+    return this.#database;
+  }
+
+  #call(rest: readonly unknown[], answer: () => Promise<unknown>): this {
+    const { parameters, callback } = callArguments(rest);
+    this.#host.enqueue(async () => {
+      try {
+        this.#begin(parameters);
+        notify(callback, this, null, await answer());
+      } catch (error) {
+        this.#unread = undefined;
+        this.#host.report(error, callback, this);
+      }
+    });
+    return this;
+  }
+
+  /** Begins a call. New parameters replace all earlier ones, and rewind the statement. */
+  #begin(parameters: Parameters | undefined): void {
+    if (this.#isFinalized) {
+      throw new QuorateError('SQLITE_MISUSE', 'Statement is already finalized');
+    }
+    if (parameters === undefined) return;
+    this.#parameters = parameters;
+    this.#unread = undefined;
+  }
+
+  async #execute(): Promise<PlainRow[]> {
+    const result = await this.#host.execute<PlainRow>(this.#sql, this.#parameters);
+    this.lastID = Number(result.lastInsertRowid ?? 0);
+    this.changes = result.rowsAffected;
+    return result.rows;
+  }
+
+  async #all(): Promise<PlainRow[]> {
+    const rows = await this.#execute();
+    this.#unread = [].values();
+    return rows;
+  }
+
+  /** Throws if SQLite cannot compile the statement or bind the parameters. Runs nothing. */
+  async #compile(parameters: Parameters): Promise<void> {
+    // Some pragmas take effect when they are compiled, and EXPLAIN cannot be explained.
+    const { kind } = classify(this.#sql);
+    if (kind === 'pragma' || kind === 'explain') return;
+    const explain = `EXPLAIN ${this.#sql.slice(statementStart(this.#sql))}`;
+    await this.#host.execute(explain, parameters).catch((error: unknown) => {
+      // The statement needs a transaction, in which the program may still run it.
+      if (!(error instanceof QuorateError && error.code === 'SESSION_STATE')) throw error;
+    });
+  }
+}

@@ -1,0 +1,47 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { afterAll, expect, test } from 'vitest';
+import { installPackages } from './packages.ts';
+import { interoperabilityRequired } from './peers.ts';
+import { runCommand } from './processes.ts';
+
+/* The manual lists Drizzle 1.0 beside the version of the checkout, with which scripts/pack-check.js runs the sample. */
+
+const checkout = fileURLToPath(new URL('../..', import.meta.url));
+const root = mkdtempSync(join(tmpdir(), 'quorate-drizzle-1-'));
+const packages = ['--ignore-scripts', '--legacy-peer-deps', 'drizzle-orm@1.0.0-rc.5', 'ws@8.23.4'];
+const installed = await installPackages(root, packages);
+
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+/** What the manual says below the sample. */
+const MORE = `
+const { defineRelations, sql } = await import('drizzle-orm');
+const related = drizzle({ database: node.database('app'), relations: defineRelations({ item }) });
+console.log(await related.query.item.findMany());
+console.log(await db.transaction((tx) => tx.get(sql\`select id from item where id = 9\`)));
+await node.close();`;
+
+test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
+  "the manual's sample runs on Drizzle 1.0",
+  async () => {
+    expect(installed).toMatchObject({ code: 0 });
+    for (const part of ['dist/app', 'package.json']) {
+      cpSync(join(checkout, part), join(root, 'node_modules/quorate', part), { recursive: true });
+    }
+    const page = readFileSync(join(checkout, 'docs/orms.md'), 'utf8');
+    const sample = /^## Drizzle\s+```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '';
+    const program = sample
+      .replace(/startNode\(\{.*\}\)/, 'startNode({ temporary: true })')
+      .replace('await node.close();', MORE);
+    writeFileSync(join(root, 'sample.mjs'), program);
+    const rows = "[ { id: 1, name: 'desk lamp' } ]\n";
+    expect(await runCommand([process.execPath, join(root, 'sample.mjs')])).toEqual({
+      code: 0,
+      output: `${rows}${rows}undefined\n`,
+    });
+  },
+);
