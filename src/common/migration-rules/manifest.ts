@@ -23,6 +23,20 @@ export interface ManifestEntry {
   readonly after?: readonly string[] | undefined;
   /** Tasks outside the database that must be done before this migration. Only for kinds `contract` and `breaking`. */
   readonly tasks?: readonly TaskName[] | undefined;
+  /**
+   * Set if older code survives the migration as long as it keeps the old names of what the migration renames. Its kind
+   * is then `breaking`, which is all that earlier versions of Quorate see: this field is not stored with the manifest,
+   * but sent with the migration. `effectiveEntry` decides which kind applies.
+   */
+  readonly renames?: RenameTerms | undefined;
+}
+
+/** How a migration that renames relates to the `contract` migrations of its list. */
+export interface RenameTerms {
+  /** Earlier `contract` migrations that may use the old names. The rename counts as breaking until they are applied. */
+  readonly after: readonly string[];
+  /** A later `contract` migration. Until it is applied, callers that declare no schema may use the old names. */
+  readonly until?: string | undefined;
 }
 
 /** A task that the application does outside of the database. The database records when the task is done. */

@@ -52,6 +52,8 @@ export interface BrokenCode {
   readonly manifests: readonly string[];
   /** Message that lists the broken statements and the reason for each. */
   readonly why: string;
+  /** True if a migration that renames cannot keep the old names, and therefore waits like any breaking one. */
+  readonly isBreaking?: boolean | undefined;
 }
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };
@@ -173,12 +175,33 @@ export function knownProgram(digest: string, body: string): Program {
   return program;
 }
 
+/** The JSON in column `x` of `__quorate_schema_state`. */
+interface StateDetails extends Partial<Pick<SchemaState, 'contracts'>> {
+  /**
+   * After a rename, the column `floor` has the rename's `version`. Earlier versions of Quorate cannot serve old names,
+   * and so lock out the code that needs them. This key has the `floor` that applies to later versions.
+   */
+  readonly renamed?: { readonly version: number; readonly floor: number } | undefined;
+}
+
+/** Returns the column `floor`, and the keys of the column `x`, from which `stateOf` reads these parts of a state. */
+export function storedState({
+  floor,
+  renamed = 0,
+  contracts,
+}: Pick<SchemaState, 'floor' | 'renamed' | 'contracts'>): { floor: number; details: StateDetails } {
+  if (renamed <= floor) return { floor, details: { contracts, renamed: undefined } };
+  return { floor: renamed, details: { contracts, renamed: { version: renamed, floor } } };
+}
+
 export function stateOf(row: Row): SchemaState {
-  const { contracts = {} }: Partial<SchemaState> = JSON.parse(text(row[7]));
+  const { contracts = {}, renamed }: StateDetails = JSON.parse(text(row[7]));
+  const floor = Number(row[2]);
   return {
     namespace: text(row[0]),
     version: Number(row[1]),
-    floor: Number(row[2]),
+    // `renamed` is outdated if an earlier version of Quorate has applied a breaking migration since.
+    ...(renamed?.version === floor ? { floor: renamed.floor, renamed: floor } : { floor }),
     chain: text(row[3]),
     fingerprint: text(row[4]),
     generation: Number(row[5]),

@@ -7,6 +7,8 @@ export interface SchemaState {
   readonly version: number;
   /** Schema version of the newest applied `breaking` migration; 0 = none. Code that predates it is locked out. */
   readonly floor: number;
+  /** Schema version of the newest rename whose old names are served; missing if there is none above `floor`. */
+  readonly renamed?: number | undefined;
   readonly chain: string;
   /** SHA-256 of the schema after the last migration; '' = not recorded. */
   readonly fingerprint: string;

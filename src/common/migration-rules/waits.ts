@@ -1,5 +1,6 @@
 import { LIMITS } from '../base/index.ts';
 import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
+import { whyRenameBreaks } from './renames.ts';
 import { hasBarrier, neededNext, survives } from './rules.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
 import type { Participant } from './state.ts';
@@ -17,6 +18,8 @@ export interface Presence {
   readonly members: ReadonlyMap<string, string> | undefined;
   /** Members that run or may run C dqlite, by id. C dqlite does not lock out older code after a breaking migration. */
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
+  /** Addresses of the members that are not known to serve the old names of renamed tables and columns. */
+  readonly withoutOldNames: readonly string[];
   /** Time of the leader's clock, in ms since 1970; undefined = unknown. */
   readonly nowMs: number | undefined;
   /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
@@ -29,6 +32,8 @@ export interface KnownMember {
   readonly address: string;
   /** What the member runs. 'silent': reachable but does not say, like old C dqlite. 'unknown': was never reached. */
   readonly make: 'quorate' | 'c' | 'silent' | 'unknown';
+  /** Whether the member serves older code the old names of renamed tables and columns. Older leaders do not say. */
+  readonly oldNames?: boolean | undefined;
 }
 
 /** `members` is undefined if the cluster's members are unknown. */
@@ -42,6 +47,9 @@ export function presenceOf(
     unfenced: new Map(
       (members ?? []).flatMap(({ id, make }) => (make === 'quorate' ? [] : [[id, make]])),
     ),
+    withoutOldNames: members?.flatMap((each) => (each.oldNames ? [] : each.address)) ?? [
+      'the leader',
+    ],
     nowMs,
     silentMs,
   };
@@ -145,6 +153,27 @@ export function participantStatus(
   };
 }
 
+/** Returns a migration with the kind that applies now: a rename is `expand` if older code can keep its names. */
+export function effectiveEntry(
+  situation: Situation,
+  entry: ManifestEntry,
+  presence: Presence,
+): ManifestEntry {
+  if (entry.renames === undefined) return entry;
+  const isBreaking = renameObstacle(situation, entry, presence) !== undefined;
+  return { ...entry, kind: isBreaking ? 'breaking' : 'expand' };
+}
+
+function renameObstacle(
+  { state, jobs }: Situation,
+  entry: ManifestEntry,
+  { withoutOldNames }: Presence,
+): string | undefined {
+  if (entry.renames === undefined) return undefined;
+  const { breaks } = attemptsAt(jobs.get(entry.name), entry);
+  return whyRenameBreaks(entry, state, withoutOldNames, breaks);
+}
+
 /** Returns active participants whose code would not work after a migration. */
 export function blockers(situation: Situation, entry: ManifestEntry): readonly Participant[] {
   const older = olderParticipants(situation, entry);
@@ -244,10 +273,11 @@ function outageText({ outageMs }: Partial<Trial> = {}): string {
  */
 export function waitsOf(
   situation: Situation,
-  entry: ManifestEntry,
+  declared: ManifestEntry,
   presence: Presence,
   attemptsMax = ATTEMPTS_MAX,
 ): readonly Wait[] {
+  const entry = effectiveEntry(situation, declared, presence);
   const { state, participants, controls, jobs, tables } = situation;
   const { name } = entry;
   const waits: Wait[] = [];
@@ -305,7 +335,8 @@ export function waitsOf(
   const older = blockers(situation, entry).filter((each) => counts(each, presence));
   if (older.length > 0) {
     const trial = trialOf(situation, name);
-    const reason = breaks === undefined ? '' : ` (${breaks.why})`;
+    const cause = renameObstacle(situation, entry, presence) ?? breaks?.why;
+    const reason = cause === undefined ? '' : ` (${cause})`;
     if (trial?.outcome === 'failed') add('older-code', failedTrial(trial), [], older, false);
     else {
       const why = `older code would break${reason}: upgrade it${outageText(trial)}`;

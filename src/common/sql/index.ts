@@ -8,6 +8,7 @@ export * from './insert-values.ts';
 export * from './newer-syntax.ts';
 export * from './pragma-refusal.ts';
 export * from './quote.ts';
+export * from './renames.ts';
 export * from './row-log.ts';
 export type { Pragma, StatementKind, Target, TransactionControl } from './statement-head.ts';
 export * from './statement-reader.ts';

@@ -33,11 +33,16 @@ interface Columns {
   readonly types: readonly string[];
 }
 
+/** A statement as its caller has written it. */
+export interface WrittenAs extends Pick<Statement, 'sql' | 'tail'> {
+  readonly columnNames: readonly string[];
+}
+
 /** A compiled statement of one connection. */
 export class Statement {
-  readonly sql: string;
+  sql: string;
   /** Byte offset in the UTF-8 SQL text at which this statement, including its semicolon, ends. */
-  readonly tail: number;
+  tail: number;
   /** Whether double-quoted words were allowed only as names, or also as strings; undefined = the SQL has none. */
   readonly quotes: DoubleQuotes | undefined;
   /** Text under which the connection caches the statement while it is unused; undefined = not cached. */
@@ -67,6 +72,7 @@ export class Statement {
   #rowTriggers: RowTriggers | undefined;
   #parameterNames: readonly string[] | undefined;
   #columns: Columns | undefined;
+  #writtenNames: readonly string[] | undefined;
 
   constructor(
     execution: Execution,
@@ -93,6 +99,14 @@ export class Statement {
     this.readonly = this.#exports.sqlite3_stmt_readonly(at) !== 0;
     this.parameterCount = this.#exports.sqlite3_bind_parameter_count(at);
     this.hasColumns = this.#exports.sqlite3_column_count(at) > 0;
+  }
+
+  /** Makes this statement, which must not be cached, appear as the one of which it is a translation. */
+  standFor({ sql, tail, columnNames }: WrittenAs): void {
+    assert(this.cacheKey === undefined, 'a cached statement stands for another');
+    this.sql = sql;
+    this.tail = tail;
+    this.#writtenNames = columnNames;
   }
 
   /** True for EXPLAIN and EXPLAIN QUERY PLAN. */
@@ -126,7 +140,8 @@ export class Statement {
     const names = texts(this.#exports.sqlite3_column_name);
     this.#columns = {
       compilation,
-      names: this.quotes === 'names' ? writtenNames(names, this.sql) : names,
+      names:
+        this.#writtenNames ?? (this.quotes === 'names' ? writtenNames(names, this.sql) : names),
       types: texts(this.#exports.sqlite3_column_decltype),
     };
     return this.#columns;

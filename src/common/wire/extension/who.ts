@@ -22,12 +22,20 @@ export const NEW_TRIGGERS = 8n;
 /** Capability bit: the node reads any valid definition of a vector index, such as one with comments. */
 export const VECTOR_DEFINITIONS = 16n;
 
+/** Capability bit: the node serves older releases of an application the old names of renamed tables and columns. */
+export const OLD_NAMES = 64n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
  */
 export const ABILITIES =
-  LARGE_TRANSACTIONS | CLUSTER_NAMES | LARGE_DATABASES | NEW_TRIGGERS | VECTOR_DEFINITIONS;
+  LARGE_TRANSACTIONS |
+  CLUSTER_NAMES |
+  LARGE_DATABASES |
+  NEW_TRIGGERS |
+  VECTOR_DEFINITIONS |
+  OLD_NAMES;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

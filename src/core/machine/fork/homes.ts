@@ -4,6 +4,8 @@ import {
   type ConnectionOptions,
   Engine,
   type EngineOptions,
+  type Naming,
+  STORED_NAMES,
 } from '../../engine/index.ts';
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../fence/schema-fence.ts';
@@ -101,6 +103,11 @@ export class Homes {
     return fence.check(version, source.memory, declaration, writes, () => connection);
   }
 
+  /** Returns the names that a program used in the version for which `refusal` was last called. */
+  naming(source: ReadableStore, declaration: string): Naming {
+    return this.#fences.of(source).naming(declaration);
+  }
+
   /** Loads the schema of the version being read with the limits lifted, because a definition may exceed them. */
   loadSchema(home: ForkHome): void {
     const { engineLimits } = this.options;
@@ -121,13 +128,19 @@ export class Homes {
     if (failure !== undefined) throw failure;
   }
 
-  take(database: string, source: ReadableStore, epoch: number): ForkHome {
+  /** Returns a connection that has the stored names, or else the old ones of `naming`. */
+  take(database: string, source: ReadableStore, epoch: number, naming = STORED_NAMES): ForkHome {
     if (this.#isInterrupted) this.abandon();
     // Reuse a connection only within one leadership period: two leaders' schemas may have the same cookie (M3).
     const at = this.#idle.findLastIndex(
-      (home) => home.source === source && home.epoch === epoch && !home.connection.closed,
+      (home) =>
+        home.source === source &&
+        home.epoch === epoch &&
+        !home.connection.closed &&
+        home.connection.names.suits(naming),
     );
     const home = at < 0 ? this.#open(database, source, epoch) : this.#idle.splice(at, 1)[0];
+    if (naming.schemaKey === '') home.connection.names.use(STORED_NAMES);
     this.#busy.add(home);
     return home;
   }

@@ -13,6 +13,7 @@ import {
   waitsOf,
   waitText,
 } from '../../../common/migration-rules/index.ts';
+import { dropGoneReleases } from './renames/older-releases.ts';
 import { type SchemaSql, text } from './sql.ts';
 import { SchemaStore } from './store.ts';
 
@@ -72,6 +73,7 @@ export function register(
     sql.put('declaration', { id: declaration.id, body: JSON.stringify(declaration.manifests) });
     changed = true;
   }
+  if (dropGoneReleases(sql, presence)) changed = true;
   if (changed) SchemaStore.touch(sql);
   return { declaration: declaration.id, namespaces, changed };
 }

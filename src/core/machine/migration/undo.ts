@@ -2,6 +2,7 @@ import { QuorateError } from '../../../common/base/index.ts';
 import { type SchemaRequest, schemaScript } from '../../../common/migration-rules/index.ts';
 import { countHeldData } from './held-data.ts';
 import { forgetJob } from './job.ts';
+import { appliedRenames } from './renames/applied-renames.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
 /**
@@ -58,6 +59,7 @@ export function undo(
   store.putState({
     version: version === 0 ? state.version : version - 1,
     floor: Math.min(state.floor, lastBreaking),
+    renamed: appliedRenames(sql).find((each) => each.namespace === namespace)?.version,
     chain,
     fingerprint: String(before),
     phase: 'idle',

@@ -415,6 +415,7 @@ export function members(...ids: readonly string[]): readonly MemberProgram[] {
       largeTransactions: true,
       largeDatabases: true,
       newTriggers: true,
+      oldNames: true,
       vectorDefinitions: true,
     };
   });

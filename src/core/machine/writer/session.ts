@@ -1,6 +1,6 @@
 import { assert } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
-import type { Connection } from '../../engine/index.ts';
+import type { Connection, Naming } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
 import type { Begun, RequestFailure, SessionState } from '../messages.ts';
 import type { SchemaTransaction } from '../migration/transaction.ts';
@@ -64,10 +64,10 @@ export class WriterSession extends SqlSession {
     };
   }
 
-  takeSessionConnection(database: MachineDatabase): Connection {
+  takeSessionConnection(database: MachineDatabase, naming?: Naming): Connection {
     assert(this.ownConnection === undefined, 'a session has one connection');
+    this.ownConnection = database.takeSessionConnection(naming);
     this.database = database;
-    this.ownConnection = database.takeSessionConnection();
     return this.ownConnection;
   }
 

@@ -3,6 +3,7 @@ import {
   LARGE_DATABASES,
   LARGE_TRANSACTIONS,
   NEW_TRIGGERS,
+  OLD_NAMES,
   VECTOR_DEFINITIONS,
   type WhoAnswer,
   type WhoQuestion,
@@ -107,6 +108,7 @@ export class OtherMembers {
         make: isSelf ? 'quorate' : (this.last(id)?.make ?? 'unknown'),
         largeTransactions: isSelf || this.can(id, LARGE_TRANSACTIONS),
         largeDatabases: isSelf || this.can(id, LARGE_DATABASES),
+        oldNames: isSelf || this.can(id, OLD_NAMES),
         newTriggers: isSelf || this.can(id, NEW_TRIGGERS),
         vectorDefinitions: isSelf || this.can(id, VECTOR_DEFINITIONS),
       };

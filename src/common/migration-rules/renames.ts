@@ -1,0 +1,69 @@
+import { isAt, nameAt, splitStatements, type Word, wordsOf } from '../sql/index.ts';
+import type { ManifestEntry } from './manifest.ts';
+import type { BrokenCode } from './situation.ts';
+import type { SchemaState } from './state.ts';
+
+/**
+ * Returns why older code cannot keep its names during a migration that renames; undefined = it can, as far as is known
+ * before the migration runs. `unable` are the addresses of the members that cannot serve old names, and `breaks` is
+ * what an earlier attempt has found.
+ */
+export function whyRenameBreaks(
+  { renames }: ManifestEntry,
+  { contracts }: SchemaState,
+  unable: readonly string[],
+  breaks: BrokenCode | undefined,
+): string | undefined {
+  if (breaks?.isBreaking === true) return breaks.why;
+  const contract = renames?.after.find((name) => !Object.hasOwn(contracts, name));
+  if (contract !== undefined) return `${contract} uses the old names and is not applied yet`;
+  if (unable.length === 0) return undefined;
+  return `${unable.join(', ')} cannot serve the old names, or has not said that it can: it runs an earlier version or C dqlite, or was not reached`;
+}
+
+/**
+ * Returns the old names, in lower case, of the tables and columns that a migration's SQL renames. The list is empty if
+ * older code evidently cannot keep them, because the SQL also drops a table or column, or reuses one of these names.
+ * The leader has the last word, as it compares the schemas (`machine/migration/renames`).
+ */
+export function renamedNames(sql: string): readonly string[] {
+  if (!sql.toLowerCase().includes('rename')) return [];
+  const created = new Set<string>();
+  /** The old name of each table (key 'name') and column (key 'table.name') that has lost it. */
+  const freed = new Map<string, string>();
+  for (const words of splitStatements(sql).map(wordsOf)) {
+    const change = nameChangeOf(words);
+    if (change === 'drop') return [];
+    if (change === undefined) continue;
+    const { table, from, to } = change;
+    const prefix = table === undefined ? '' : `${table}.`;
+    if (freed.has(prefix + to)) return [];
+    // Older code does not know the tables that this migration creates, under any name.
+    const isOwn = from === undefined || created.has(table ?? from);
+    if (!isOwn) freed.set(prefix + from, from);
+    else if (table === undefined) created.add(to);
+  }
+  return [...new Set(freed.values())];
+}
+
+/** A statement gives the name `to` to a table or view, or to a column of `table`. `from` is the name that it replaces. */
+interface NameChange {
+  readonly table?: string;
+  readonly from?: string;
+  readonly to: string;
+}
+
+function nameChangeOf(words: readonly Word[]): NameChange | 'drop' | undefined {
+  if (isAt(words, 0, 'drop', 'table')) return 'drop';
+  if (isAt(words, 0, 'create', 'table') || isAt(words, 0, 'create', 'view')) {
+    return { to: nameAt(words, 2).name };
+  }
+  if (!isAt(words, 0, 'alter', 'table')) return undefined;
+  const { name: table, end } = nameAt(words, 2);
+  const name = (at: number): string => words[at]?.written.toLowerCase() ?? '';
+  if (isAt(words, end, 'drop')) return 'drop';
+  if (isAt(words, end, 'rename', 'to')) return { from: name(end - 1), to: name(end + 2) };
+  const at = isAt(words, end + 1, 'column') ? end + 2 : end + 1;
+  if (isAt(words, end, 'rename')) return { table, from: name(at), to: name(at + 2) };
+  return isAt(words, end, 'add') ? { table, to: name(at) } : undefined;
+}

@@ -1,0 +1,222 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { EnginePair, one, rows } from '../../../test/support/engine-pair.ts';
+import { QuorateError, utf8 } from '../../common/base/index.ts';
+import type { Rename } from '../../common/sql/index.ts';
+import { ordinarySchema, type SpelledSql } from '../../migrations/testing/ordinary-schemas.ts';
+import { PageStore, SlotArena } from '../pages/index.ts';
+import { type Connection, type DoubleQuotes, eitherNames, oldNames } from './index.ts';
+
+const SCHEMAS = Number(process.env.RENAME_SCHEMAS ?? 12);
+
+let pair: EnginePair;
+
+afterEach(() => expect(pair.end()).toBe(0));
+
+/** Returns connections with the old names and with either, after `sql` has made a schema and renamed something. */
+function renamed(sql: string, undone: readonly Rename[]): { old: Connection; either: Connection } {
+  pair = new EnginePair();
+  pair.write(sql);
+  const [old, either] = [pair.open({}, 'head'), pair.open({}, 'head')];
+  old.names.use(oldNames(undone));
+  either.names.use(eitherNames([undone]));
+  return { old, either };
+}
+
+/** Returns the column names and rows of a statement, or its error. */
+function answer(connection: Connection, sql: string, quotes?: DoubleQuotes): unknown {
+  try {
+    const statement = connection.prepare(sql, quotes);
+    const all: unknown[] = [statement?.columns.names];
+    try {
+      while (statement?.step()) all.push(statement.columns.names.map((_, i) => statement.value(i)));
+    } finally {
+      statement?.release();
+    }
+    return all;
+  } catch (error) {
+    if (error instanceof QuorateError) return `${error.code}: ${error.message}`;
+    throw error;
+  }
+}
+
+const USER = `create table user (id integer primary key, full_name text unique);
+  create table pet (owner, full_name, name); insert into user values (1, 'Ada');
+  insert into pet values (1, 'Rex the First', 'Rex'); alter table user rename column full_name to name`;
+const COLUMN: readonly Rename[] = [{ table: 'user', from: 'full_name', to: 'name' }];
+const ADA = [
+  ['id', 'full_name'],
+  [1, 'Ada'],
+];
+
+describe('a release that lacks a rename (E10, M24)', () => {
+  it.each([
+    ['new', 'create table other (a)'],
+    ['new', 'vacuum'],
+    ['new', 'analyze'],
+    ['old', 'vacuum'],
+    ['old', 'analyze'],
+    ['old', 'pragma optimize(0x10002)'],
+    ['old', 'create table other (a)'],
+    ['old', 'alter table user add column x; alter table user drop column x'],
+    ['old', 'begin; create table other (a); rollback'],
+    ['old', 'begin; create temp table scratch (a); rollback'],
+    ['old', 'begin immediate; savepoint p; create temp table scratch (a); rollback to p'],
+    ['old', 'begin immediate; create table other (a)'],
+    ['new', 'create view broken as select nothing_here from nowhere'],
+  ])('keeps its names after the %s release runs %s', (who, script) => {
+    const { old } = renamed(USER, COLUMN);
+    expect(answer(old, 'select * from user')).toEqual(ADA);
+    for (const sql of script.split('; ')) rows(who === 'old' ? old : pair.writer, sql);
+    expect(answer(old, 'select * from user')).toEqual(ADA);
+    expect(one(old, "update user set full_name = 'Eve' returning full_name")).toBe('Eve');
+    if (!old.autocommit) old.execute('commit');
+    expect(one(pair.writer, 'select name from user')).toBe('Eve');
+    expect(pair.problem()).toBe('');
+  });
+
+  it('never writes the schema with its names', () => {
+    const { old } = renamed(`create table t (a); create index i on t (a); ${USER}`, COLUMN);
+    const before = rows(pair.writer, 'select sql from sqlite_schema');
+    for (const sql of [
+      'create index by_name on user (full_name)',
+      'create view names as select full_name from user',
+      'create table backup as select * from user',
+      'alter table user rename column full_name to title',
+    ]) {
+      expect(answer(old, sql)).toMatch(/^RENAMED: this statement defines/);
+    }
+    rows(old, 'create table if not exists user (id integer primary key, full_name text)');
+    expect(rows(pair.writer, 'select sql from sqlite_schema')).toEqual(before);
+  });
+
+  it('does not get the cached pages of the schema that its connection had before', () => {
+    const { old } = renamed(`${USER}; alter table pet rename to animal`, COLUMN);
+    old.names.use(oldNames([{ from: 'pet', to: 'animal' }]));
+    expect(rows(old, 'select user.name, pet.name from user, pet')).toEqual([['Ada', 'Rex']]);
+  });
+
+  it('is refused only the statements that need an old name which has been taken', () => {
+    const { old } = renamed(USER, COLUMN);
+    pair.write('alter table user add column full_name');
+    expect(answer(old, 'select full_name from user')).toMatch(/^RENAMED: .*duplicate column/);
+    expect(answer(old, 'select * from user')).toMatch(/^RENAMED: /);
+    expect(one(old, 'select count(*) from pet')).toBe(1);
+  });
+});
+
+describe('a caller of an unknown release', () => {
+  it.each([
+    ['select name from user', ['name'], ['Ada']],
+    ['select full_name from user', ['full_name'], ['Ada']],
+    ['select upper(full_name) from user', ['upper(full_name)'], ['ADA']],
+    ['select full_name from pet', ['full_name'], ['Rex the First']],
+    [
+      'select u.full_name a, p.full_name b from user u, pet p',
+      ['a', 'b'],
+      ['Ada', 'Rex the First'],
+    ],
+    ["select 'full_name' as a, full_name from user", ['a', 'full_name'], ['full_name', 'Ada']],
+    // With the stored names, these two would silently read the pet's column, and a string.
+    [
+      'select (select full_name from user) as a, full_name b from pet',
+      ['a', 'b'],
+      ['Ada', 'Rex the First'],
+    ],
+    ['select "full_name" from user', ['full_name'], ['Ada']],
+    [
+      'select "name" a, pet.full_name b from user, (select full_name from pet) pet',
+      ['a', 'b'],
+      ['Ada', 'Rex the First'],
+    ],
+  ])('%s', (sql, columns, row) => {
+    const { either } = renamed(USER, COLUMN);
+    expect(answer(either, sql, 'names-and-texts')).toEqual([columns, row]);
+  });
+
+  it('changes between the names inside a transaction and a script', () => {
+    const { either } = renamed(USER, COLUMN);
+    const script = utf8(`begin; insert into user (full_name) values ('Bob'); -- é
+      insert into user (name) values ('Cy'); update user set full_name = full_name || '!'; commit`);
+    for (let at = 0; at < script.length; ) {
+      const statement = either.prepareAt(script, at);
+      statement?.step();
+      statement?.release();
+      at = statement?.tail ?? script.length;
+    }
+    expect(rows(pair.writer, 'select name from user').flat()).toEqual(['Ada!', 'Bob!', 'Cy!']);
+  });
+
+  it('does not create a table again that has only been renamed', () => {
+    const sql = `${USER}; alter table pet rename to animal`;
+    const { either } = renamed(sql, [{ from: 'pet', to: 'animal' }]);
+    rows(either, 'create table if not exists pet (owner, full_name, name)');
+    expect(one(pair.writer, "select count(*) from sqlite_schema where name = 'pet'")).toBe(0);
+    expect(one(either, 'select pet.name from pet')).toBe('Rex');
+  });
+
+  it('gets an error for a statement that no rewriting keeps exact', () => {
+    const { either } = renamed(USER, COLUMN);
+    expect(answer(either, 'select 1 from user join pet using (full_name)')).toMatch(/^RENAMED: /);
+    expect(answer(either, 'select typo from user')).toBe('SQLITE_ERROR: no such column: typo');
+  });
+});
+
+/** Statements after which SQLite reads its schema again, or that move the root pages of tables. */
+const DISTURBANCES = [
+  'vacuum',
+  'analyze',
+  'create table if not exists extra (a unique)',
+  'drop table if exists extra',
+  'begin; create temp table scratch (a); rollback',
+];
+
+const unquoted = (name: string): string => name.replaceAll('"', '');
+
+it.each(Array.from({ length: SCHEMAS }, (_, i) => i + 1))(
+  'old names, new names and either give the answers of unrenamed databases: seed %i',
+  (seed) => {
+    const schema = ordinarySchema(seed, { without: ['fts5 external content'] });
+    const { original } = schema;
+    const table = seed % 2 === 0 || schema.features.has('autoincrement') ? original.table : 'moved';
+    const spellings = { old: original, new: { table, column: 'title' } };
+    const alter = [`alter table ${original.table} rename column ${original.column} to title`];
+    const undone: Rename[] = [
+      { table: unquoted(table), from: unquoted(original.column), to: 'title' },
+    ];
+    if (table === 'moved') {
+      alter.push(`alter table ${original.table} rename to moved`);
+      undone.push({ from: unquoted(original.table), to: 'moved' });
+    }
+    const { old, either } = renamed(schema.sql + alter.join(';'), undone);
+    const plain = (sql: string): Connection => {
+      const connection = pair.engine.open(new PageStore(new SlotArena()));
+      connection.pinPolicy = 'head';
+      connection.execute(sql);
+      return connection;
+    };
+    const expected = { old: plain(schema.sql), new: plain(schema.sql + alter.join(';')) };
+    const compare = (on: Connection, release: 'old' | 'new', sql: SpelledSql): void => {
+      const [asOld, asNew] = [
+        answer(expected.old, sql(spellings.old)),
+        answer(expected.new, sql(spellings.new)),
+      ];
+      const text = sql(spellings[release]);
+      // The errors of a translated statement have the stored names.
+      const isStored = release === 'new' || (on === either && typeof asOld === 'string');
+      expect(answer(on, text), text).toEqual(isStored ? asNew : asOld);
+    };
+    for (const [i, { release, statements, end }] of schema.turns.entries()) {
+      const on = i % 3 === 0 ? either : release === 'old' ? old : pair.writer;
+      const disturbance = i % 4 === 1 ? DISTURBANCES[(seed + i) % DISTURBANCES.length] : '';
+      for (const sql of disturbance.split('; ')) compare(on, release, () => sql);
+      if (end !== undefined) compare(on, release, () => 'begin');
+      for (const sql of statements) compare(on, release, sql);
+      if (end !== undefined) compare(on, release, () => end);
+    }
+    for (const sql of [...schema.dump, () => 'pragma integrity_check']) {
+      compare(old, 'old', sql);
+      compare(either, 'old', sql);
+      compare(pair.writer, 'new', sql);
+    }
+  },
+);

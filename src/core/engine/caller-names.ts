@@ -1,0 +1,214 @@
+import { must, QuorateError, SQLITE, utf8 } from '../../common/base/index.ts';
+import { createsFromQuery, find, firstKeyword, wordsOf } from '../../common/sql/index.ts';
+import { changesSchema } from './bytecode.ts';
+import type { DoubleQuotes } from './exact-names.ts';
+import { type Naming, STORED_NAMES } from './naming.ts';
+import { NestedQuery } from './nested-query.ts';
+import { OldSchema } from './old-schema.ts';
+import { type Compile, orSqlError, type PlainConnection } from './plain-connection.ts';
+import type { Statement, WrittenAs } from './statement.ts';
+import { NO_DEFINITION, type Translation, Translator } from './translator.ts';
+
+/** Statements that are no definitions, but copy the schema or store names. */
+const MAINTENANCE: ReadonlySet<string> = new Set(['VACUUM', 'ANALYZE']);
+
+/** A release that does not know some renames. */
+interface OlderRelease {
+  readonly schema: OldSchema;
+  readonly translator: Translator;
+}
+
+/** Compiles the statements of a connection's caller so that they mean what they meant to their author (E10). */
+export class CallerNames {
+  readonly #connection: PlainConnection;
+  #naming = STORED_NAMES;
+  #older: OlderRelease | undefined;
+  /** Translators for `Naming.alternatives`. They stay while callers with the stored names use the connection. */
+  #alternatives: { readonly key: string; readonly translators: readonly Translator[] } | undefined;
+  /** Schema cookie of a version in which the renames could not be undone. */
+  #failedFor: number | undefined;
+
+  constructor(connection: PlainConnection) {
+    this.#connection = connection;
+  }
+
+  /** Whether statements are compiled as they are written. */
+  get areStored(): boolean {
+    return this.#naming === STORED_NAMES;
+  }
+
+  /** Whether `use` can switch to a naming without loading another schema. */
+  suits({ schemaKey }: Naming): boolean {
+    return schemaKey === this.#naming.schemaKey;
+  }
+
+  /**
+   * Sets the names of the next caller. Call this before its transaction reads anything: the old names cannot be loaded
+   * later, and its statements would have to be translated.
+   */
+  use(naming: Naming): void {
+    if (naming !== this.#naming) this.#change(naming);
+    if (this.#older !== undefined) this.#load(this.#older);
+  }
+
+  #change(naming: Naming): void {
+    const connection = this.#connection;
+    const { undone, schemaKey, alternatives } = naming;
+    if (schemaKey !== this.#naming.schemaKey) {
+      this.#older?.translator.close();
+      connection.forgetSchema();
+      this.#failedFor = undefined;
+      this.#older = undefined;
+      if (undone.length > 0) {
+        const translator = new Translator(connection, undone);
+        this.#older = { schema: new OldSchema(connection, undone), translator };
+      }
+    }
+    this.#naming = naming;
+    if (alternatives.length === 0) return;
+    const key = JSON.stringify(alternatives);
+    if (key === this.#alternatives?.key) return;
+    for (const translator of this.#alternatives?.translators ?? []) translator.close();
+    const translators = alternatives.map((each) => new Translator(connection, each));
+    this.#alternatives = { key, translators };
+  }
+
+  /** If a change outside of migrations has taken an old name, only the statements that need old names fail. */
+  #load({ schema }: OlderRelease): void {
+    const cookie = this.#connection.file.visible.schema;
+    if (cookie === this.#failedFor) return;
+    if (orSqlError(() => schema.load()) instanceof QuorateError) this.#failedFor = cookie;
+  }
+
+  /** Compiles a statement of the caller. Throws SQLite's errors, and RENAMED if the names cannot be served exactly. */
+  prepare(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
+    const older = this.#older;
+    if (older === undefined) return this.#withEitherNames(compile, quotes);
+    if (!older.schema.isLoaded()) {
+      this.#load(older);
+      if (!older.schema.isLoaded()) return this.#withLostNames(older, compile, quotes);
+    }
+    const statement = compile(this.#connection, quotes);
+    if (statement === undefined || !writesSchema(statement)) return statement;
+    // The text of the schema must never be written through old names: it would not fit the rest.
+    const written = release(statement);
+    const { sql } = written;
+    if (statement.changesObjects && !changesSchema(this.#connection, sql, quotes)) {
+      return this.#standIn(NO_DEFINITION, written, quotes);
+    }
+    if (dependsOnNames(older, sql, written.columnNames)) throw cannotDefine();
+    older.schema.unload();
+    return compile(this.#connection, quotes);
+  }
+
+  /** Serves an older release while SQLite has the stored names, as in a transaction that has changed the schema. */
+  #withLostNames(
+    older: OlderRelease,
+    compile: Compile,
+    quotes: DoubleQuotes,
+  ): Statement | undefined {
+    const asIs = orSqlError(() => compile(this.#connection, quotes));
+    if (asIs === undefined) return undefined;
+    const isValid = !(asIs instanceof QuorateError);
+    if (isValid && !dependsOnNames(older, asIs.sql, asIs.columns.names)) return asIs;
+    if (isValid) asIs.release();
+    const found = older.translator.translate(compile, quotes);
+    if (found instanceof QuorateError && !isValid && this.#failedFor === undefined) throw asIs;
+    if (found === undefined || found instanceof QuorateError) throw namesLost(found);
+    const sql = this.#trusted(found);
+    if (sql === undefined) throw found.isDefinition ? cannotDefine() : namesLost(undefined);
+    return this.#standIn(sql, found.written, found.quotes);
+  }
+
+  /** Serves a caller of an unknown release. A statement with an old name is read as an older release would mean it. */
+  #withEitherNames(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
+    const asIs = orSqlError(() => compile(this.#connection, quotes));
+    if (asIs === undefined) return undefined;
+    const statement = asIs instanceof QuorateError ? undefined : asIs;
+    let isKept = false;
+    try {
+      for (const translator of this.#alternatives?.translators ?? []) {
+        if (statement !== undefined && !translator.words.hasOldName(statement.sql)) continue;
+        const found = translator.translate(compile, quotes);
+        if (found === undefined || found instanceof QuorateError) continue;
+        const sql = this.#trusted(found);
+        if (sql === found.written.sql || (sql === undefined && found.isDefinition)) break;
+        if (sql === undefined) throw ambiguous();
+        return this.#standIn(sql, found.written, found.quotes);
+      }
+      if (statement === undefined) throw asIs;
+      isKept = true;
+      return statement;
+    } finally {
+      if (!isKept) statement?.release();
+    }
+  }
+
+  /** The translator does not see what the open transaction has dropped, so it cannot know that a CREATE is needless. */
+  #trusted({ sql, isDefinition }: Translation): string | undefined {
+    if (!isDefinition) return sql;
+    const connection = this.#connection;
+    const [cookie] = NestedQuery.texts(connection, 'pragma main.schema_version');
+    return Number(cookie) === (connection.file.visible.schema | 0) ? sql : undefined;
+  }
+
+  /** Compiles `sql` in place of the statement that the caller has written. */
+  #standIn(sql: string, written: WrittenAs, quotes: DoubleQuotes): Statement {
+    const statement = must(this.#connection.prepareAtAsIs(utf8(sql), 0, quotes));
+    statement.standFor(written);
+    return statement;
+  }
+
+  close(): void {
+    this.#older?.translator.close();
+    for (const translator of this.#alternatives?.translators ?? []) translator.close();
+  }
+}
+
+function writesSchema(statement: Statement): boolean {
+  if (statement.readonly || statement.isExplain) return false;
+  return statement.changesObjects || MAINTENANCE.has(firstKeyword(statement.sql));
+}
+
+function release(statement: Statement): WrittenAs {
+  const written = {
+    sql: statement.sql,
+    tail: statement.tail,
+    columnNames: statement.columns.names,
+  };
+  statement.release();
+  return written;
+}
+
+/** Whether a statement with these result columns may mean something else with the stored names than with the old. */
+function dependsOnNames(older: OlderRelease, sql: string, columns: readonly string[]): boolean {
+  const { words } = older.translator;
+  if (words.hasOldName(sql) || words.hasNewName(sql)) return true;
+  if (columns.some((name) => words.isNewName(name))) return true;
+  // These two use the names of columns without spelling them.
+  if (find(wordsOf(sql), ['natural']) >= 0) return true;
+  return createsFromQuery(sql) && words.hasTableOfRenamedColumn(sql);
+}
+
+function cannotDefine(): QuorateError {
+  return renamed(
+    'this statement defines something with a name that a newer release has renamed: run it from that release',
+  );
+}
+
+function namesLost(cause: QuorateError | undefined): QuorateError {
+  const reason = cause === undefined ? '' : ` (${cause.message})`;
+  return renamed(
+    `this release uses names that a newer one has renamed, and the schema was changed since${reason}: run the statement in a transaction that does not change the schema, or deploy the newer release`,
+  );
+}
+
+function ambiguous(): QuorateError {
+  return renamed(
+    'this statement has a name that a migration has renamed, and cannot be rewritten safely: use the new name, or open the database with its migrations (option schema)',
+  );
+}
+
+function renamed(message: string): QuorateError {
+  return new QuorateError('RENAMED', message, { rawCode: SQLITE.ERROR });
+}

@@ -1,0 +1,107 @@
+import { type Rename, type Word, wordsOf } from '../../common/sql/index.ts';
+
+/** Maximum number of texts that are proposed in each of the two rounds of `respellings`. */
+const PROPOSALS_MAX = 128;
+
+/** Tokens that may stand for a name. SQLite also accepts a string where it expects one. */
+const NAMING_TOKENS: ReadonlySet<Word['kind']> = new Set(['word', 'quoted', 'text']);
+
+/** The old and the new names of a list of renames, in lower case. */
+export class RenamedWords {
+  /** For each old name, the stored names that it may stand for. */
+  readonly #successors = new Map<string, string[]>();
+  readonly #fresh = new Set<string>();
+  /** Tables in which a column was renamed. */
+  readonly #tables = new Set<string>();
+
+  /** `undone` has the newest rename first. */
+  constructor(undone: readonly Rename[]) {
+    for (const { table, from, to } of undone) {
+      const [old, fresh] = [from.toLowerCase(), to.toLowerCase()];
+      const later = this.#successors.get(fresh) ?? [];
+      const known = this.#successors.get(old) ?? [];
+      this.#successors.set(old, [...new Set([...known, ...later, to])]);
+      this.#fresh.add(fresh);
+      if (table !== undefined) this.#tables.add(table.toLowerCase());
+    }
+  }
+
+  hasOldName(sql: string): boolean {
+    return namesIn(sql).some((name) => this.#successors.has(name));
+  }
+
+  hasNewName(sql: string): boolean {
+    return namesIn(sql).some((name) => this.#fresh.has(name));
+  }
+
+  isNewName(name: string): boolean {
+    return this.#fresh.has(name.toLowerCase());
+  }
+
+  hasTableOfRenamedColumn(sql: string): boolean {
+    return namesIn(sql).some((name) => this.#tables.has(name));
+  }
+
+  /**
+   * Yields guesses at how a statement with old names is written with the stored ones, beginning with the unchanged
+   * text. An old name may also be that of another table's column, an alias or a function, so only SQLite can tell which
+   * guess is right. The first round treats alike all tokens that look alike, and the second varies each on its own.
+   */
+  *respellings(sql: string): Generator<string> {
+    const words = wordsOf(sql);
+    const places = words.flatMap((word, at) => {
+      const names =
+        NAMING_TOKENS.has(word.kind) && this.#successors.get(word.written.toLowerCase());
+      if (!names) return [];
+      const qualifier = words[at - 1]?.text === '.' ? words[at - 2]?.text : '';
+      const look = [qualifier, sql.slice(word.start, word.end), words[at + 1]?.text === '('];
+      return { word, names, look: JSON.stringify(look) };
+    });
+    yield sql;
+    yield* variations(sql, places);
+    if (new Set(places.map(({ look }) => look)).size === places.length) return;
+    yield* variations(
+      sql,
+      places.map((place, i) => ({ ...place, look: String(i) })),
+    );
+  }
+}
+
+/** A token that spells an old name, and the stored names that it may stand for. */
+interface Place {
+  readonly word: Word;
+  readonly names: readonly string[];
+  /** Places with the same look get the same replacement. */
+  readonly look: string;
+}
+
+/** Yields the text with each combination of replacements, beginning with the one that replaces every place. */
+function* variations(sql: string, places: readonly Place[]): Generator<string> {
+  const groups = new Map(places.map(({ look, names }) => [look, names]));
+  for (let number = 0; number < PROPOSALS_MAX; number++) {
+    // Each group is one digit of `number`. Its highest value, which has no name, keeps the token as it is.
+    const chosen = new Map<string, string | undefined>();
+    let rest = number;
+    for (const [look, names] of groups) {
+      chosen.set(look, names[rest % (names.length + 1)]);
+      rest = Math.floor(rest / (names.length + 1));
+    }
+    if (rest > 0) return;
+    let text = '';
+    let copied = 0;
+    for (const { word, look } of places) {
+      const name = chosen.get(look);
+      if (name === undefined) continue;
+      // Backquotes, because SQLite would read an unknown name in double quotes as a string.
+      text += `${sql.slice(copied, word.start)} \`${name.replaceAll('`', '``')}\` `;
+      copied = word.end;
+    }
+    yield text + sql.slice(copied);
+  }
+}
+
+function namesIn(sql: string): string[] {
+  return wordsOf(sql)
+    .filter(({ kind }) => NAMING_TOKENS.has(kind))
+    .map(({ written }) => written.toLowerCase());
+}

@@ -1,0 +1,133 @@
+import { QuorateError } from '../../common/base/index.ts';
+import type { Rename } from '../../common/sql/index.ts';
+import type { ForkStore } from '../pages/index.ts';
+import { bytecodeOf, changesSchema } from './bytecode.ts';
+import type { DoubleQuotes } from './exact-names.ts';
+import { forkOf, OldSchema, withVisibleVersion } from './old-schema.ts';
+import { type Compile, orSqlError, type PlainConnection } from './plain-connection.ts';
+import { RenamedWords } from './respellings.ts';
+import type { Statement, WrittenAs } from './statement.ts';
+
+/** Maximum number of translations that are remembered, and the length of the longest statement among them. */
+const REMEMBERED_MAX = 256;
+const REMEMBERED_CHARACTERS_MAX = 16 * 1024;
+
+/** Stands in for a CREATE or DROP statement that has nothing to do. */
+export const NO_DEFINITION = 'drop view if exists main.__quorate_nothing';
+
+/** A statement that is valid with the old names. */
+export interface Translation {
+  readonly written: WrittenAs;
+  readonly quotes: DoubleQuotes;
+  /** A statement that does the same with the stored names; undefined = none was found. */
+  readonly sql: string | undefined;
+  /** True if the statement creates, alters or drops something. */
+  readonly isDefinition: boolean;
+}
+
+interface Helpers {
+  readonly fork: ForkStore;
+  readonly old: PlainConnection;
+  readonly oldSchema: OldSchema;
+  readonly stored: PlainConnection;
+}
+
+/**
+ * Rewrites statements with old names for a connection that has the stored ones and cannot load the old ones, because
+ * its caller uses both, or its transaction has changed the schema. A rewritten text is accepted only if SQLite compiles
+ * it to the same program as it does the original with the old names. Two helper connections do the compiling.
+ */
+export class Translator {
+  readonly words: RenamedWords;
+  readonly #connection: PlainConnection;
+  readonly #undone: readonly Rename[];
+  #helpers: Helpers | undefined;
+  /** Translated texts by their original, for the schema with the cookie `#schema`. */
+  readonly #remembered = new Map<string, string | undefined>();
+  #schema: number | undefined;
+
+  constructor(connection: PlainConnection, undone: readonly Rename[]) {
+    this.words = new RenamedWords(undone);
+    this.#connection = connection;
+    this.#undone = undone;
+  }
+
+  /** Returns SQLite's error if the statement is not valid with the old names; undefined if there is no statement. */
+  translate(compile: Compile, quotes: DoubleQuotes): Translation | QuorateError | undefined {
+    return withVisibleVersion(this.#connection, (pin) => {
+      const fork = this.#helpers?.fork ?? forkOf(this.#connection);
+      fork.begin(pin.version, pin);
+      const helpers = this.#helpers ?? this.#open(fork);
+      if (this.#schema !== pin.version.schema) {
+        this.#remembered.clear();
+        this.#schema = pin.version.schema;
+      }
+      return orSqlError(() => {
+        if (!helpers.oldSchema.isLoaded()) {
+          helpers.oldSchema.load();
+          // Both helpers must read the statistics of ANALYZE at the same time, or their query plans could differ.
+          helpers.stored.forgetSchema();
+        }
+        return this.#translate(helpers, compile, quotes);
+      });
+    });
+  }
+
+  #open(fork: ForkStore): Helpers {
+    const old = this.#connection.openHelper(fork);
+    try {
+      const stored = this.#connection.openHelper(fork);
+      this.#helpers = { fork, old, stored, oldSchema: new OldSchema(old, this.#undone) };
+      return this.#helpers;
+    } catch (error) {
+      old.close();
+      throw error;
+    }
+  }
+
+  #translate(helpers: Helpers, compile: Compile, allowed: DoubleQuotes): Translation | undefined {
+    const exact = orSqlError(() => compile(helpers.old, 'names'));
+    if (!(exact instanceof QuorateError)) return exact && this.#respell(helpers, exact, 'names');
+    if (allowed === 'names') throw exact;
+    const lenient = compile(helpers.old, allowed);
+    // A new name in double quotes compiles here only because SQLite takes it for a string.
+    if (lenient !== undefined && !this.words.hasNewName(lenient.sql)) {
+      return this.#respell(helpers, lenient, allowed);
+    }
+    lenient?.release();
+    throw exact;
+  }
+
+  /** Releases the statement, which was compiled with the old names, and returns its translation. */
+  #respell(helpers: Helpers, statement: Statement, quotes: DoubleQuotes): Translation {
+    const { sql, tail } = statement;
+    const written = { sql, tail, columnNames: statement.columns.names };
+    const isDefinition = statement.changesObjects && !statement.isExplain;
+    statement.release();
+    if (isDefinition) {
+      const isNeeded = changesSchema(helpers.old, sql, quotes);
+      return { written, quotes, isDefinition, sql: isNeeded ? undefined : NO_DEFINITION };
+    }
+    if (this.#remembered.has(sql)) {
+      return { written, quotes, isDefinition, sql: this.#remembered.get(sql) };
+    }
+    const found = this.#search(helpers, sql, quotes);
+    if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.clear();
+    if (sql.length <= REMEMBERED_CHARACTERS_MAX) this.#remembered.set(sql, found);
+    return { written, quotes, isDefinition, sql: found };
+  }
+
+  #search({ old, stored }: Helpers, sql: string, quotes: DoubleQuotes): string | undefined {
+    const meant = bytecodeOf(old, sql, quotes).join('\n');
+    for (const guess of this.words.respellings(sql)) {
+      if (orSqlError(() => bytecodeOf(stored, guess, quotes).join('\n')) === meant) return guess;
+    }
+    return undefined;
+  }
+
+  close(): void {
+    this.#helpers?.old.close();
+    this.#helpers?.stored.close();
+    this.#helpers = undefined;
+  }
+}

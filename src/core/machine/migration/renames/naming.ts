@@ -1,0 +1,26 @@
+import type { Program } from '../../../../common/migration-rules/index.ts';
+import { eitherNames, type Naming, oldNames, STORED_NAMES } from '../../../engine/index.ts';
+import type { SchemaSql } from '../sql.ts';
+import { appliedRenames, renamesAfter } from './applied-renames.ts';
+import { olderReleases, renamedNamespaces } from './older-releases.ts';
+
+/**
+ * Returns the names that a caller uses, from the migrations that it declares. A caller that lacks a rename has the old
+ * names. In a namespace that it does not declare, it may use those of any release that is running.
+ */
+export function namingOf(sql: SchemaSql, programs: readonly Program[]): Naming {
+  const knows = new Map(programs.map(({ manifest, max }) => [manifest.namespace, max]));
+  const lacksRename =
+    programs.length > 0 &&
+    renamedNamespaces(sql).some(({ namespace, renamed = 0 }) => {
+      return renamed > (knows.get(namespace) ?? renamed);
+    });
+  if (lacksRename) return oldNames(renamesAfter(appliedRenames(sql), knows));
+  const undeclared = [...olderReleases(sql)].filter(([namespace]) => !knows.has(namespace));
+  if (undeclared.length === 0) return STORED_NAMES;
+  const applied = appliedRenames(sql);
+  const releases = undeclared.flatMap(([namespace, versions]) => {
+    return versions.map((version) => new Map([[namespace, version]]));
+  });
+  return eitherNames(releases.map((release) => renamesAfter(applied, release)));
+}
