@@ -107,8 +107,8 @@ export const schema = [
     patches: [
       [
         'core/machine/migration/backfill.ts',
-        '  mayLoseRows: readonly string[],\n): BatchReport {',
-        '  mayLoseRows: readonly string[],\n  between: () => void,\n): BatchReport {',
+        '  changeRange: RangeChange,\n): BatchReport {',
+        '  changeRange: RangeChange,\n  between: () => void = () => undefined,\n): BatchReport {',
       ],
       [
         'core/machine/migration/backfill.ts',
@@ -117,8 +117,8 @@ export const schema = [
       ],
       [
         'core/machine/migration/transaction.ts',
-        'runBackfill(turn.store, turn.entry, batch, turn.request.mayLoseRows);',
-        'runBackfill(turn.store, turn.entry, batch, turn.request.mayLoseRows, between);',
+        'request.mayLoseRows),\n',
+        'request.mayLoseRows),\n          between,\n',
       ],
       [
         'core/machine/migration/transaction.ts',

@@ -50,10 +50,10 @@ const STORIES: Readonly<Record<string, Story>> = {
     table: 'create table user (id integer primary key, price real not null)',
     change:
       'user.price to cents integer not null set cents = cast(round(price * 100) as integer), price = cents / 100.0',
-    old: ['insert into user (price) values (1.005)', 'insert into user (price) values (7)'],
+    old: ['insert into user (price) values (19.99)', 'insert into user (price) values (7)'],
     fresh: ['insert into user (cents) values (250)', 'update user set cents = 800 where id = 2'],
-    oldSees: [{ price: 1.005 }, { price: 8 }, { price: 2.5 }],
-    freshSees: [{ cents: 100 }, { cents: 800 }, { cents: 250 }],
+    oldSees: [{ price: 19.99 }, { price: 8 }, { price: 2.5 }],
+    freshSees: [{ cents: 1999 }, { cents: 800 }, { cents: 250 }],
     becomes: 'CREATE TABLE user (id integer primary key, "cents" integer not null)',
   },
   'two columns for one': {

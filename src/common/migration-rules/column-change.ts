@@ -26,6 +26,19 @@ export interface ColumnChange {
   readonly values: ReadonlyMap<string, string>;
 }
 
+/** Begins the names of the view, the tables and the triggers that exist while a column change is open. */
+export const CHANGE_PREFIX = '_quorate_change_';
+
+/** Returns the name of an open change's view, or with a `suffix` that of one of its tables or triggers. */
+export function changeObjectName({ table, fresh }: ColumnChange, suffix?: string): string {
+  const parts = [
+    table,
+    ...fresh.map(({ name }) => name),
+    ...(suffix === undefined ? [] : [suffix]),
+  ];
+  return CHANGE_PREFIX + parts.join('_');
+}
+
 const FORM =
   'write TABLE.COLUMN to NEW_COLUMN TYPE, as in "user.full_name to name text not null", and if the values differ, how each column follows from the other: "item.price to cents integer set cents = round(price * 100), price = cents / 100.0"';
 const SAME_NAME = `a column that keeps its name can only become NOT NULL, as in "user.email to email text not null set email = ''"; for another type give it another name, or rebuild the table (rebuildTable)`;

@@ -27,6 +27,7 @@ export class Copy {
     migrations: Migrations,
     more: Partial<SchemaOptions> = {},
     kind: 'node' | 'client' = 'client',
+    database = 'app',
   ) {
     const { scheduler } = world;
     const random = world.stream(`copy-${id}`);
@@ -35,10 +36,10 @@ export class Copy {
       clock: scheduler,
       random,
       servers: world.fleet.addresses,
-      openSchema: (database, options) =>
-        openSchema(database, options, { id, kind }, { clock: scheduler, random }),
+      openSchema: (opened, options) =>
+        openSchema(opened, options, { id, kind }, { clock: scheduler, random }),
     });
-    this.database = client.database('app', {
+    this.database = client.database(database, {
       schema: {
         migrations,
         release: `release-of-${migrations.program.max}`,

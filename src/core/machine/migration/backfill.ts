@@ -25,6 +25,9 @@ export interface BatchReport {
   readonly done: number;
 }
 
+/** Changes the rows whose keys are above `after` and at most `upto`, and returns how many it has changed. */
+export type RangeChange = (after: Value, upto: Value) => number;
+
 /**
  * Runs one batch of a backfill and moves its cursor in one transaction, so each range of keys is processed once. A pass
  * ends at the highest key that existed when it began, so new rows cannot keep it going forever. If rows then remain,
@@ -35,7 +38,7 @@ export function runBackfill(
   store: SchemaStore,
   entry: Pick<ManifestEntry, 'name' | 'checksum'>,
   specification: BatchSpecification,
-  mayLoseRows: readonly string[],
+  changeRange: RangeChange,
 ): BatchReport {
   const { sql } = store;
   const { name } = entry;
@@ -44,7 +47,7 @@ export function runBackfill(
   const { progress, changed, writes } = resume(sql, job, name, specification);
   if (progress.after === null) refuseKeys(sql, name, specification);
   const range = nextRange(sql, progress, specification);
-  const count = range === undefined ? 0 : changeRange(sql, name, specification, range, mayLoseRows);
+  const count = range === undefined ? 0 : changeRange(range.after, range.upto);
   const done = progress.done + count;
   const batches = progress.batches + 1;
   const continueAt = (next: BatchProgress): BatchReport => {
@@ -105,11 +108,11 @@ function nextRange(
 }
 
 /** Runs the backfill's statement for one key range and returns the number of changed rows. Errors name the range. */
-function changeRange(
+export function runStep(
   sql: SchemaSql,
   name: string,
   { table, step }: BatchSpecification,
-  { after, upto }: KeyRange,
+  { after, upto }: Pick<KeyRange, 'after' | 'upto'>,
   mayLoseRows: readonly string[],
 ): number {
   const words = new Set([...namesOf(step), table.toLowerCase()]);

@@ -279,8 +279,9 @@ function rowChanges(before: RowCounts, after: RowCounts): RowChange[] {
 
 /** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */
 function canFloat(tried: readonly MigrationDryRun[]): boolean {
-  const first = tried.findIndex(({ kind }) => kind === 'contract');
-  return first >= 0 && tried.slice(first).some(({ kind }) => kind !== 'contract');
+  const run = tried.filter(({ outcome }) => outcome !== 'skipped');
+  const first = run.findIndex(({ kind }) => kind === 'contract');
+  return first >= 0 && run.slice(first).some(({ kind }) => kind !== 'contract');
 }
 
 function differences(early: readonly string[], late: readonly string[]): string[] {

@@ -8,6 +8,7 @@ import {
   waitsOf,
   waitText,
 } from '../../../common/migration-rules/index.ts';
+import { keepChangesExact } from './column-change/steps.ts';
 import { watchSafety } from './safety.ts';
 import type { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
@@ -50,6 +51,7 @@ export function repeat(
     // SQL that has run before may rely on double-quoted strings, which earlier releases allowed, so allow them for it.
     runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names');
     checkSafety();
+    keepChangesExact(store, REPEATABLE);
   } catch (error) {
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
     const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);

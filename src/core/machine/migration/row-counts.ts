@@ -1,5 +1,5 @@
 import { failureOf, QuorateError, SQLITE } from '../../../common/base/index.ts';
-import { isInternalName, mayLose } from '../../../common/migration-rules/index.ts';
+import { CHANGE_PREFIX, isInternalName, mayLose } from '../../../common/migration-rules/index.ts';
 import { quoteIdentifier, sameName } from '../../../common/sql/index.ts';
 import type { SchemaSql } from './sql.ts';
 
@@ -71,13 +71,19 @@ export function mayDelete(sql: SchemaSql, names: ReadonlySet<string>): boolean {
   const tables = reachable(sql, names);
   if (tables.some(({ sql: created }) => /\breplace\b/i.test(created))) return true;
   const reached = new Set(tables.map(({ name }) => name.toLowerCase()));
-  return triggersOf(sql).some((trigger) => reached.has(trigger.table) && deletes.test(trigger.sql));
+  // The triggers of an open column change delete only from a table of their own.
+  return triggersOf(sql)
+    .filter(({ name }) => !name.startsWith(CHANGE_PREFIX))
+    .some((trigger) => reached.has(trigger.table) && deletes.test(trigger.sql));
 }
 
 /** Returns the application's triggers, with table and text in lower case. */
-export function triggersOf(sql: SchemaSql): { readonly table: string; readonly sql: string }[] {
-  return sql.texts`select tbl_name, sql from sqlite_schema
-    where type = 'trigger' and name not glob '__quorate_*'`.map(([table, created]) => ({
+export function triggersOf(
+  sql: SchemaSql,
+): { readonly name: string; readonly table: string; readonly sql: string }[] {
+  return sql.texts`select name, tbl_name, sql from sqlite_schema
+    where type = 'trigger' and name not glob '__quorate_*'`.map(([name, table, created]) => ({
+    name,
     table: table.toLowerCase(),
     sql: created.toLowerCase(),
   }));

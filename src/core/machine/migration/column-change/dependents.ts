@@ -1,0 +1,114 @@
+import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
+import { sameName } from '../../../../common/sql/index.ts';
+import type { SchemaSql } from '../sql.ts';
+import { type ColumnUse, columnUses, isSqlError } from './column-uses.ts';
+import { changedColumns, expressionOf, type OpenChange } from './open-change.ts';
+import { REBUILD, refusal } from './refusal.ts';
+
+interface Index {
+  readonly isUnique: boolean;
+  /** The indexed columns; undefined if the index has an expression or a WHERE clause. */
+  readonly columns: readonly string[] | undefined;
+}
+
+/**
+ * Finds something in the schema that would go wrong while both releases write, and describes it. Between a write and the
+ * trigger that follows it, the other release's columns are outdated. Whatever looks at a row in that moment must not
+ * depend on them.
+ */
+export function inexactDependent(sql: SchemaSql, change: OpenChange): string | undefined {
+  for (const { type, name, table, column } of columnUses(sql, change, changedColumns(change))) {
+    if (name.startsWith(CHANGE_PREFIX)) {
+      return `an expression of another open column change reads ${column}`;
+    }
+    if (type === 'trigger' && sameName(table, change.table)) {
+      return `the trigger ${name} uses ${column}, and would see an outdated value when the other release writes`;
+    }
+    // A column that becomes NOT NULL is written by both releases, so constraints and indexes see what they wrote.
+    if (change.kind === 'require') continue;
+    if (type === 'definition') {
+      return `"${name}" in the definition of ${table} uses ${column}, and would see an outdated value when the other release writes`;
+    }
+    if (type === 'index' && !isSafeIndex(sql, change, indexOf(sql, table, name))) {
+      return `the unique index ${name} combines ${column} with a default, an expression or other columns, and would find false conflicts when the other release writes`;
+    }
+  }
+  return change.kind === 'require' ? constantInUniqueIndex(sql, change) : undefined;
+}
+
+/** A unique index accepts any number of NULLs, but only one row with the constant that replaces them. */
+function constantInUniqueIndex(sql: SchemaSql, change: OpenChange): string | undefined {
+  const [column] = change.old;
+  const isUnique = sql.has`select 1 from pragma_index_list(${change.table}) l join pragma_index_info(l.name) i
+    where l."unique" and not l.partial and i.name = ${column} collate nocase`;
+  const value = expressionOf(change, column);
+  try {
+    if (!isUnique || sql.count(`select ${value} is ${value}`) === 0) return undefined;
+  } catch (error) {
+    // An expression that does not compile without the table reads the row, so it is no constant.
+    if (isSqlError(error)) return undefined;
+    throw error;
+  }
+  return `${column} is unique, so the older code could no longer write NULL twice if that becomes ${value}`;
+}
+
+/** A unique index is safe if the other release's INSERT puts NULL into it, and its UPDATE leaves the entry as it is. */
+function isSafeIndex(sql: SchemaSql, change: OpenChange, { isUnique, columns }: Index): boolean {
+  if (!isUnique) return true;
+  const sides = [change.old, change.fresh.map(({ name }) => name)];
+  if (columns === undefined || !sides.some((side) => includesAll(side, columns))) return false;
+  return columns.some(
+    (column) => sql.has`select 1 from pragma_table_info(${change.table})
+      where name = ${column} and lower(ifnull(dflt_value, 'null')) = 'null'`,
+  );
+}
+
+/**
+ * Returns the indexes that are dropped together with the old columns, because the new columns have an index like them.
+ * Throws PRECHECK_FAILED if anything else uses an old column.
+ */
+export function replacedIndexes(sql: SchemaSql, change: OpenChange): readonly string[] {
+  const fresh = change.fresh.map(({ name }) => name);
+  const successors = sql.texts`select name from pragma_index_list(${change.table})`
+    .map(([name]) => indexOf(sql, change.table, name))
+    .filter(({ columns }) => columns !== undefined && includesAll(fresh, columns));
+  const replaced = new Set<string>();
+  for (const use of columnUses(sql, change, change.old)) {
+    const index = use.type === 'index' ? indexOf(sql, use.table, use.name) : undefined;
+    if (index?.columns === undefined || !includesAll(change.old, index.columns)) {
+      throw refusal(change, withoutSuccessor(use));
+    }
+    if (!successors.some(({ isUnique }) => isUnique || !index.isUnique)) {
+      const word = index.isUnique ? 'unique' : 'indexed';
+      const why = `the index ${use.name} has no successor: add "${word}" to the definition of ${fresh[0]}, or ${DROP_FIRST}`;
+      throw refusal(change, why);
+    }
+    replaced.add(use.name);
+  }
+  return [...replaced];
+}
+
+const DROP_FIRST = 'drop it in a migration of kind contract before this one';
+
+function withoutSuccessor({ type, name, column }: ColumnUse): string {
+  if (type === 'table' || type === 'definition') {
+    const what = type === 'table' ? `the table ${name}` : `"${name}"`;
+    return `${what} refers to ${column} and has no successor; ${REBUILD}`;
+  }
+  return `the ${type} ${name} uses ${column} and has no successor: ${DROP_FIRST}, and create its successor in a later one`;
+}
+
+function indexOf(sql: SchemaSql, table: string, name: string): Index {
+  const [isUnique, isPartial] =
+    sql.first`select "unique", partial from pragma_index_list(${table}) where name = ${name}` ?? [];
+  const hasExpression = sql.has`select 1 from pragma_index_info(${name}) where cid < 0`;
+  const isPlain = Number(isPartial) === 0 && !hasExpression;
+  const columns = isPlain
+    ? sql.texts`select name from pragma_index_info(${name})`.flat()
+    : undefined;
+  return { isUnique: Number(isUnique) === 1, columns };
+}
+
+function includesAll(names: readonly string[], columns: readonly string[]): boolean {
+  return columns.every((column) => names.some((name) => sameName(name, column)));
+}

@@ -1,0 +1,62 @@
+import {
+  CHANGE_PREFIX,
+  type ColumnChange,
+  changeObjectName,
+  parseColumnChange,
+} from '../../../../common/migration-rules/index.ts';
+import { quoteIdentifier, quoteText } from '../../../../common/sql/index.ts';
+import type { SchemaSql } from '../sql.ts';
+
+/** What the first step of a column change stores for the later ones. */
+export interface ChangeRecord {
+  readonly namespace: string;
+  /** Name of the first step. The other two add `.fill` and `.drop`. */
+  readonly migration: string;
+  readonly line: string;
+  /** The default value of each new column as an SQL literal, in the order of the line. */
+  readonly defaults: readonly string[];
+  /** The old and new NOT NULL columns without a default. Each release omits some of them from its INSERTs. */
+  readonly required: readonly string[];
+}
+
+/**
+ * A column change that has begun and has not dropped its old columns yet. Its record is a view in the schema, so it is
+ * copied by dumps and backups together with the triggers that depend on it.
+ */
+export interface OpenChange extends ColumnChange, ChangeRecord {
+  /** True until the existing rows are filled. Only the old columns can be written meanwhile. */
+  readonly isFilling: boolean;
+}
+
+/** Like `changeObjectName`, in quotes. */
+export function objectSql(change: ColumnChange, suffix?: string): string {
+  return quoteIdentifier(changeObjectName(change, suffix));
+}
+
+/** Returns the names of the old and the new columns, each once. */
+export function changedColumns({ kind, old, fresh }: ColumnChange): readonly string[] {
+  return kind === 'require' ? old : [...old, ...fresh.map(({ name }) => name)];
+}
+
+/** Returns the SQL expression from which the line computes a column, in parentheses. */
+export function expressionOf({ values }: ColumnChange, column: string): string {
+  return `(${values.get(column.toLowerCase())})`;
+}
+
+/** Returns the statement that stores the record of a change. */
+export function recordSql(change: ColumnChange, record: ChangeRecord): string {
+  return `create view ${objectSql(change)} as select ${quoteText(JSON.stringify(record))} as record`;
+}
+
+/** Returns the column changes that are open in a database, in a fixed order. */
+export function openChanges(sql: SchemaSql): readonly OpenChange[] {
+  const views = sql.texts`select name from sqlite_schema
+    where type = 'view' and name glob ${`${CHANGE_PREFIX}*`} order by name`;
+  return views.map(([view]) => {
+    const [[json]] = sql.texts(`select record from ${quoteIdentifier(view)}`);
+    const record: ChangeRecord = JSON.parse(json);
+    const change = parseColumnChange(record.migration, record.line);
+    const isFilling = sql.has`select 1 from sqlite_schema where name = ${changeObjectName(change, 'stale')}`;
+    return { ...change, ...record, isFilling };
+  });
+}

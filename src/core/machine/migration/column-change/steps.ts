@@ -1,0 +1,255 @@
+import { QuorateError, type Value } from '../../../../common/base/index.ts';
+import {
+  type BatchSpecification,
+  inLine,
+  type ManifestEntry,
+  olderParticipants,
+  type Program,
+  parseColumnChange,
+  pending,
+} from '../../../../common/migration-rules/index.ts';
+import { quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
+import { type BatchReport, runBackfill } from '../backfill.ts';
+import type { SchemaSql } from '../sql.ts';
+import type { SchemaStore } from '../store.ts';
+import { isSqlError } from './column-uses.ts';
+import { checkTable, compareDefinitions } from './definitions.ts';
+import { inexactDependent, replacedIndexes } from './dependents.ts';
+import {
+  changedColumns,
+  type OpenChange,
+  objectSql,
+  openChanges,
+  recordSql,
+} from './open-change.ts';
+import { type NamedChange, REBUILD, refusal } from './refusal.ts';
+import { checkValues } from './round-trip.ts';
+import { assignments, follow, newNames, requiredTableSql, syncTableSql } from './sync-triggers.ts';
+import { arrangeTriggers } from './table-triggers.ts';
+
+/** Maximum number of rows that were written meanwhile and that one batch of the fill catches up on. */
+const STALE_ROWS = 10_000;
+
+/** The migration that is being applied, inside its write transaction. */
+interface Applying {
+  readonly store: SchemaStore;
+  readonly program: Program;
+  readonly entry: ManifestEntry;
+}
+
+/**
+ * The first step of a column change: adds the new columns, and starts to note the rows that older code writes. Throws
+ * PRECHECK_FAILED if the change cannot be exact.
+ */
+export function beginChange({ store, program, entry }: Applying, line: string): void {
+  const { sql, namespace } = store;
+  const named = { ...parseColumnChange(entry.name, line), migration: entry.name };
+  // A contract that comes earlier may still drop what uses the old columns. The program's rehearsal includes it.
+  const isNextToDrop = pending(program, store.state()).every(inLine);
+  const isShared = hasOlderCode(store, entry);
+  asStep(sql, named, () => {
+    refuseOverlap(named, openChanges(sql));
+    checkTable(sql, named);
+    const isReplaced = named.kind === 'replace';
+    const compared = isReplaced ? compareDefinitions(sql, named) : { defaults: [], required: [] };
+    const record = { namespace, migration: entry.name, line, ...compared };
+    const change: OpenChange = { ...named, ...record, isFilling: true };
+    if (isReplaced) addColumns(sql, change);
+    const obstacle = inexactDependent(sql, change);
+    // A column that becomes NOT NULL is never written by the change if it has no NULL and nobody writes one.
+    if (obstacle !== undefined && (isReplaced || isShared || hasUnfilledRows(sql, change))) {
+      throw refusal(change, `${obstacle}; remove that obstacle first, or ${REBUILD}`);
+    }
+    if (isReplaced && isNextToDrop) replacedIndexes(sql, change);
+    execute(sql, [
+      recordSql(change, record),
+      `create table ${objectSql(change, 'stale')} (stale_rowid integer primary key)`,
+      ...syncTableSql(change),
+    ]);
+    arrangeTriggers(sql, change.table, openChanges(sql));
+  });
+}
+
+function refuseOverlap(change: NamedChange, open: readonly OpenChange[]): void {
+  const earlier = open.find((other) => {
+    const isOld = (column: string): boolean => change.old.some((each) => sameName(each, column));
+    return sameName(other.table, change.table) && changedColumns(other).some(isOld);
+  });
+  if (earlier === undefined) return;
+  const why = `the earlier change ${earlier.migration} is not complete: stop the older instances that it waits for, then repair this migration`;
+  throw refusal(change, why);
+}
+
+function addColumns(sql: SchemaSql, { table, fresh, required }: OpenChange): void {
+  const on = quoteIdentifier(table);
+  for (const { name, sql: definition, isRequired, index } of fresh) {
+    const column = quoteIdentifier(name);
+    const notNull = isRequired && !required.includes(name) ? ' not null' : '';
+    execute(sql, [`alter table ${on} add column ${column} ${definition}${notNull}`]);
+    if (index === undefined) continue;
+    execute(sql, [`create ${index} ${quoteIdentifier(`${table}_${name}`)} on ${on} (${column})`]);
+  }
+}
+
+/**
+ * Returns the open change to which a migration belongs as its second or third step. Returns undefined for other
+ * migrations, and for a change that an earlier version of Quorate began, which is finished with the SQL that is sent.
+ */
+export function changeOfStep(
+  { store, entry }: Applying,
+  step: 'fill' | 'drop',
+): OpenChange | undefined {
+  if (!entry.name.endsWith(`.${step}`)) return undefined;
+  return openChanges(store.sql).find(
+    ({ namespace, migration }) =>
+      namespace === store.namespace && entry.name === `${migration}.${step}`,
+  );
+}
+
+/**
+ * One batch of the second step: fills the rows that were written since the last batch, and the next range of rows. The
+ * last batch starts to keep both sides in step. Throws PRECHECK_FAILED, and the errors of `runBackfill`.
+ */
+export function fillChange(
+  { store, entry }: Applying,
+  change: OpenChange,
+  batch: BatchSpecification,
+): BatchReport {
+  const { sql } = store;
+  const stale = objectSql(change, 'stale');
+  const verify = `select count(*) from ${quoteIdentifier(change.table)} where ${isUnfilled(change)}`;
+  const isBehind = asStep(sql, change, () => {
+    const first = `select stale_rowid from ${stale} order by stale_rowid limit ${STALE_ROWS}`;
+    fillRows(sql, change, `rowid in (${first})`);
+    sql.rows(`delete from ${stale} where stale_rowid in (${first})`);
+    return sql.has(`select 1 from ${stale} limit 1`);
+  });
+  if (isBehind) return { complete: false, rows: 0, done: store.job(entry).progress.done };
+  const report = runBackfill(store, entry, { ...batch, verify }, (after, upto) =>
+    asStep(sql, change, () => fillRows(sql, change, 'rowid > ?1 and rowid <= ?2', after, upto)),
+  );
+  if (report.complete) asStep(sql, change, () => endFill(sql, change));
+  return report;
+}
+
+/** Computes the new columns of some rows without firing the table's own triggers. Returns how many have changed. */
+function fillRows(sql: SchemaSql, change: OpenChange, where: string, ...values: Value[]): number {
+  const sync = objectSql(change, 'sync');
+  const sets = assignments(change, newNames(change));
+  sql.rows(`insert into ${sync} default values`);
+  sql.rows(
+    `update or abort ${quoteIdentifier(change.table)} set ${sets} where ${where} and ${isUnfilled(change)}`,
+    ...values,
+  );
+  const count = Number(sql.connection.changes);
+  sql.rows(`delete from ${sync}`);
+  checkValues(sql, change, where, ...values);
+  return count;
+}
+
+function endFill(sql: SchemaSql, change: OpenChange): void {
+  const { table, old, required } = change;
+  if (required.length > 0) execute(sql, [requiredTableSql(change)]);
+  const changes = openChanges(sql).map((each) =>
+    objectSql(each) === objectSql(change) ? { ...each, isFilling: false } : each,
+  );
+  arrangeTriggers(sql, table, changes);
+  const relaxed = required.filter((column) => old.includes(column));
+  execute(sql, [
+    `drop table ${objectSql(change, 'stale')}`,
+    ...relaxed.map((column) => alterColumn(table, column, 'drop not null')),
+  ]);
+}
+
+/** The third step: drops the old columns and all that kept them in step. Throws PRECHECK_FAILED if that loses data. */
+export function finishChange(sql: SchemaSql, open: OpenChange): void {
+  const change = { ...open, migration: `${open.migration}.drop` };
+  const { kind, table, old, fresh } = change;
+  asStep(sql, change, () => {
+    const indexes = kind === 'replace' ? replacedIndexes(sql, change) : [];
+    checkValues(sql, change, '1');
+    execute(sql, [`drop view ${objectSql(change)}`]);
+    arrangeTriggers(sql, table, openChanges(sql));
+    const dropped = kind === 'replace' ? old : [];
+    const required = fresh.filter(({ isRequired }) => isRequired);
+    execute(sql, [
+      `drop table ${objectSql(change, 'sync')}`,
+      `drop table if exists ${objectSql(change, 'required')}`,
+      ...indexes.map((index) => `drop index ${quoteIdentifier(index)}`),
+      ...dropped.map(
+        (each) => `alter table ${quoteIdentifier(table)} drop column ${quoteIdentifier(each)}`,
+      ),
+      ...required.map(({ name }) => alterColumn(table, name, 'set not null')),
+    ]);
+  });
+}
+
+/**
+ * Call this after a migration or repeatable SQL has changed the schema. It keeps the open changes from firing the
+ * triggers that were just created. Throws PRECHECK_FAILED if the new schema would make an open change inexact.
+ */
+export function keepChangesExact(store: SchemaStore, migration: string): void {
+  const { sql } = store;
+  const changes = openChanges(sql);
+  for (const change of changes) {
+    if (change.migration !== migration) checkStillExact(store, change, migration);
+    sql.asUser(() => arrangeTriggers(sql, change.table, changes));
+  }
+}
+
+function checkStillExact(store: SchemaStore, change: OpenChange, migration: string): void {
+  const { sql } = store;
+  const first = store.named(change.migration);
+  const isWritten = change.kind === 'replace' || first === undefined || hasOlderCode(store, first);
+  const obstacle = sql.asUser(
+    () => missingColumn(sql, change) ?? (isWritten ? inexactDependent(sql, change) : undefined),
+  );
+  if (obstacle === undefined) return;
+  const why = `${migration} cannot be applied while ${change.migration} is changing ${change.table}: ${obstacle}; apply it after ${change.migration}.drop, for example with kind contract`;
+  throw new QuorateError('PRECHECK_FAILED', why);
+}
+
+function hasOlderCode(store: SchemaStore, first: ManifestEntry): boolean {
+  return olderParticipants(store.situation(), first).length > 0;
+}
+
+/** Describes a table or column of the line that no longer exists. */
+function missingColumn(sql: SchemaSql, change: OpenChange): string | undefined {
+  const columns = changedColumns(change);
+  const query = `select ${follow(change, columns)} from ${quoteIdentifier(change.table)}`;
+  try {
+    sql.connection.prepare(query)?.release();
+    return undefined;
+  } catch (error) {
+    if (isSqlError(error)) return error.message;
+    throw error;
+  }
+}
+
+function isUnfilled(change: OpenChange): string {
+  if (change.kind === 'require') return `${quoteIdentifier(change.old[0])} is null`;
+  return `not ${follow(change, newNames(change))}`;
+}
+
+function hasUnfilledRows(sql: SchemaSql, change: OpenChange): boolean {
+  return sql.has(
+    `select 1 from ${quoteIdentifier(change.table)} where ${isUnfilled(change)} limit 1`,
+  );
+}
+
+function alterColumn(table: string, column: string, action: string): string {
+  return `alter table ${quoteIdentifier(table)} alter column ${quoteIdentifier(column)} ${action}`;
+}
+
+function execute(sql: SchemaSql, statements: readonly string[]): void {
+  for (const statement of statements) sql.rows(statement);
+}
+
+/** Runs SQL that contains the user's expressions without privileges, and names the change in SQLite's errors. */
+function asStep<T>(sql: SchemaSql, change: NamedChange, run: () => T): T {
+  try {
+    return sql.asUser(run);
+  } catch (error) {
+    throw isSqlError(error) ? refusal(change, error.message) : error;
+  }
+}
