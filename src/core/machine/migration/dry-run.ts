@@ -24,6 +24,8 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { Connection, Engine } from '../../engine/index.ts';
 import { ForkStore, type PageSource } from '../../pages/index.ts';
+import { tryAllValues } from './column-change/fill.ts';
+import { changeOfStep } from './column-change/steps.ts';
 import { countRows, userTables } from './row-counts.ts';
 import { schemaDifference, schemaShape } from './schema-difference.ts';
 import { SchemaSql } from './sql.ts';
@@ -160,8 +162,12 @@ class OrderedDryRun {
     const violationsBefore = this.#violations();
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
     const longest = { ms: 0, pages: 0 };
-    const started = this.#clock.now();
+    let started = this.#clock.now();
     try {
+      // The fill of a large table exceeds the memory of a dry run. Its values are checked first, so that all are seen.
+      const change = changeOfStep({ store: this.#store, entry }, 'fill');
+      if (change !== undefined) yield* tryAllValues(this.#sql, change, step.batch?.rows ?? 1);
+      started = this.#clock.now();
       for (let over = false; !over; ) {
         const begun = this.#clock.now();
         over = this.#step(entry, step, result);

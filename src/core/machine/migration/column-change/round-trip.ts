@@ -5,6 +5,7 @@ import { expressionOf, type OpenChange } from './open-change.ts';
 import { refusal } from './refusal.ts';
 import { follow, newNames } from './sync-triggers.ts';
 
+const REMEDY = 'Correct the expressions, or update such rows and repair the migration';
 /** Maximum number of characters of a value in an error message. */
 const SHOWN_CHARACTERS = 60;
 
@@ -35,7 +36,7 @@ export function checkValues(
     columns.map((each) => `${each} = ${shown(quoteIdentifier(each))}`).join(', ');
   const becomes = change.kind === 'require' ? '' : `${listed(change.old)} becomes `;
   const what = faults[Number(at)].describe(shown);
-  const why = `in the row with rowid ${rowid}, ${becomes}${listed(newNames(change))}, ${what}. Correct the expressions, or update such rows`;
+  const why = `in the row with rowid ${rowid}, ${becomes}${listed(newNames(change))}, ${what}. ${REMEDY}`;
   throw refusal(change, why);
 }
 

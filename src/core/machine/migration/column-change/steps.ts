@@ -1,6 +1,5 @@
-import { QuorateError, type Value } from '../../../../common/base/index.ts';
+import { QuorateError } from '../../../../common/base/index.ts';
 import {
-  type BatchSpecification,
   inLine,
   type ManifestEntry,
   olderParticipants,
@@ -9,12 +8,12 @@ import {
   pending,
 } from '../../../../common/migration-rules/index.ts';
 import { quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
-import { type BatchReport, runBackfill } from '../backfill.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { SchemaStore } from '../store.ts';
 import { isSqlError } from './column-uses.ts';
 import { checkTable, compareDefinitions } from './definitions.ts';
 import { inexactDependent, replacedIndexes } from './dependents.ts';
+import { hasUnfilledRows } from './fill.ts';
 import {
   changedColumns,
   type OpenChange,
@@ -24,11 +23,9 @@ import {
 } from './open-change.ts';
 import { type NamedChange, REBUILD, refusal } from './refusal.ts';
 import { checkValues } from './round-trip.ts';
-import { assignments, follow, newNames, requiredTableSql, syncTableSql } from './sync-triggers.ts';
+import { alterColumn, asStep, execute } from './statements.ts';
+import { follow, syncTableSql } from './sync-triggers.ts';
 import { arrangeTriggers } from './table-triggers.ts';
-
-/** Maximum number of rows that were written meanwhile and that one batch of the fill catches up on. */
-const STALE_ROWS = 10_000;
 
 /** The migration that is being applied, inside its write transaction. */
 interface Applying {
@@ -96,7 +93,7 @@ function addColumns(sql: SchemaSql, { table, fresh, required }: OpenChange): voi
  * migrations, and for a change that an earlier version of Quorate began, which is finished with the SQL that is sent.
  */
 export function changeOfStep(
-  { store, entry }: Applying,
+  { store, entry }: Omit<Applying, 'program'>,
   step: 'fill' | 'drop',
 ): OpenChange | undefined {
   if (!entry.name.endsWith(`.${step}`)) return undefined;
@@ -104,61 +101,6 @@ export function changeOfStep(
     ({ namespace, migration }) =>
       namespace === store.namespace && entry.name === `${migration}.${step}`,
   );
-}
-
-/**
- * One batch of the second step: fills the rows that were written since the last batch, and the next range of rows. The
- * last batch starts to keep both sides in step. Throws PRECHECK_FAILED, and the errors of `runBackfill`.
- */
-export function fillChange(
-  { store, entry }: Applying,
-  change: OpenChange,
-  batch: BatchSpecification,
-): BatchReport {
-  const { sql } = store;
-  const stale = objectSql(change, 'stale');
-  const verify = `select count(*) from ${quoteIdentifier(change.table)} where ${isUnfilled(change)}`;
-  const isBehind = asStep(sql, change, () => {
-    const first = `select stale_rowid from ${stale} order by stale_rowid limit ${STALE_ROWS}`;
-    fillRows(sql, change, `rowid in (${first})`);
-    sql.rows(`delete from ${stale} where stale_rowid in (${first})`);
-    return sql.has(`select 1 from ${stale} limit 1`);
-  });
-  if (isBehind) return { complete: false, rows: 0, done: store.job(entry).progress.done };
-  const report = runBackfill(store, entry, { ...batch, verify }, (after, upto) =>
-    asStep(sql, change, () => fillRows(sql, change, 'rowid > ?1 and rowid <= ?2', after, upto)),
-  );
-  if (report.complete) asStep(sql, change, () => endFill(sql, change));
-  return report;
-}
-
-/** Computes the new columns of some rows without firing the table's own triggers. Returns how many have changed. */
-function fillRows(sql: SchemaSql, change: OpenChange, where: string, ...values: Value[]): number {
-  const sync = objectSql(change, 'sync');
-  const sets = assignments(change, newNames(change));
-  sql.rows(`insert into ${sync} default values`);
-  sql.rows(
-    `update or abort ${quoteIdentifier(change.table)} set ${sets} where ${where} and ${isUnfilled(change)}`,
-    ...values,
-  );
-  const count = Number(sql.connection.changes);
-  sql.rows(`delete from ${sync}`);
-  checkValues(sql, change, where, ...values);
-  return count;
-}
-
-function endFill(sql: SchemaSql, change: OpenChange): void {
-  const { table, old, required } = change;
-  if (required.length > 0) execute(sql, [requiredTableSql(change)]);
-  const changes = openChanges(sql).map((each) =>
-    objectSql(each) === objectSql(change) ? { ...each, isFilling: false } : each,
-  );
-  arrangeTriggers(sql, table, changes);
-  const relaxed = required.filter((column) => old.includes(column));
-  execute(sql, [
-    `drop table ${objectSql(change, 'stale')}`,
-    ...relaxed.map((column) => alterColumn(table, column, 'drop not null')),
-  ]);
 }
 
 /** The third step: drops the old columns and all that kept them in step. Throws PRECHECK_FAILED if that loses data. */
@@ -223,33 +165,5 @@ function missingColumn(sql: SchemaSql, change: OpenChange): string | undefined {
   } catch (error) {
     if (isSqlError(error)) return error.message;
     throw error;
-  }
-}
-
-function isUnfilled(change: OpenChange): string {
-  if (change.kind === 'require') return `${quoteIdentifier(change.old[0])} is null`;
-  return `not ${follow(change, newNames(change))}`;
-}
-
-function hasUnfilledRows(sql: SchemaSql, change: OpenChange): boolean {
-  return sql.has(
-    `select 1 from ${quoteIdentifier(change.table)} where ${isUnfilled(change)} limit 1`,
-  );
-}
-
-function alterColumn(table: string, column: string, action: string): string {
-  return `alter table ${quoteIdentifier(table)} alter column ${quoteIdentifier(column)} ${action}`;
-}
-
-function execute(sql: SchemaSql, statements: readonly string[]): void {
-  for (const statement of statements) sql.rows(statement);
-}
-
-/** Runs SQL that contains the user's expressions without privileges, and names the change in SQLite's errors. */
-function asStep<T>(sql: SchemaSql, change: NamedChange, run: () => T): T {
-  try {
-    return sql.asUser(run);
-  } catch (error) {
-    throw isSqlError(error) ? refusal(change, error.message) : error;
   }
 }

@@ -146,8 +146,13 @@ function refusingNull(change: OpenChange): string[] {
  * the old release. That is right for the new release too, since the old and the new defaults are known to correspond.
  */
 function omitsNewColumns(change: OpenChange): string {
+  return atDefaults(change, 'new.');
+}
+
+/** Returns a condition that is true if the new columns have their defaults. `row` is 'new.' in a trigger, else ''. */
+export function atDefaults(change: OpenChange, row: 'new.' | ''): string {
   const tests = newNames(change).map(
-    (each, i) => `new.${quoteIdentifier(each)} collate binary is ${change.defaults[i]}`,
+    (each, i) => `${row}${quoteIdentifier(each)} collate binary is ${change.defaults[i]}`,
   );
   return `(${tests.join(' and ')})`;
 }
