@@ -15,7 +15,7 @@ const LONG_TESTS = [
   'src/core/machine/replication/page-file.test.ts',
   'src/core/node/requests/reading-transaction.test.ts',
   'src/migrations/{exact-versions,long-history,program,rollback}.test.ts',
-  'src/migrations/run/{corrections,rolling-upgrade}.test.ts',
+  'src/migrations/run/{corrections,rolling-upgrade,template}.test.ts',
   'src/core/node/{chaos,cluster,disk-faults,little-memory,sql-cluster}.test.ts',
   'src/core/offline/refound.test.ts',
   'src/core/raft/{lease,operator,random-cluster}.test.ts',

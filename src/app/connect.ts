@@ -1,4 +1,4 @@
-import { type Client, createClient, type Participant } from '../client/index.ts';
+import { type Client, createClient, type Participant, type Template } from '../client/index.ts';
 import type { Cluster, Database, DatabaseOptions, PlainRow, PlainRows } from '../client/public.ts';
 import { checkOption, type OptionRule } from '../common/base/index.ts';
 import { openNetwork, programName } from '../common/platform/index.ts';
@@ -71,6 +71,8 @@ interface SharedClient {
   /** The client's servers and TLS options as JSON. `connect` calls with equal options may share the client. */
   readonly target: string;
   readonly client: Client;
+  /** Shared by all clients of the target, so that each `connect` finds the template of its database. */
+  readonly templates: Set<Template>;
   users: number;
 }
 
@@ -82,14 +84,16 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
   const known = [...sharedClients].filter((each) => each.target === target);
   const [used] = known.sort((one, other) => one.users - other.users);
   if (known.length >= CLIENTS_MAX) return used;
+  const templates = used?.templates ?? new Set();
   const client = createClient({
     ...SCHEMA_PLATFORM,
+    templates,
     servers,
     network: openNetwork(tls),
     backupDestination,
     who: programName(),
   });
-  const created = { target, client, users: 0 };
+  const created = { target, client, templates, users: 0 };
   sharedClients.add(created);
   return created;
 }

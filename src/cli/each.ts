@@ -14,13 +14,15 @@ export function isPattern(name: string): boolean {
 
 /**
  * Calls `run` for every database that matches a pattern, shows progress, and lists the databases that failed. Ctrl-C
- * aborts the running calls. Resolves to the exit code: 0 all done, 1 some failed, 130 stopped.
+ * aborts the running calls. Resolves to the exit code: 0 all done, 1 some failed, 130 stopped. `summary` returns the
+ * text for the databases that are done; by default it is their number.
  */
 export async function runEach(
   input: CommandInput,
   options: EachDatabaseOptions,
   did: string,
   run: (database: ClusterDatabase, signal: AbortSignal) => Promise<unknown>,
+  summary?: () => string,
 ): Promise<number> {
   const line = new ProgressLine();
   let soFar = 'no database was';
@@ -37,7 +39,7 @@ export async function runEach(
     }
     const reasons = [...failed].map(([name, error]) => [name, reasonOf(error)] as const);
     const json = { done: Object.fromEntries(done), failed: Object.fromEntries(reasons) };
-    printResult(input, json, () => `${did} ${done.size} databases`);
+    printResult(input, json, () => summary?.() ?? `${did} ${done.size} databases`);
     for (const each of failuresOf(reasons)) console.error(printable(`quorate: ${each}`));
     return failed.size === 0 ? 0 : 1;
   };

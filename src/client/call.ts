@@ -34,6 +34,8 @@ export class Call implements Limited {
   explain: (() => string) | undefined;
   /** Describes what blocks this API call, such as a lock or an open transaction, for the TIMEOUT message. */
   obstacle: (() => string) | undefined;
+  /** Called with the error of an attempt before a retry. Returns the error to fail with if a retry is in vain. */
+  giveUp: ((failure: Error) => QuorateError | undefined) | undefined;
 
   constructor(deadlines: Deadlines, timeoutMs: number, signal?: AbortSignal) {
     const { clock } = deadlines;

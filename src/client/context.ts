@@ -25,6 +25,8 @@ export interface ClientOptions {
   readonly inProcess?: InProcessNode | undefined;
   /** Starts this program's part in a database's migrations. Called for a database opened with the option `schema`. */
   readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
+  /** The open templates. Clients of one cluster in one process may share the set. Default: one of its own. */
+  readonly templates?: Set<Template> | undefined;
   /** Resolves the path given to `Database.backup`. Returns a function that opens the target directory. */
   readonly backupDestination?: ((path: string) => () => Promise<FilePlace>) | undefined;
   /** Whether the client's timers keep the process alive for a while after its last API call. Default true. */
@@ -41,6 +43,19 @@ export interface DeclaredCode {
   readonly declaration: string;
   /** The SQL that the application has sent recently. Undefined for tools such as the CLI, whose SQL is not tracked. */
   readonly sent: SentStatements | undefined;
+  /**
+   * Called when a request must wait because the database lacks migrations that the code needs. Returns the reason if
+   * waiting is in vain, such as the error of a migration.
+   */
+  readonly whenBehind?: ((database: string) => QuorateError | undefined) | undefined;
+  /** Only for databases that follow a template: those that have accepted this declaration. */
+  readonly accepted?: Set<string> | undefined;
+}
+
+/** A database whose migrations and declaration also hold for other databases (the option `schema.databases`). */
+export interface Template {
+  /** Returns what requests to a database declare; undefined if the database does not follow this template. */
+  declaredFor(database: string): DeclaredCode | undefined;
 }
 
 /** State shared by a client's databases and cluster handle, such as the connections and the known leader. */
@@ -53,6 +68,9 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly transactions: InProcessTransactions | undefined;
   /** For each database name, the schema version that the program's code was written for (docs/migrations.md). */
   readonly declared: Map<string, DeclaredCode>;
+  readonly templates: Set<Template>;
+  /** Returns the names of the databases that match a pattern. */
+  readonly databaseNames: (pattern: string, options: CallOptions) => Promise<string[]>;
   readonly news: News;
   readonly checkOptions: (options: CallOptions) => void;
 }

@@ -22,7 +22,7 @@ test('each statement is reported once a minute, without its data', () => {
   expect(sent.all()).toEqual([{ sql: "insert into user values (1, '')", ageMs: 5000 }]);
 });
 
-test('for a program that generates its statements, the newest 500 are remembered', () => {
+test('for a program that generates its statements, the newest 1000 are remembered', () => {
   const { sent, pass } = recorder();
   for (let i = 0; i < 5000; i++) {
     sent.note(`select a${i} from user`);
@@ -32,9 +32,24 @@ test('for a program that generates its statements, the newest 500 are remembered
     }
   }
   const all = sent.all();
-  expect(all).toHaveLength(500);
+  expect(all).toHaveLength(1000);
   expect(all.at(-1)?.sql).toBe('select a4999 from user');
   for (let i = 0; i < 5000; i++) sent.note(`select b${i} from user`);
-  sent.note(`select '${'x'.repeat(100_000)}'`);
-  expect(sent.takeNew().length).toBeLessThanOrEqual(500);
+  expect(sent.takeNew()).toHaveLength(1000);
+});
+
+test('a rare statement is recorded among thousands with inlined values', () => {
+  const { sent } = recorder();
+  const firstUses: string[] = [];
+  sent.onFirstUse = (sql) => firstUses.push(sql);
+  for (let i = 0; i < 5000; i++) sent.note(`delete from user where id = ${i}`);
+  sent.note('select rare from user');
+  expect(firstUses).toEqual(['delete from user where id = 1', 'select rare from user']);
+});
+
+test('all statements of a script are recorded, and long ones too', () => {
+  const { sent } = recorder();
+  const wide = `select ${Array.from({ length: 1500 }, (_, i) => `column${i}`).join(', ')} from user`;
+  sent.note(`begin; insert into user values ('${'x'.repeat(100_000)};'); ${wide}; commit`);
+  expect(sent.all().map(({ sql }) => sql)).toEqual(["insert into user values ('')", wide]);
 });

@@ -15,4 +15,5 @@ export * from './public.ts';
 export { RecordedHistory } from './recorded.ts';
 export { openSchema } from './run/open-schema.ts';
 export type { RunningSchema } from './run/running-schema.ts';
+export { templatesOf } from './schema-client.ts';
 export { isOnlyBehind, undoNewest } from './undo.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connect } from '../../src/app/index.ts';
+import { connect, migrationsFromFolder } from '../../src/app/index.ts';
 import { eventually } from '../interop/processes.ts';
 import { Program, quorate, quorateInProcess, startProgram } from './program.ts';
 
@@ -68,6 +68,49 @@ test('one command migrates, checks and saves all databases that match, and names
     code: 2,
     stderr: expect.stringContaining('need a directory'),
   });
+});
+
+test('status, check and up for a pattern respect the instances that use a template', async () => {
+  const folder = join(root, 'tenants');
+  mkdirSync(folder);
+  writeFileSync(
+    join(folder, '0001_note.sql'),
+    'create table note (id integer primary key, text text);',
+  );
+  const migrations = await migrationsFromFolder(folder);
+  const servers = [address];
+  const schema = { migrations, release: '1', databases: 'tenant-*' };
+  await using template = connect({ servers, database: 'tenant-template', schema });
+  await template.schema?.ready();
+  // More than are migrated at a time, so that all of those would wait for the template.
+  for (let i = 0; i < 9; i++) {
+    await using created = connect({ servers, database: `tenant-${i}`, schema: { migrations } });
+    await created.schema?.ready();
+  }
+  await using request = connect({ servers, database: 'tenant-4' });
+  await request.execute("insert into note values (null, 'call'), (null, 'call')");
+  const pattern = ['-s', address, '-d', 'tenant-*'];
+  const check = ['migrate', 'check', '-m', folder, ...pattern, '--dry-run'];
+
+  writeFileSync(join(folder, '0002_star.sql'), 'alter table note add column star integer;');
+  const waiting = await quorateInProcess(check);
+  expect(waiting.code).toBe(3);
+  expect(waiting.stdout).toMatch(/^tenant-template\n {2}app: version 1, this build would wait/m);
+  expect(waiting.stdout).toContain('table note has 3 columns but 2 values were supplied');
+
+  writeFileSync(join(folder, '0002_star.sql'), 'create unique index one on note (text);');
+  const failing = await quorateInProcess(check);
+  expect(failing.code).toBe(4);
+  expect(failing.stdout).toMatch(/^tenant-4\n(?: .*\n)* .*0002_star FAILS: .*UNIQUE/m);
+
+  writeFileSync(join(folder, '0002_star.sql'), 'create table star (id integer primary key);');
+  const up = await quorateInProcess(['migrate', 'up', '-m', folder, ...pattern]);
+  expect(up).toMatchObject({ code: 0, stdout: 'migrated 10 databases\n' });
+  const status = await quorateInProcess(['migrate', 'status', ...pattern]);
+  expect(status.stdout).toMatch(
+    /^tenant-0, .* more\n {2}app: version 2, last applied: 0002_star\n$/,
+  );
+  await request.execute("insert into note values (null, 'again')");
 });
 
 test('Ctrl-C stops a command on many databases, and leaves no partial file', async () => {

@@ -4,15 +4,25 @@ import {
   type LintFinding,
   lintMigrations,
   type MigrationPlan,
+  type Migrations,
   type Precheck,
   planMigrations,
   type Where,
   withWhere,
 } from '../../migrations/index.ts';
 import type { Command, CommandInput } from '../command.ts';
+import { isPattern } from '../each.ts';
 import { printResult } from '../output.ts';
 import { waitingFor } from '../patience.ts';
-import { COMMON_OPTIONS, TIMEOUT_OPTION, timeoutOf, whereOf, withOwnDatabase } from './common.ts';
+import {
+  COMMON_OPTIONS,
+  type Reporter,
+  reportOnEach,
+  TIMEOUT_OPTION,
+  timeoutOf,
+  whereOf,
+  withOwnDatabase,
+} from './common.ts';
 import { dryRunLines, findingLines } from './display/plan.ts';
 import { waitJson, waitLines } from './display/wait.ts';
 import { changedSince } from './since.ts';
@@ -29,11 +39,13 @@ export const checkCommand: Command = {
   name: 'check',
   summary:
     'check migrations before they are deployed; with --dry-run try them on a copy of the live data',
-  usage: 'quorate migrate check -m PATH [-s HOST:PORT,… -d DATABASE [--dry-run]] [options]',
+  usage:
+    "quorate migrate check -m PATH [-s HOST:PORT,… -d DATABASE|'PATTERN' [--dry-run]] [options]",
   description: [
     'Without --servers it looks at the texts alone: what destroys, breaks older code, or cannot run. With a database it also tells whether this build could serve,',
     'what it would apply, and who would be waited for. With --dry-run one node applies all of it to a private copy of its data: what changes, what fails,',
     'and for how long writers would wait. Nothing is written. docs/migrations-reference.md explains the findings.',
+    'With a pattern it checks each database that matches, and groups those with the same result. The worst result decides.',
     'Exit codes: 0 nothing stands against it, 3 it would wait for somebody, 4 it would be refused or a finding is an error.',
   ].join('\n'),
   options: {
@@ -48,6 +60,7 @@ export const checkCommand: Command = {
   examples: [
     'quorate migrate check -m migrations --since main',
     'quorate migrate check -m migrations -s 127.0.0.1:9001 -d app --dry-run',
+    "quorate migrate check -m migrations -s 127.0.0.1:9001 -d 'customer-*' --dry-run",
   ],
   words: 0,
   run: (input) => (input.has('servers') ? check(input) : checkTexts(input)),
@@ -81,6 +94,7 @@ async function check(input: CommandInput): Promise<number> {
   const migrations = await declaredMigrations(input);
   const dryRun = input.has('dry-run');
   const timeoutMs = timeoutOf(input);
+  if (isPattern(input.required('database'))) return await checkEach(input, migrations);
   const where = whereOf(input);
   return await withOwnDatabase(input, async (database, servers) => {
     const plans = await waitingFor(servers, async (answered) => {
@@ -90,12 +104,42 @@ async function check(input: CommandInput): Promise<number> {
       const source = dryRun ? { readFrom: on ?? (await follower(database, members)) } : {};
       return await planMigrations(database, migrations, { dryRun, timeoutMs, ...source });
     });
-    const json = plans.map((plan) => {
-      return { ...plan, waits: plan.waits.map((wait) => waitJson(wait, where)) };
-    });
-    printResult(input, json, () => plans.flatMap((plan) => planLines(plan, where)).join('\n'));
+    printResult(input, plansJson(plans, where), () =>
+      plans.flatMap((plan) => planLines(plan, where)).join('\n'),
+    );
     return checkExit(plans);
   });
+}
+
+function checkEach(input: CommandInput, migrations: readonly Migrations[]): Promise<number> {
+  const dryRun = input.has('dry-run');
+  const timeoutMs = timeoutOf(input);
+  let source: Promise<string> | undefined;
+  const chooseSource = async (database: ClusterDatabase): Promise<string> =>
+    input.text('on') ??
+    (await follower(database, await database.cluster.members({ timeoutMs: ANSWER_MS })));
+  const check: Reporter = async (database, where, signal) => {
+    if (dryRun) source ??= chooseSource(database);
+    const readFrom = await source;
+    const options = { dryRun, timeoutMs, signal, ...(readFrom && { readFrom }) };
+    const plans = await planMigrations(database, migrations, options);
+    // Leave out the figures of the dry run, which differ for each database.
+    const lines = plans.flatMap((plan) => [
+      ...planLines({ ...plan, rehearsal: undefined }, where),
+      ...(plan.rehearsal?.migrations ?? []).flatMap(({ name, outcome, message }) =>
+        outcome === 'applied'
+          ? []
+          : printable(`  ${name} ${outcome === 'failed' ? 'FAILS' : 'is not tried'}: ${message}`),
+      ),
+    ]);
+    return { json: plansJson(plans, where), lines, code: checkExit(plans) };
+  };
+  // A node runs one dry run at a time.
+  return reportOnEach(input, check, dryRun ? 1 : undefined);
+}
+
+function plansJson(plans: readonly MigrationPlan[], where: Where): readonly object[] {
+  return plans.map((plan) => ({ ...plan, waits: plan.waits.map((wait) => waitJson(wait, where)) }));
 }
 
 /** Returns the exit code of `migrate check`: 4 if any plan is refused or has errors, 3 if any must wait, else 0. */

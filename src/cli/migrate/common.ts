@@ -1,5 +1,6 @@
 import { userInfo } from 'node:os';
 import process from 'node:process';
+import { namesText, printable } from '../../common/base/index.ts';
 import { asOperator, type ClusterDatabase, type Where } from '../../migrations/index.ts';
 import type { CommandInput } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts';
@@ -57,6 +58,54 @@ export function withEachDatabase(
     asOperator(database);
     return run(database, signal);
   });
+}
+
+/** What a command has found in one of many databases. */
+interface Report {
+  readonly json: unknown;
+  readonly lines: readonly string[];
+  /** The exit code for this database alone. */
+  readonly code: number;
+}
+
+export type Reporter = (
+  database: ClusterDatabase,
+  where: Where,
+  signal: AbortSignal,
+) => Promise<Report>;
+
+/**
+ * Examines every database that matches the pattern in --database, and prints each distinct report once, with the
+ * databases that it holds for. Resolves to the highest exit code, or to that of `runEach` if a database has no report.
+ */
+export async function reportOnEach(
+  input: CommandInput,
+  report: Reporter,
+  parallel?: number,
+): Promise<number> {
+  const options = { ...connectionOf(input), databases: input.required('database'), parallel };
+  const groups = new Map<string, string[]>();
+  let worst = 0;
+  const examine = async (database: ClusterDatabase, signal: AbortSignal): Promise<unknown> => {
+    asOperator(database);
+    const { json, lines, code } = await report(
+      database,
+      { ...whereOf(input), database: database.name },
+      signal,
+    );
+    const text = lines.map((line) => `  ${line}`).join('\n');
+    const names = groups.get(text) ?? [];
+    names.push(database.name);
+    groups.set(text, names);
+    worst = Math.max(worst, code);
+    return json;
+  };
+  const summary = (): string =>
+    [...groups]
+      .sort(([a, one], [b, other]) => other.length - one.length || (a < b ? -1 : 1))
+      .map(([text, names]) => `${printable(namesText(names.sort()))}\n${text}`)
+      .join('\n');
+  return (await runEach(input, options, 'examined', examine, summary)) || worst;
 }
 
 export function namespaceOf(input: CommandInput): string {

@@ -1,23 +1,25 @@
 import type { CallOptions } from '../../client/index.ts';
 import { printable } from '../../common/base/index.ts';
 import { type Look, lookWithFailures, type Where } from '../../migrations/index.ts';
-import type { Command, CommandInput } from '../command.ts';
+import { type Command, type CommandInput, UsageError } from '../command.ts';
+import { connectionOf } from '../connection.ts';
 import { missingDatabase } from '../databases.ts';
+import { isPattern } from '../each.ts';
 import { untilStopped } from '../interrupt.ts';
 import { printResult } from '../output.ts';
 import { waitingFor } from '../patience.ts';
-import { COMMON_OPTIONS, whereOf, withOwnDatabase } from './common.ts';
+import { COMMON_OPTIONS, reportOnEach, whereOf, withOwnDatabase } from './common.ts';
 import { statusText } from './display/status.ts';
 import { standardScreen, View } from './display/view.ts';
-import { waitJson } from './display/wait.ts';
+import { waitJson, waitLines } from './display/wait.ts';
 import { follow } from './follow.ts';
 
 export const statusCommand: Command = {
   name: 'status',
   summary: 'show what is applied, what comes next, and what it waits for',
-  usage: 'quorate migrate status -s HOST:PORT,… -d DATABASE [options]',
+  usage: "quorate migrate status -s HOST:PORT,… -d DATABASE|'PATTERN' [options]",
   description:
-    'Shows every namespace, or one: who takes part, what has failed, what comes next and what it waits for, with the command that would end the wait.',
+    'Shows every namespace, or one: who takes part, what has failed, what comes next and what it waits for, with the command that would end the wait.\nWith a pattern it groups the databases that are in the same state.',
   options: {
     ...COMMON_OPTIONS,
     '--local': 'use the data of the first server, even without a leader',
@@ -26,6 +28,7 @@ export const statusCommand: Command = {
   examples: [
     'quorate migrate status -s 127.0.0.1:9001 -d app',
     'quorate migrate status -s 127.0.0.1:9001 -d app --watch',
+    "quorate migrate status -s 127.0.0.1:9001 -d 'customer-*'",
   ],
   words: 0,
   run: runStatus,
@@ -34,6 +37,7 @@ export const statusCommand: Command = {
 async function runStatus(input: CommandInput): Promise<number> {
   const where = whereOf(input);
   const namespace = input.text('namespace');
+  if (isPattern(input.required('database'))) return await statusOfEach(input);
   return await withOwnDatabase(input, async (database, servers) => {
     const local: CallOptions = input.has('local')
       ? { consistency: 'local', readFrom: servers[0] }
@@ -54,6 +58,36 @@ async function runStatus(input: CommandInput): Promise<number> {
     const hint = found.statuses.length === 0 ? await missingDatabase(database) : '';
     if (hint !== '') console.error(`quorate: ${hint}`);
     return 0;
+  });
+}
+
+function statusOfEach(input: CommandInput): Promise<number> {
+  if (input.has('watch'))
+    throw new UsageError('--watch needs the name of one database, not a pattern');
+  const namespace = input.text('namespace');
+  const [readFrom] = connectionOf(input).servers;
+  const local: CallOptions = input.has('local') ? { consistency: 'local', readFrom } : {};
+  return reportOnEach(input, async (database, where, signal) => {
+    const found = await lookWithFailures(database, namespace, { ...local, signal });
+    return { json: statusJson(found, where), lines: summary(found, where), code: 0 };
+  });
+}
+
+/** Returns the state of a database without times, so that databases in the same state have the same lines. */
+function summary({ statuses, waits, failures = [] }: Look, where: Where): readonly string[] {
+  if (statuses.length === 0) return ['no migrations'];
+  return statuses.flatMap(({ namespace, version, applied, pending }) => {
+    const last = applied[0] === undefined ? '' : `, last applied: ${applied[0].name}`;
+    const failed = [...pending, ...failures.filter((each) => each.namespace === namespace)];
+    return [
+      `${namespace}: version ${version}${last}`,
+      ...failed.flatMap(({ name, error }) =>
+        error === '' ? [] : `  ${name} has failed: ${error}`,
+      ),
+      ...waits
+        .filter((wait) => wait.namespace === namespace)
+        .flatMap((wait) => waitLines(wait, where).map((line) => `  ${line}`)),
+    ].map(printable);
   });
 }
 

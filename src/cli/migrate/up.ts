@@ -1,6 +1,6 @@
 import { connect } from '../../app/index.ts';
 import type { CallOptions, NamespaceReport, SchemaEvent } from '../../client/index.ts';
-import { printable } from '../../common/base/index.ts';
+import { matchesDatabase, printable } from '../../common/base/index.ts';
 import {
   allowedNames,
   type ClusterDatabase,
@@ -9,6 +9,7 @@ import {
   lookAt,
   type Migrations,
   RecordedHistory,
+  templatesOf,
   type Where,
   withWhere,
 } from '../../migrations/index.ts';
@@ -65,20 +66,41 @@ async function runUp(input: CommandInput): Promise<number> {
   const declared = await declaredMigrations(input);
   for (const each of declared) refuseWithoutHandle(each);
   const run = { declared: leadingTo(goal, declared), goal, timeoutMs };
-  if (isPattern(input.required('database'))) {
-    return await withEachDatabase(input, 'migrated', async (database, signal) => {
-      let text = '';
-      const write = (more: string): string => (text += more);
-      const view = new View({ ...standardScreen, columns: undefined, write }, false);
-      const own = input.with({ database: database.name });
-      const code = await new Up({ ...run, input: own, database, view, signal }).run();
-      if (code !== 0) throw new Error(text.trim().split('\n').slice(-LINES_TOLD).join('; '));
-    });
-  }
+  if (isPattern(input.required('database'))) return await upEach(input, run);
   const view = new View(standardScreen, input.has('json'));
   return await withOwnDatabase(input, (database) =>
     untilStopped((signal) => new Up({ ...run, input, database, view, signal }).run()),
   );
+}
+
+function upEach(
+  input: CommandInput,
+  run: Pick<Run, 'declared' | 'goal' | 'timeoutMs'>,
+): Promise<number> {
+  const begun = new Map<string, Promise<void>>();
+  const once = (name: string, migrate: () => Promise<void>): Promise<void> => {
+    const running = begun.get(name) ?? migrate();
+    begun.set(name, running);
+    return running;
+  };
+  const up = async (database: ClusterDatabase, signal: AbortSignal): Promise<void> => {
+    let text = '';
+    const write = (more: string): string => (text += more);
+    const view = new View({ ...standardScreen, columns: undefined, write }, false);
+    const own = input.with({ database: database.name });
+    const code = await new Up({ ...run, input: own, database, view, signal }).run();
+    if (code !== 0) throw new Error(text.trim().split('\n').slice(-LINES_TOLD).join('; '));
+  };
+  return withEachDatabase(input, 'migrated', async (database, signal) => {
+    // A database waits for its template, so a template that matches the pattern must not wait for its turn.
+    for (const name of await templatesOf(database, { signal })) {
+      if (!matchesDatabase(input.required('database'), name)) continue;
+      await once(name, () =>
+        withOwnDatabase(input.with({ database: name }), (template) => up(template, signal)),
+      );
+    }
+    await once(database.name, () => up(database, signal));
+  });
 }
 
 /**

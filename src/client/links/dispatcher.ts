@@ -59,6 +59,8 @@ export class Dispatcher {
         if (tried !== undefined) failed.push(tried);
         call.lastFailure = reason;
         if (call.ended !== undefined) throw notExecuted(call.ended, task.write);
+        const final = call.giveUp?.(reason);
+        if (final !== undefined) throw task.write ? withOutcome(final, 'rolled-back') : final;
         const refused = reason instanceof QuorateError && reason.leader !== undefined;
         if (attempts >= IMMEDIATE_RETRIES || !(refused || link === undefined)) {
           await tracker.backoff(attempts, call).catch(() => undefined);

@@ -18,6 +18,12 @@ export interface SchemaOptions {
   readonly mode?: 'coordinate' | 'wait' | 'require' | undefined;
   /** Name of the program's release, as it is shown in messages and reports. */
   readonly release?: string | undefined;
+  /**
+   * Makes this database the template of all databases that match a pattern, such as `'customer-*'`. They get each
+   * migration after the template, and this program's requests to them are protected as if they had the option `schema`
+   * (docs/many-databases.md).
+   */
+  readonly databases?: string | undefined;
   readonly onEvent?: ((event: SchemaEvent) => void) | undefined;
   readonly hooks?: SchemaHooks | undefined;
   readonly policy?: SchemaPolicy | undefined;

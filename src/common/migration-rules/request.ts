@@ -17,9 +17,7 @@ import {
 } from '../base/index.ts';
 import type { Value } from '../base/public.ts';
 import { MIGRATION_KINDS, Program, TASK_SCOPES } from './manifest.ts';
-
-/** Longest SQL text, in characters, that a program reports so that migrations can be checked against it. */
-export const STATEMENT_MAX = 8192;
+import { STATEMENT_MAX } from './sent-statement.ts';
 
 const WORD = text(1, 1024);
 const ID = text(1, 128);
@@ -121,8 +119,12 @@ const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
 
 const TOLD = { sql: text(1, STATEMENT_MAX), ageMs: count };
 const SENT = objectOf({ ...TOLD, release: REMARK, declaration: WORD, by: WORD });
-/** SQL texts that a program uses: all of them if `all` is set, otherwise only those not reported before. */
-const STATEMENTS = objectOf({ all: FLAG, texts: listOf(objectOf(TOLD)) });
+const TOLD_LIST = listOf(objectOf(TOLD));
+/**
+ * The statements that an application uses: all of them if `all` is set, otherwise only those not reported before. For
+ * `long`, see `byLength`.
+ */
+const STATEMENTS = objectOf({ all: FLAG, texts: TOLD_LIST, long: optional(TOLD_LIST, []) });
 
 /** Statements that a program reports when it registers. */
 export type ToldStatements = Shaped<typeof STATEMENTS>;
@@ -150,14 +152,18 @@ const DECIDED = { by: WORD, reason: REMARK };
 const REQUESTS = {
   /**
    * Registers a program and its migrations. With `pretend`, nothing is written and the response says what would happen.
-   * Older releases do not send `statements`.
+   * `databases` makes this database the template of those that match the pattern. Older releases send neither that nor
+   * `statements`.
    */
   register: {
     participant: PARTICIPANT,
     manifests: PROGRAMS,
     pretend: FLAG,
     statements: optional(STATEMENTS),
+    databases: optional(WORD),
   },
+  /** Reports statements that an application has just begun to use, ahead of its next `register`. Nothing is written. */
+  sent: { participant: PARTICIPANT, declaration: WORD, statements: STATEMENTS },
   /**
    * Registers a client that has no list of migrations and names only the newest migration that it needs. The migrations
    * before that one are taken from the lists that other programs have registered.
@@ -232,14 +238,16 @@ const DRY_RUN = objectOf({
   manifest: PROGRAM,
   steps: listOf(DRY_RUN_STEP),
   statements: optional(listOf(SENT), []),
+  long: optional(listOf(SENT), []),
 });
 
 /** A request to try migrations on a copy of what is committed. Any node can answer it, and nothing is written. */
-export type DryRunRequest = Shaped<typeof DRY_RUN>;
+export type DryRunRequest = Omit<Shaped<typeof DRY_RUN>, 'long'>;
 
 /** Reads a request for a dry run. Throws QuorateError SCHEMA_BAD_REQUEST, BAD_MIGRATIONS. */
 export function parseDryRun(json: string): DryRunRequest {
-  return readJson(json, DRY_RUN, badRequest);
+  const { statements, long, ...rest } = readJson(json, DRY_RUN, badRequest);
+  return { ...rest, statements: [...statements, ...long] };
 }
 
 /** Reads a manifest that was stored or sent. Throws QuorateError SCHEMA_BAD_REQUEST, BAD_MIGRATIONS. */

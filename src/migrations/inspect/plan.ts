@@ -1,7 +1,7 @@
 import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, NamespaceReport, Wait } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { canonicalText, waitsOf } from '../../common/migration-rules/index.ts';
+import { byLength, canonicalText, waitsOf } from '../../common/migration-rules/index.ts';
 import type { DryRunReport, SentStatement } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintFinding } from '../lint/finding.ts';
@@ -234,7 +234,8 @@ export async function dryRunOf(
     return { name, ...optionsOf(step), ...workOf(step) };
   });
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
-  const request = JSON.stringify({ manifest, steps, statements });
+  const { short, long } = byLength(statements);
+  const request = JSON.stringify({ manifest, steps, statements: short, long });
   const answer = await schemaAccess(database).dryRun(request, { readFrom: 'any', ...call });
   // The report's fields are not validated, because newer Quorate releases only add fields to it.
   const report: DryRunReport | null = JSON.parse(answer);

@@ -38,6 +38,10 @@ const OPTIONS: OptionRules<SchemaOptions> = {
   migrations: ANYTHING,
   mode: oneWord('coordinate', 'wait', 'require'),
   release: ['a text', (value) => typeof value === 'string'],
+  databases: [
+    "a pattern with *, such as 'customer-*'",
+    (value) => typeof value === 'string' && value.includes('*'),
+  ],
   onEvent: A_FUNCTION,
   hooks: object(HOOKS),
   policy: object(POLICY),

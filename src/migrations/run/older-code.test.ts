@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
+import type { Database, SchemaEvent } from '../../client/index.ts';
 import { defineMigrations, operate, planMigrations, sqlMigration } from '../index.ts';
 import { lookAt } from '../inspect/status.ts';
 import { Copy, story, until } from '../testing/copies.ts';
+import { instance } from '../testing/instance.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (id integer primary key, name text)', {
   kind: 'expand',
@@ -93,5 +95,68 @@ test('an operator can allow a migration although it breaks older code', async ()
     });
     await fresh.schema.ready();
     await expect(old.database.execute(INSERT)).rejects.toThrow('table user has 3 columns');
+  });
+});
+
+const WIDE = `insert into user values (null, ${"'a' || ".repeat(400)}'b') returning ${'name, '.repeat(1500)}id`;
+
+test.each<[string, (database: Database) => Promise<unknown>]>([
+  ['just before it', (database) => database.execute(INSERT)],
+  ['in a script', (database) => database.executeMultiple(`select 1; ${INSERT};`)],
+  ['of more than 8,192 characters', (database) => database.execute(WIDE)],
+])('a migration waits for a statement %s', async (_, send) => {
+  await story(35, async (world) => {
+    const old = new Copy(world, 'old', R1);
+    await old.schema.ready();
+    await send(old.database);
+    const fresh = new Copy(world, 'fresh', R2);
+    await until(world, 'a decision', () => fresh.count('blocked') + fresh.count('committed') > 0);
+    const [plan] = await planMigrations(instance(world, 'tool').database('app'), [R2], {
+      dryRun: true,
+    });
+    expect(fresh.count('committed')).toBe(0);
+    expect(plan).toMatchObject({ verdict: 'waits', findings: [{ code: 'O6' }] });
+    await send(old.database);
+  });
+});
+
+test('each database of an instance is protected, however many it has', async () => {
+  await story(36, async (world) => {
+    const old = instance(world, 'old');
+    const fresh = instance(world, 'fresh');
+    const blocked = new Set<string>();
+    const names = Array.from({ length: 20 }, (_, i) => `shop_${i}`);
+    const first = (name: string) =>
+      sqlMigration('0001', `create table ${name} (a)`, { kind: 'expand' });
+    const databases = names.map((name) =>
+      old.database(name, { schema: { migrations: defineMigrations({ entries: [first(name)] }) } }),
+    );
+    const insert = () =>
+      Promise.all(databases.map((db) => db.execute(`insert into ${db.name} values (1)`)));
+    await insert();
+    await world.sleep(2 * TOLD_MS);
+    for (const name of names) {
+      const second = sqlMigration('0002', `alter table ${name} add column b`, { kind: 'expand' });
+      const migrations = defineMigrations({ entries: [first(name), second] });
+      const onEvent = ({ kind }: SchemaEvent) => kind === 'blocked' && blocked.add(name);
+      fresh.database(name, { schema: { migrations, onEvent } });
+    }
+    await until(world, 'all refusals', () => blocked.size === names.length);
+    await insert();
+  });
+});
+
+test('a call that waits for a migration fails with the error of that migration', async () => {
+  await story(37, async (world) => {
+    const typo = sqlMigration('0001_user', 'creat table user (id)');
+    const { database } = new Copy(world, 'typo', defineMigrations({ entries: [typo] }));
+    const failure = { message: expect.stringContaining('near "creat": syntax error') };
+    await expect(database.query('select * from user')).rejects.toMatchObject(failure);
+    await expect(database.execute(INSERT)).rejects.toMatchObject({
+      ...failure,
+      outcome: 'rolled-back',
+    });
+    const read = database.transaction((tx) => tx.query('select * from user'));
+    await expect(read).rejects.toMatchObject(failure);
   });
 });

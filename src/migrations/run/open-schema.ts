@@ -16,9 +16,11 @@ import { checkSchemaOptions } from './check-options.ts';
 import { Coordinator } from './coordinator.ts';
 import { CopyOutlook } from './copy-outlook.ts';
 import { EventHub } from './event-hub.ts';
+import { reportFirstUses } from './first-uses.ts';
 import { ProgramHooks } from './program-hooks.ts';
 import type { SchemaPlatform } from './reconciliation.ts';
 import { type RunningSchema, runningSchema } from './running-schema.ts';
+import { RunningTemplate } from './template.ts';
 
 /**
  * Starts applying or awaiting a database's migrations in the background. Queries fail with SCHEMA_UNREGISTERED or
@@ -33,15 +35,23 @@ export function openSchema(
 ): RunningSchema {
   const { clock, random, sink, warn = () => undefined } = platform;
   checkSchemaOptions(options, warn);
-  const { mode = 'coordinate', release = '', onEvent } = options;
+  const { mode = 'coordinate', release = '', onEvent, databases } = options;
   const boot = `${clock.wallMs().toString(36)}-${Math.floor(random.float() * 2 ** 32).toString(36)}`;
   const migrations = [options.migrations].flat().map(defined);
+  if (databases !== undefined) refuseTasks(migrations);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
   // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise a program that
   // does not wait for `ready` would be mistaken for one that uses no migrations.
   const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
-  access.declare(declarationOf(Object.fromEntries(digests)).id);
+  access.declaration.update({
+    declaration: declarationOf(Object.fromEntries(digests)).id,
+    // A call that waits for a migration fails with the error of that migration, as `ready` does.
+    whenBehind: () => {
+      const { refusal } = coordinator;
+      return refusal?.retryable === false && !program.closing.signal.aborted ? refusal : undefined;
+    },
+  });
   const observer = access.observer();
   asOperator(observer);
   const participant = { ...identity, boot, release };
@@ -63,16 +73,32 @@ export function openSchema(
     onEvent: (event: SchemaEvent) => hub.tell(event),
     poke: () => coordinator.poke(),
   };
+  const applies = mode === 'coordinate';
+  const template =
+    databases === undefined
+      ? undefined
+      : new RunningTemplate(program, platform, databases, applies);
+  if (template !== undefined) access.context.templates.add(template);
   const coordinator: Coordinator = new Coordinator({
     ...platform,
     ...program,
     mode,
+    databases,
     history: new RecordedHistory(observer),
-    migrationHooks: new ProgramHooks(program, options),
+    migrationHooks: new ProgramHooks(program, options, template),
     outlook: new CopyOutlook(program),
   });
+  reportFirstUses(program);
   coordinator.start();
-  return runningSchema(program, coordinator, hub, meter);
+  return runningSchema(program, coordinator, hub, meter, template);
+}
+
+/** A task would run for the template alone, and a later contract could then drop data that it has not moved. */
+function refuseTasks(migrations: readonly Migrations[]): void {
+  const [first] = migrations.flatMap(({ tasks }) => tasks);
+  if (first === undefined) return;
+  const why = `schema.databases: the task ${first.task.name} cannot run for each database. Make it a migration, or run it with forEachDatabase`;
+  throw new QuorateError('INVALID_ARGUMENT', why);
 }
 
 function defined(declared: DeclaredMigrations): Migrations {

@@ -10,15 +10,22 @@ import { RecordedWork } from './recorded-work.ts';
 
 type HookName = 'beforeAll' | 'afterAll' | 'before' | 'onReady';
 
-/** Runs what a program has declared around its migrations: hooks, tasks and policies. */
+/** The databases that follow a template. `look` starts the work that is due for them. */
+interface Followers {
+  look(): Promise<void>;
+}
+
+/** Runs what a program has declared around its migrations: hooks, tasks, policies, and databases that follow. */
 export class ProgramHooks {
   readonly #program: Program;
   readonly #hooks: SchemaHooks;
   readonly #jobs: BackgroundJobs;
   readonly #work: RecordedWork;
   readonly #policies: Policies;
+  readonly #template: Followers | undefined;
 
-  constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions) {
+  constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions, template?: Followers) {
+    this.#template = template;
     this.#program = program;
     this.#hooks = hooks;
     this.#jobs = new BackgroundJobs(program);
@@ -48,6 +55,7 @@ export class ProgramHooks {
     try {
       await this.#policies.set();
       await this.#work.look(look);
+      await this.#template?.look();
       return await this.#policies.look(look);
     } catch (error) {
       if (error instanceof QuorateError) return undefined;

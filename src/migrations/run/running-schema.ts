@@ -1,5 +1,11 @@
-import type { Schema, SchemaDecision, SchemaGoal, SchemaPlan } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import {
+  type Schema,
+  type SchemaDecision,
+  type SchemaGoal,
+  type SchemaPlan,
+  schemaAccess,
+} from '../../client/index.ts';
+import { overallReadiness, QuorateError } from '../../common/base/index.ts';
 import type { ControlAction } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { backfillRemaining } from '../inspect/backfill-remaining.ts';
@@ -11,6 +17,7 @@ import type { SchemaMeter } from '../schema-metrics.ts';
 import type { Coordinator } from './coordinator.ts';
 import type { EventHub } from './event-hub.ts';
 import type { Program } from './reconciliation.ts';
+import type { RunningTemplate } from './template.ts';
 
 /** The schema of a database, as a running program uses it. */
 export interface RunningSchema extends Schema {
@@ -19,10 +26,11 @@ export interface RunningSchema extends Schema {
 }
 
 export function runningSchema(
-  { client, migrations, observer, participant, closing }: Program,
+  { client, migrations, database, observer, participant, closing }: Program,
   coordinator: Coordinator,
   hub: EventHub,
   meter: SchemaMeter,
+  template: RunningTemplate | undefined,
 ): RunningSchema {
   async function decide(
     action: ControlAction,
@@ -43,14 +51,17 @@ export function runningSchema(
 
   async function close(): Promise<void> {
     closing.abort();
-    await coordinator.close();
+    if (template !== undefined) schemaAccess(database).context.templates.delete(template);
+    await Promise.all([coordinator.close(), template?.closed()]);
     hub.close();
     await observer.close();
   }
 
   return {
     get readiness() {
-      return coordinator.readiness;
+      const own = coordinator.readiness;
+      if (template === undefined || own.state === 'not-ready') return own;
+      return overallReadiness([own, template.readiness]);
     },
     get refusal() {
       return coordinator.refusal;

@@ -323,6 +323,17 @@ describe('safety nets', () => {
     expect(view.result.answer.message).toMatch(/view w/);
   });
 
+  it('a trigger is tried with the write that fires it, which is all that a view may accept', () => {
+    const view = (event: string, body: string): string =>
+      `create view w as select id, v from p; create trigger t instead of ${event} on w begin ${body}; end`;
+    for (const event of ['insert', 'update', 'update of v', 'delete']) {
+      expect(afterwards(view(event, 'update p set v = 1')).result.code).toBe('done');
+      expect(afterwards(view(event, 'update p set absent = 1')).result.code).toBe(
+        'DANGLING_OBJECT',
+      );
+    }
+  });
+
   it('checks before and after, with evidence', () => {
     const before = [{ sql: "select id from p where v = 'a'", message: 'no a, please' }];
     const { result } = afterwards('select 1', { before });

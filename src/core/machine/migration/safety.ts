@@ -5,7 +5,7 @@ import {
   passes,
   type SchemaScript,
 } from '../../../common/migration-rules/index.ts';
-import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
+import { findOutside, formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
 import { queryRows } from './query.ts';
 import { countAllRows, mayDelete, namesRemoval, userTables } from './row-counts.ts';
 import type { SchemaSql } from './sql.ts';
@@ -132,17 +132,26 @@ function brokenObjects(sql: SchemaSql): Map<string, string> {
       broken.set(`foreign key of ${name} to ${parent}`, `there is no table ${parent}`);
     }
   }
-  const triggers = sql.texts`select name, tbl_name from sqlite_schema where type = 'trigger'`;
-  for (const [trigger, table] of triggers) {
-    const on = quoteIdentifier(table);
-    note(`trigger ${trigger}`, `explain delete from ${on}`);
-    for (const [column] of sql.texts`select name from pragma_table_info(${table}) limit 1`) {
-      const named = quoteIdentifier(column);
-      note(`trigger ${trigger}`, `explain update ${on} set ${named} = ${named}`);
-      note(`trigger ${trigger}`, `explain insert into ${on} (${named}) values (null)`);
-    }
+  const triggers = sql.texts`select name, tbl_name, sql from sqlite_schema where type = 'trigger'`;
+  for (const [trigger, table, definition] of triggers) {
+    // The triggers of a view that does not compile cannot be tried, and the view is reported already.
+    if (broken.has(`view ${table}`)) continue;
+    note(`trigger ${trigger}`, `explain ${firingStatement(sql, table, definition)}`);
   }
   return broken;
+}
+
+/** Returns a statement that fires a trigger. A view accepts no other kind of write than those that it has triggers for. */
+function firingStatement(sql: SchemaSql, table: string, definition: string): string {
+  const words = wordsOf(definition);
+  const event = words[findOutside(words, ['delete', 'insert', 'update'])]?.text;
+  const on = quoteIdentifier(table);
+  if (event === 'delete') return `delete from ${on}`;
+  const rows = sql.texts`select name from pragma_table_info(${table})`;
+  const columns = rows.map(([column]) => quoteIdentifier(column));
+  if (event === 'insert') return `insert into ${on} (${columns[0]}) values (null)`;
+  // Set all columns, since UPDATE OF fires only for some.
+  return `update ${on} set ${columns.map((column) => `${column} = ${column}`).join(', ')}`;
 }
 
 /**

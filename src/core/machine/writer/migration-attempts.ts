@@ -14,6 +14,7 @@ import {
   brokenText,
   counts,
   hasBarrier,
+  isApplied,
   type ManifestEntry,
   MIGRATION_FAILURES,
   type MigrationClaim,
@@ -107,6 +108,7 @@ export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object
   return writeWithin(work, stallLimit(request), (sql) => {
     const turn = turnOf(work, sql, request, backfillChecksum(request.batch));
     if (turn === undefined) return { ...already(sql, request), complete: true };
+    refuseAheadOfTemplate(work, turn);
     turn.store.reopen();
     return carryOutBatch(turn, request.batch);
   });
@@ -148,7 +150,11 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
   const applied = write(work, (sql) => {
     const turn = turnOf(work, sql, request, checksum);
     if (turn === undefined) return already(sql, request);
-    const silent = olderCode(work, turn).find(({ id }) => work.participants.isYetToTell(id));
+    refuseAheadOfTemplate(work, turn);
+    const { statements } = work.participants;
+    const silent = olderCode(work, turn).find(({ id }) =>
+      statements.isAwaited(work.database.name, id),
+    );
     if (silent !== undefined) {
       const why = `${request.name} waits some seconds until the new leader knows which statements ${who(silent.id, silent.release)} runs`;
       throw new QuorateError('MIGRATION_BLOCKED', why);
@@ -161,6 +167,27 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
   });
   work.state.sealer.sealAll();
   return applied;
+}
+
+/**
+ * Throws MIGRATION_BLOCKED if the database follows a template that lacks the migration. The instances that use the
+ * database are registered only in the template, so only there can a migration wait for them.
+ */
+function refuseAheadOfTemplate(work: SchemaWork, { store, program, entry }: Turn): void {
+  for (const name of work.participants.templatesOf(work.database.name)) {
+    const connection = work.state.database(name).openPrivate();
+    try {
+      const sql = new SchemaSql(connection);
+      if (!SchemaStore.exist(sql)) continue;
+      const template = new SchemaStore(sql, store.namespace);
+      const isUsed = template.participants().length > 0;
+      if (!isUsed || isApplied(program, template.state(), entry.name)) continue;
+    } finally {
+      connection.close();
+    }
+    const why = `${entry.name} waits until it is applied to ${name}, the template of this database`;
+    throw new QuorateError('MIGRATION_BLOCKED', why);
+  }
 }
 
 function who(id: string, release: string): string {
@@ -207,7 +234,9 @@ function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | u
     throw new BreaksOlderCode(request.name, { manifests: [...manifests], why });
   };
   const ids = olderCode(work, turn).map(({ id }) => id);
-  return { ...turn, older: { statements: work.participants.sentStatements(ids), tell } };
+  const { participants, database } = work;
+  const statements = participants.statements.of(database.name, participants.presence(), ids);
+  return { ...turn, older: { statements, tell } };
 }
 
 /** Returns the program instances that do not know the migration but may keep running while it is applied. */

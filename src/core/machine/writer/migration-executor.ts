@@ -1,5 +1,6 @@
 import { assert, LIMITS, QuorateError } from '../../../common/base/index.ts';
 import {
+  byLength,
   parseSchemaRequest,
   type SchemaRequest,
   silentNodes,
@@ -27,7 +28,9 @@ import type { MachineParts } from './parts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
 import type { SessionJob } from './session.ts';
 
-type Single = Exclude<SchemaRequest, { readonly op: 'end' | 'presence' | 'statements' }>;
+/** Requests about running instances and their statements. The leader's memory has the answer. */
+type InMemory = SchemaRequest<'presence' | 'statements' | 'sent'>;
+type Single = Exclude<SchemaRequest, InMemory | SchemaRequest<'end'>>;
 /** Requests that change the stored migration state of one namespace (a set of migrations) in a short transaction. */
 type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | 'tried' | 'undo'>;
 
@@ -53,10 +56,9 @@ export class MigrationExecutor {
       this.#participants = new SchemaParticipants(this.#state);
     }
     if (request.op === 'end') return this.#end(job, database, request.run);
-    // Queries for the running programs and their statements are answered from memory, bypassing the write queue.
-    if (request.op === 'presence') return this.#tell(job, this.#participants.report());
-    if (request.op === 'statements') {
-      return this.#tell(job, { statements: this.#participants.sentStatements() });
+    // These requests bypass the write queue.
+    if (request.op === 'presence' || request.op === 'statements' || request.op === 'sent') {
+      return this.#tell(job, answerFromMemory(this.#participants, database.name, request));
     }
     if (job.session.ownConnection !== undefined) {
       const why = `'${request.op}' cannot be asked inside a transaction`;
@@ -135,6 +137,21 @@ export class MigrationExecutor {
   }
 }
 
+function answerFromMemory(
+  participants: SchemaParticipants,
+  database: string,
+  request: InMemory,
+): object {
+  if (request.op === 'presence') return participants.report(database);
+  if (request.op === 'sent') {
+    const { participant, declaration, statements } = request;
+    participants.statements.add(database, participant, declaration, statements);
+    return {};
+  }
+  const { short, long } = byLength(participants.statements.of(database, participants.presence()));
+  return { statements: short, long };
+}
+
 function perform(work: SchemaWork, request: Single): object {
   const { participants } = work;
   switch (request.op) {
@@ -153,7 +170,7 @@ function perform(work: SchemaWork, request: Single): object {
     case 'leave':
       return write(work, (sql) => {
         const left = leave(sql, request.id, request.boot);
-        if (left) participants.leave(request.id);
+        if (left) participants.leave(work.database.name, request.id);
         return { left };
       });
     case 'repeat':
@@ -181,7 +198,7 @@ type Registration = Pick<SchemaRequest<'register'>, 'participant' | 'manifests'>
 
 /** Registers a running program, with its migrations and its recent SQL. With `pretend`, nothing is stored. */
 function answerRegistration(
-  { state, participants }: SchemaWork,
+  { state, participants, database }: SchemaWork,
   sql: SchemaSql,
   request: Registration,
 ) {
@@ -194,7 +211,13 @@ function answerRegistration(
   const { declaration, namespaces, changed } = register(sql, request, presence, nowMs);
   if (changed) forget(sql, presence, nowMs, state.limits.schemaClients);
   const all = namespaces.flatMap(({ namespace }) => new SchemaStore(sql, namespace).participants());
-  const isComplete = participants.tell(participant, declaration, statements);
+  participants.setTemplate(database.name, participant.id, request.databases);
+  const isComplete = participants.statements.add(
+    database.name,
+    participant,
+    declaration,
+    statements,
+  );
   const silent = silentNodes(all, presence);
   return { declaration, namespaces, silent, ...(isComplete ? {} : { lacksStatements: true }) };
 }

@@ -1,27 +1,7 @@
-import { LIMITS } from '../../../common/base/index.ts';
-import {
-  type ParticipantClaim,
-  type Presence,
-  presenceOf,
-  type SentStatement,
-  SILENT_MS,
-  type ToldStatements,
-} from '../../../common/migration-rules/index.ts';
+import { LIMITS, matchesDatabase } from '../../../common/base/index.ts';
+import { type Presence, presenceOf, SILENT_MS } from '../../../common/migration-rules/index.ts';
+import { ReportedStatements } from './reported-statements.ts';
 import type { MachineState } from './state.ts';
-
-/** Time in ms that a new leader allows running programs to contact it and report the SQL that they use. */
-const TELLING_MS = 8_000;
-
-/** Limits on what the leader remembers: SQL statements per release of an application, and number of releases. */
-const STATEMENTS_MAX = 1000;
-const RELEASES_MAX = 16;
-
-interface Release {
-  readonly name: string;
-  readonly declaration: string;
-  /** For each SQL statement, the program instance that ran it last and when. The first entry is the oldest. */
-  readonly statements: Map<string, { readonly by: string; readonly at: number }>;
-}
 
 /**
  * Tracks the running programs that take part in migrations, and the SQL that each release of them has used recently.
@@ -31,9 +11,9 @@ export class SchemaParticipants {
   readonly #state: MachineState;
   /** Time at which each running program last contacted this leader. */
   readonly #heard = new Map<string, number>();
-  readonly #releases = new Map<string, Release>();
-  /** The application release of each running program that has reported all its SQL statements to this leader. */
-  readonly #told = new Map<string, Release>();
+  readonly statements: ReportedStatements;
+  /** For each template database, the instances that use it, and the pattern of the databases that follow it. */
+  readonly #templates = new Map<string, Map<string, string>>();
   /** The period of leadership that this object belongs to. It is replaced in the next, as its data may be stale. */
   readonly epoch: number | undefined;
   #since: number;
@@ -42,6 +22,7 @@ export class SchemaParticipants {
     this.#state = state;
     this.epoch = state.epoch;
     this.#since = state.clock.now();
+    this.statements = new ReportedStatements(state.clock, (id) => this.#isGone(id));
   }
 
   /** Returns which of the application's instances are alive, since some migrations must wait for them. */
@@ -55,7 +36,7 @@ export class SchemaParticipants {
     if (this.#heard.size >= most) {
       // Too many programs are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
       for (const each of this.#heard.keys()) {
-        if (this.#silentMs(each) > LIMITS.schemaLeaseMs) this.#heard.delete(each);
+        if (this.#isGone(each)) this.#heard.delete(each);
       }
     }
     if (this.#heard.size >= most) {
@@ -70,8 +51,8 @@ export class SchemaParticipants {
     return this.#state.clock.now() - (this.#heard.get(id) ?? this.#since);
   }
 
-  /** Answers a `presence` request: the cluster's members, and how long ago each program contacted this leader. */
-  report(): object {
+  /** Answers a `presence` request: the members, when each program contacted this leader, and the database's templates. */
+  report(database: string): object {
     const { clock, members } = this.#state;
     const now = clock.now();
     return {
@@ -79,6 +60,7 @@ export class SchemaParticipants {
       heard: Array.from(this.#heard, ([id, at]) => ({ id, ms: Math.floor(now - at) })),
       nowMs: clock.wallMs(),
       members: members.all,
+      templates: this.templatesOf(database),
     };
   }
 
@@ -87,62 +69,32 @@ export class SchemaParticipants {
     return this.#heard.has(id) && this.#silentMs(id) < SILENT_MS;
   }
 
-  /** Stores the SQL that a program reports, if any. False = it sent only an update, and must send its full list. */
-  tell(
-    { id, release: name }: ParticipantClaim,
-    declaration: string,
-    told: ToldStatements | undefined,
-  ): boolean {
-    const now = this.#state.clock.now();
-    const key = `${declaration} ${name}`;
-    const release = this.#releases.get(key) ?? { name, declaration, statements: new Map() };
-    // Reinsert the release at the end of the map, so that the least recently reported one is evicted first.
-    this.#releases.delete(key);
-    this.#releases.set(key, release);
-    if (this.#releases.size > RELEASES_MAX) this.#forgetOldest();
-    const { statements } = release;
-    for (const { sql, ageMs } of told?.texts ?? []) {
-      const at = now - ageMs;
-      if ((statements.get(sql)?.at ?? Number.NEGATIVE_INFINITY) >= at) continue;
-      statements.delete(sql);
-      statements.set(sql, { by: id, at });
-    }
-    for (const sql of statements.keys()) {
-      if (statements.size <= STATEMENTS_MAX) break;
-      statements.delete(sql);
-    }
-    const isComplete = told?.all !== false || this.#told.get(id) === release;
-    if (isComplete) this.#told.set(id, release);
-    return isComplete;
+  /** Records which databases follow the template `database` for an instance; undefined = none, or it has left. */
+  setTemplate(database: string, id: string, pattern: string | undefined): void {
+    const instances = this.#templates.get(database) ?? new Map<string, string>();
+    if (pattern === undefined) instances.delete(id);
+    else instances.set(id, pattern);
+    for (const each of instances.keys()) if (this.#isGone(each)) instances.delete(each);
+    if (instances.size === 0) this.#templates.delete(database);
+    else this.#templates.set(database, instances);
   }
 
-  #forgetOldest(): void {
-    const [[key, oldest]] = this.#releases;
-    this.#releases.delete(key);
-    for (const [id, release] of this.#told) if (release === oldest) this.#told.delete(id);
-  }
-
-  leave(id: string): void {
-    this.#told.delete(id);
-  }
-
-  /** Whether this leader is new and still waits for program `id` to report the SQL statements that it uses. */
-  isYetToTell(id: string): boolean {
-    return !this.#told.has(id) && this.#state.clock.now() - this.#since < TELLING_MS;
-  }
-
-  /** Returns the SQL recently used by the releases that the programs `ids` run; without `ids`, by all releases. */
-  sentStatements(ids?: readonly string[]): readonly SentStatement[] {
-    const { members } = this.presence();
-    const now = this.#state.clock.now();
-    const releases = new Set(ids?.map((id) => this.#told.get(id)) ?? this.#told.values());
-    return [...releases].flatMap((release) => {
-      if (release === undefined) return [];
-      const { name, declaration, statements } = release;
-      return Array.from(statements, ([sql, { by, at }]) => {
-        const address = members?.get(by) ?? by;
-        return { sql, release: name, declaration, by: address, ageMs: Math.floor(now - at) };
+  /** Returns the databases that running instances use as the template of `database`. */
+  templatesOf(database: string): readonly string[] {
+    return [...this.#templates].flatMap(([template, instances]) => {
+      const isFollowed = [...instances].some(([id, pattern]) => {
+        return !this.#isGone(id) && matchesDatabase(pattern, database);
       });
+      return isFollowed && template !== database ? template : [];
     });
+  }
+
+  #isGone(id: string): boolean {
+    return this.#silentMs(id) > LIMITS.schemaLeaseMs;
+  }
+
+  leave(database: string, id: string): void {
+    this.statements.leave(database, id);
+    this.setTemplate(database, id, undefined);
   }
 }

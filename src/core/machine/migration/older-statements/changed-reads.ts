@@ -1,0 +1,103 @@
+import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import type { SchemaSql } from '../sql.ts';
+import { addedColumns } from './catalog.ts';
+import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
+import { compile, inSavepoint, refusalIn } from './compile.ts';
+
+/** A column name that no statement uses. */
+const UNUSED_NAME = 'quorate unused name';
+
+/** Describes how the result columns have changed. New columns with new names, as in `select *`, are harmless. */
+export function changedResult({ before, after }: Comparison): string | undefined {
+  const names = new Set(before.columns);
+  const known = after.columns.filter((name) => names.has(name));
+  const missing = before.columns.find((name) => !known.includes(name));
+  if (missing !== undefined) return `it no longer returns ${missing}`;
+  if (known.length > before.columns.length) {
+    const twice = known.find((name) => count(known, name) > count(before.columns, name));
+    return `it returns a second column ${twice}`;
+  }
+  const isSame = known.every((name, i) => name === before.columns[i]);
+  return isSame ? undefined : 'it returns its columns in another order';
+}
+
+function count(names: readonly string[], name: string): number {
+  return names.filter((each) => each === name).length;
+}
+
+/**
+ * Finds the statements in which a new column takes the place of something else with its name: a column of an outer
+ * query or of a view, or an alias. A NATURAL JOIN may compare the new column, too.
+ *
+ * An older statement cannot mean a new column, so the column's name must not matter to it. To test that, the column is
+ * renamed for a moment: SQLite must compile the statement to the same program under either name.
+ */
+export function capturedNames(change: SchemaChange, comparisons: readonly Comparison[]): Reasons {
+  const reasons: Reasons = new Map();
+  for (const table of change.after.tables.keys()) {
+    for (const column of addedColumns(table, change.before, change.after)) {
+      const suspects = comparisons.filter(({ words }) => {
+        return words.has(table) && (words.has(column) || words.has('natural'));
+      });
+      if (suspects.length === 0) continue;
+      for (const { statement, words } of dependOnName(change, table, column, suspects)) {
+        const reason = words.has('natural')
+          ? `its NATURAL JOIN now compares ${column}, too`
+          : `${column} in it now means the column ${table}.${column}`;
+        reasons.set(statement, reason);
+      }
+    }
+  }
+  return reasons;
+}
+
+function dependOnName(
+  { sql, before }: SchemaChange,
+  table: string,
+  column: string,
+  suspects: readonly Comparison[],
+): readonly Comparison[] {
+  const rename = (from: string, to: string): void => {
+    const [name, old, fresh] = [table, from, to].map(quoteIdentifier);
+    sql.connection.execute(`alter table main.${name} rename column ${old} to ${fresh}`);
+  };
+  const earlier = new Set(before.objects.map(({ definition }) => definition));
+  const kept = definitions(sql).filter(([, definition]) => earlier.has(definition));
+  try {
+    return inSavepoint(sql, () => {
+      rename(column, UNUSED_NAME);
+      // SQLite rewrites each view and trigger that refers to the column. One that the migration left alone cannot mean it.
+      const rewritten = new Set(
+        definitions(sql).flatMap(([name, text]) => (text.includes(UNUSED_NAME) ? name : [])),
+      );
+      const capturing = kept.flatMap(([name]) => (rewritten.has(name) ? name : []));
+      const programs = suspects.map((each) => programOf(sql, each));
+      rename(UNUSED_NAME, column);
+      return suspects.filter((each, i) => {
+        const usesCapturing = capturing.some((name) => each.words.has(name));
+        return usesCapturing || programOf(sql, each) !== programs[i];
+      });
+    });
+  } catch (error) {
+    // SQLite renames nothing while a view or trigger would be unusable. Then nothing clears the suspects.
+    refusalIn(error);
+    return suspects;
+  }
+}
+
+function definitions(sql: SchemaSql): readonly (readonly [name: string, definition: string])[] {
+  const rows = sql.texts`select name, sql from sqlite_schema where type in ('view', 'trigger')`;
+  return rows.map(([name, definition]) => [name.toLowerCase(), definition]);
+}
+
+/** Returns a statement's bytecode, and the positions of the result columns that it knows. Only for comparing. */
+function programOf(sql: SchemaSql, { statement, before }: Comparison): string {
+  const compiled = compile(sql.connection, statement);
+  if (typeof compiled === 'string') return compiled;
+  const positions = before.columns.map((name) => compiled.columns.indexOf(name));
+  // Leave out what differs after any rename: the schema's version, and the later operands, which quote names.
+  const code = sql.rows(`explain ${statement}`).map(([, opcode, ...operands]) => {
+    return opcode === 'Transaction' ? opcode : [opcode, ...operands.slice(0, 3)].join(' ');
+  });
+  return [...positions, ...code].join('\n');
+}

@@ -1,0 +1,237 @@
+import { insertTarget, quoteIdentifier } from '../../../../common/sql/index.ts';
+import { addedColumns, type Catalog, type ForeignKey, type UniqueKey } from './catalog.ts';
+import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
+import { type Compiled, compile, inSavepoint } from './compile.ts';
+
+/** How a statement writes to one table. What only new triggers write is left out: the migration asks for that. */
+interface Write {
+  readonly table: string;
+  readonly inserts: boolean;
+  /** The columns that its INSERT names; undefined = all, or unknown because a trigger inserts. */
+  readonly inserted: ReadonlySet<string> | undefined;
+  /** Whether `inserted` is known. */
+  readonly isDirect: boolean;
+  readonly updated: ReadonlySet<string>;
+  readonly deletes: boolean;
+  /** Whether it removes rows that conflict with the row that it writes (REPLACE). */
+  readonly replaces: boolean;
+  /** The columns that it updates after the change, also through new triggers. */
+  readonly maintained: ReadonlySet<string>;
+}
+
+const NONE: ReadonlySet<string> = new Set();
+const PROBE = 'quorate probe ';
+/** The actions of a foreign key that refuse a change of the parent row instead of following it. */
+const REFUSING = new Set(['NO ACTION', 'RESTRICT']);
+
+/** Finds the statements whose writes the new schema may refuse, and those that now destroy more than before. */
+export function changedWrites(change: SchemaChange, comparisons: readonly Comparison[]): Reasons {
+  const reasons: Reasons = new Map();
+  const replaced = replacedTables(change, comparisons);
+  const foreignKeys = changedForeignKeys(change);
+  for (const comparison of comparisons) {
+    for (const write of writesOf(change, comparison, replaced.get(comparison) ?? NONE)) {
+      const reason =
+        newNotNull(write, change) ??
+        emptiedColumn(write, change) ??
+        newUniqueKey(write, change) ??
+        foreignKeys.map((each) => foreignKeyEffect(write, each)).find(Boolean);
+      if (reason === undefined) continue;
+      reasons.set(comparison.statement, reason);
+      break;
+    }
+  }
+  return reasons;
+}
+
+function writtenTables({ inserts, deletes, updates }: Compiled): Set<string> {
+  return new Set([...inserts, ...deletes, ...updates.keys()]);
+}
+
+function writesOf(
+  change: SchemaChange,
+  { statement, before, after }: Comparison,
+  replaced: ReadonlySet<string>,
+): Write[] {
+  return [...writtenTables(before)].flatMap((table) => {
+    const known = change.before.tables.get(table);
+    if (known === undefined || !change.after.tables.has(table)) return [];
+    const maintained = after.updates.get(table) ?? NONE;
+    const updated = [...(before.updates.get(table) ?? NONE)]
+      .filter((column) => maintained.has(column))
+      .flatMap((column) => (known.columns.has(column) ? column : known.primaryKey));
+    const isDirect = !before.indirectInserts.has(table);
+    return {
+      table,
+      inserts: before.inserts.has(table) && after.inserts.has(table),
+      inserted: isDirect ? insertTarget(statement)?.columns : undefined,
+      isDirect,
+      updated: new Set(updated),
+      deletes: before.deletes.has(table) && after.deletes.has(table),
+      replaces: replaced.has(table),
+      maintained,
+    };
+  });
+}
+
+/**
+ * Returns the tables in which each statement may replace rows, whether the statement, a trigger or the table asks for
+ * it. The authorizer does not report these deletions. But with recursive triggers on, REPLACE fires delete triggers, so
+ * each table gets one for a moment, and the authorizer reports which of them SQLite compiles into the statement.
+ */
+function replacedTables(
+  { sql, after }: SchemaChange,
+  comparisons: readonly Comparison[],
+): ReadonlyMap<Comparison, ReadonlySet<string>> {
+  const mayReplace = new Set(
+    after.objects.flatMap(({ table, words }) => (words.has('replace') ? table : [])),
+  );
+  const suspects = comparisons.flatMap((comparison) => {
+    const { inserts, updates } = comparison.after;
+    const tables = [...inserts, ...updates.keys()].filter((table) => after.tables.has(table));
+    const isSuspect =
+      comparison.words.has('replace') || tables.some((each) => mayReplace.has(each));
+    return isSuspect && tables.length > 0 ? { comparison, tables } : [];
+  });
+  if (suspects.length === 0) return new Map();
+  const { connection } = sql;
+  const wasRecursive = sql.count('pragma recursive_triggers');
+  connection.execute('pragma recursive_triggers = 1');
+  try {
+    return inSavepoint(sql, () => {
+      for (const table of new Set(suspects.flatMap(({ tables }) => tables))) {
+        const [probe, name] = [PROBE + table, table].map(quoteIdentifier);
+        connection.execute(
+          `create temp trigger ${probe} before delete on main.${name} begin select 1; end`,
+        );
+      }
+      return new Map(
+        suspects.map(({ comparison, tables }) => {
+          const probed = compile(connection, comparison.statement);
+          const fires = (table: string): boolean =>
+            typeof probed === 'string' || probed.sources.has(PROBE + table);
+          return [comparison, new Set(tables.filter(fires))];
+        }),
+      );
+    });
+  } finally {
+    connection.execute(`pragma recursive_triggers = ${wasRecursive}`);
+  }
+}
+
+function newNotNull(write: Write, { before, after }: SchemaChange): string | undefined {
+  const { table, inserts, inserted, isDirect, updated } = write;
+  for (const [column, { rule }] of after.tables.get(table)?.columns ?? []) {
+    const was = before.tables.get(table)?.columns.get(column)?.rule;
+    if (rule === 'nullable' || rule === was) continue;
+    const name = `${table}.${column}`;
+    const mayOmit = !isDirect || inserted?.has(column) === false;
+    if (inserts && mayOmit && rule === 'required') {
+      return `it gives no value for ${name}, which must not be NULL`;
+    }
+    if (was !== 'nullable') continue;
+    if (inserts && inserted?.has(column) !== false) {
+      return `${name}, which it writes, must not be NULL any more`;
+    }
+    if (updated.has(column)) return `${name}, which it sets, must not be NULL any more`;
+  }
+  return undefined;
+}
+
+function emptiedColumn(write: Write, { before, after }: SchemaChange): string | undefined {
+  const { table, inserts, replaces, maintained } = write;
+  if (!inserts || !replaces) return undefined;
+  const lost = addedColumns(table, before, after).find((column) => {
+    return !maintained.has(column) && !after.tables.get(table)?.columns.get(column)?.isGenerated;
+  });
+  return lost && `it replaces whole rows, and so empties ${table}.${lost}`;
+}
+
+function newUniqueKey(write: Write, { before, after }: SchemaChange): string | undefined {
+  const { table, inserts, updated, replaces, maintained } = write;
+  const added = addedColumns(table, before, after);
+  const known = before.tables.get(table);
+  const now = after.tables.get(table);
+  const isImplied = ({ parts, plainColumns }: UniqueKey): boolean =>
+    known?.keys.some((old) => old.parts.every((part) => parts.includes(part))) === true ||
+    (known?.primaryKey.length === 1 && plainColumns.includes(known.primaryKey[0]));
+  // A new column that stays NULL exempts the row. If a new trigger fills the column, the migration asks for the key.
+  const isExempt = ({ columns, plainColumns }: UniqueKey): boolean =>
+    columns.some((column) => added.includes(column) && maintained.has(column)) ||
+    plainColumns.some((column) => added.includes(column) && now?.columns.get(column)?.startsNull);
+  const key = now?.keys.find((each) => {
+    if (isImplied(each)) return false;
+    return (inserts && !isExempt(each)) || each.columns.some((column) => updated.has(column));
+  });
+  if (key === undefined) return undefined;
+  const columns = key.columns.join(', ');
+  return replaces
+    ? `it removes rows of ${table} that have the same ${columns}`
+    : `${table} refuses a second row with the same ${columns}`;
+}
+
+/** A foreign key that the migration has added, or whose actions it has changed. */
+interface ChangedForeignKey {
+  readonly key: ForeignKey;
+  readonly old: ForeignKey | undefined;
+  /** Whether older code knows the referring columns, and so may have rows that refer to the parent. */
+  readonly isOnKnownColumns: boolean;
+  /** Whether the parent has no other unique key, so that a row which replaces another has the same key. */
+  readonly isToOnlyKey: boolean;
+}
+
+function changedForeignKeys({ before, after }: SchemaChange): ChangedForeignKey[] {
+  const identity = ({ child, from, parent, to }: ForeignKey): string =>
+    JSON.stringify([child, from, parent, to]);
+  const earlier = new Map(before.foreignKeys.map((key) => [identity(key), key]));
+  return after.foreignKeys.flatMap((key) => {
+    const old = earlier.get(identity(key));
+    if (old?.onDelete === key.onDelete && old.onUpdate === key.onUpdate) return [];
+    return {
+      key,
+      old,
+      isOnKnownColumns: hasColumns(before, key),
+      isToOnlyKey: isToOnlyKey(after, key),
+    };
+  });
+}
+
+function hasColumns({ tables }: Catalog, { child, from }: ForeignKey): boolean {
+  return from.every((column) => tables.get(child)?.columns.has(column));
+}
+
+function isToOnlyKey({ tables }: Catalog, { parent, to }: ForeignKey): boolean {
+  const { primaryKey = [], keys = [] } = tables.get(parent) ?? {};
+  const all = [primaryKey, ...keys.map(({ columns }) => columns)];
+  return all.every((columns) => columns.length === 0 || String(columns) === String(to));
+}
+
+function foreignKeyEffect(write: Write, changed: ChangedForeignKey): string | undefined {
+  const { table, inserts, inserted, updated, deletes } = write;
+  const { key, old, isOnKnownColumns } = changed;
+  const { child, from, parent, to, onDelete, onUpdate } = key;
+  if (table === child && old === undefined && isOnKnownColumns) {
+    const isWritten = (column: string): boolean =>
+      updated.has(column) || (inserts && inserted?.has(column) !== false);
+    if (from.some(isWritten))
+      return `${child}.${from.join(', ')} must now refer to a row of ${parent}`;
+  }
+  if (table !== parent) return undefined;
+  // Only newer code fills a new table or column. If its foreign key follows the parent, that code expects it to.
+  const matters = (action: string, was: string | undefined): boolean =>
+    action !== was && (isOnKnownColumns || REFUSING.has(action));
+  // NO ACTION is checked at the end of the statement, when the new row has taken the place of the old one.
+  const isRestored = inserts && onDelete === 'NO ACTION' && changed.isToOnlyKey;
+  const replaces = write.replaces && !isRestored;
+  if (inserts && replaces && onDelete !== old?.onDelete) {
+    return `it replaces rows of ${table}, to which ${child} refers (ON DELETE ${onDelete})`;
+  }
+  if ((deletes || replaces) && matters(onDelete, old?.onDelete)) {
+    return onDelete === 'CASCADE'
+      ? `it now removes rows of ${child}, too`
+      : `rows of ${child} refer to ${table} (ON DELETE ${onDelete})`;
+  }
+  const column = to.find((each) => updated.has(each));
+  if (column === undefined || !matters(onUpdate, old?.onUpdate)) return undefined;
+  return `it sets ${table}.${column}, to which ${child} refers (ON UPDATE ${onUpdate})`;
+}

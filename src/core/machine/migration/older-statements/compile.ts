@@ -1,0 +1,88 @@
+import { QuorateError } from '../../../../common/base/index.ts';
+import { isInternalName } from '../../../../common/migration-rules/index.ts';
+import { ACTION, type AuthorizerQuestion, type Connection } from '../../../engine/index.ts';
+import type { SchemaSql } from '../sql.ts';
+
+/**
+ * What SQLite compiles a statement to, including its triggers and the actions of foreign keys. Except for `columns`,
+ * names are in lower case.
+ */
+export interface Compiled {
+  /** Names of the result columns. */
+  readonly columns: readonly string[];
+  readonly inserts: ReadonlySet<string>;
+  readonly deletes: ReadonlySet<string>;
+  /** The columns that an UPDATE sets, by table. */
+  readonly updates: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The tables that the statement inserts into through a trigger. */
+  readonly indirectInserts: ReadonlySet<string>;
+  /** The triggers and views that SQLite names as the cause of an access. */
+  readonly sources: ReadonlySet<string>;
+}
+
+/** Compiles a statement without running it. Returns SQLite's message if it does not compile. */
+export function compile(connection: Connection, statement: string): Compiled | string {
+  const inserts = new Set<string>();
+  const indirectInserts = new Set<string>();
+  const deletes = new Set<string>();
+  const updates = new Map<string, Set<string>>();
+  const sources = new Set<string>();
+  connection.onAccess = ({ action, first = '', second = '', source }: AuthorizerQuestion): void => {
+    // Quorate's own triggers, which log changed rows, follow every change of the schema.
+    if (source !== undefined && isInternalName(source)) return;
+    if (source !== undefined) sources.add(source.toLowerCase());
+    const table = first.toLowerCase();
+    if (action === ACTION.DELETE) deletes.add(table);
+    else if (action === ACTION.UPDATE) {
+      updates.set(table, (updates.get(table) ?? new Set<string>()).add(second.toLowerCase()));
+    } else if (action === ACTION.INSERT) {
+      inserts.add(table);
+      if (source !== undefined) indirectInserts.add(table);
+    }
+  };
+  try {
+    const compiled = connection.prepare(statement);
+    const columns = compiled?.columns.names ?? [];
+    compiled?.release();
+    return { columns, inserts, indirectInserts, deletes, updates, sources };
+  } catch (error) {
+    return refusalIn(error);
+  } finally {
+    connection.onAccess = undefined;
+  }
+}
+
+/** Returns the message with which SQLite has refused some SQL. Rethrows other errors, such as a timeout. */
+export function refusalIn(error: unknown): string {
+  if (!(error instanceof QuorateError)) throw error;
+  if (error.retryable || error.code === 'SQLITE_INTERRUPT') throw error;
+  return error.message;
+}
+
+/**
+ * Runs `look` with foreign keys on, as applications have them, although the migration may have turned them off. The
+ * privileged mode bypasses the statement cache, so that each statement is really compiled and the authorizer sees it.
+ */
+export function whileCompiling<T>(connection: Connection, look: () => T): T {
+  const { privileged } = connection;
+  const hadForeignKeys = connection.setForeignKeys(-1);
+  connection.privileged = true;
+  connection.setForeignKeys(1);
+  try {
+    return look();
+  } finally {
+    connection.setForeignKeys(hadForeignKeys ? 1 : 0);
+    connection.privileged = privileged;
+  }
+}
+
+/** Runs `experiment` inside the open transaction, and rolls back whatever it has changed. */
+export function inSavepoint<T>({ connection }: SchemaSql, experiment: () => T): T {
+  connection.execute('savepoint experiment');
+  try {
+    return experiment();
+  } finally {
+    // An interruption may have rolled back the whole transaction.
+    if (!connection.autocommit) connection.execute('rollback to experiment; release experiment');
+  }
+}

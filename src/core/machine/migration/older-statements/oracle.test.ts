@@ -1,0 +1,128 @@
+import process from 'node:process';
+import sqliteAsItIs, { type Database } from '@sqlite.org/sqlite-wasm';
+import { expect, test } from 'vitest';
+import { rows, testEngine } from '../../../../../test/support/engine-pair.ts';
+import { must } from '../../../../common/base/index.ts';
+import { schemaScript } from '../../../../common/migration-rules/index.ts';
+import { statementShape } from '../../../../common/sql/index.ts';
+import { PageStore, SlotArena } from '../../../pages/index.ts';
+import { OLD_COLUMNS, type StatementPairs, statementPairs } from '../../testing/statement-pairs.ts';
+import { watchStatements } from '../sent-statements.ts';
+import { SchemaSql } from '../sql.ts';
+
+const SEEDS = Number(process.env.STATEMENT_SEEDS ?? 30);
+/** Values for `?1` and `?2`: rows that exist and rows that do not, duplicates, and NULL. */
+const VALUES = [1, 2, 7].flatMap((first) => [1, 3, 8, null].map((second) => [first, second]));
+const SCHEMA =
+  'select type, name, sql from sqlite_schema union all select 1, 2, sql from sqlite_temp_schema';
+
+const engine = testEngine();
+
+/** Returns the statements for which the migration would wait. */
+function alarms({ schema, migration, statements }: StatementPairs): ReadonlySet<string> {
+  const connection = engine.open(new PageStore(new SlotArena()));
+  try {
+    connection.pinPolicy = 'head';
+    connection.execute(`${schema}; pragma foreign_keys = off; begin`);
+    const sent = statements.map((by) => {
+      return { sql: must(statementShape(by)), release: '', declaration: '', by, ageMs: 0 };
+    });
+    const findBroken = watchStatements(
+      new SchemaSql(connection),
+      sent,
+      schemaScript(migration).names,
+    );
+    connection.execute(migration);
+    const migrated = rows(connection, SCHEMA);
+    const broken = findBroken();
+    expect(rows(connection, SCHEMA), 'the experiments leave nothing behind').toEqual(migrated);
+    return new Set(broken.map(({ by }) => by));
+  } finally {
+    connection.close();
+  }
+}
+
+interface Outcome {
+  /** The result by column name, as an application reads it. */
+  readonly result: readonly Record<string, unknown>[];
+  readonly tables: Record<string, unknown[][]>;
+  readonly newData: readonly unknown[][];
+}
+
+/** Runs a statement and rolls it back. Returns undefined if it fails. */
+function outcomeOf(
+  database: Database,
+  sql: string,
+  values: (number | null)[],
+  readNewData?: string,
+): Outcome | undefined {
+  const count = sql.includes('?2') ? 2 : Number(sql.includes('?1'));
+  database.exec('begin');
+  try {
+    const result = database.selectObjects(sql, count === 0 ? undefined : values.slice(0, count));
+    const tables = Object.entries(OLD_COLUMNS).map(([table, columns]) => {
+      return [table, database.selectArrays(`select ${columns} from ${table} order by id`)];
+    });
+    const newData = readNewData === undefined ? [] : database.selectArrays(readNewData);
+    return { result, tables: Object.fromEntries(tables), newData };
+  } catch {
+    return undefined;
+  } finally {
+    database.exec('rollback');
+  }
+}
+
+/** Whether plain SQLite shows, for some values, that the migration has changed what the statement does. */
+function isHarmed(old: Database, fresh: Database, sql: string, readNewData: string): boolean {
+  const written = fresh.selectArrays(readNewData);
+  const tried = sql.includes('?') ? VALUES : [[]];
+  return tried.some((values) => {
+    const before = outcomeOf(old, sql, values);
+    if (before === undefined) return false;
+    const after = outcomeOf(fresh, sql, values, readNewData);
+    if (after === undefined) return true;
+    const names = Object.keys(before.result[0] ?? {});
+    const seen = ({ result, tables }: Outcome): string =>
+      JSON.stringify([result.map((row) => names.map((name) => row[name])).sort(), tables]);
+    const kept = new Set(after.newData.map(String));
+    // New data may go with its row. The tables begin with three rows, so with fewer the statement has asked for that.
+    const isLost = (row: unknown[]): boolean => {
+      const owners = after.tables[String(row[0])];
+      return !kept.has(String(row)) && owners.length >= 3 && owners.some(([id]) => id === row[1]);
+    };
+    return seen(before) !== seen(after) || written.some(isLost);
+  });
+}
+
+test('a migration waits for each older statement that it harms in plain SQLite, and for few others', async () => {
+  const library = await sqliteAsItIs();
+  library.config.warn = () => undefined;
+  const missed: string[] = [];
+  const falseAlarms: string[] = [];
+  const counts = { harmed: 0, harmless: 0 };
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const pairs = statementPairs(seed);
+    const { schema, migration, newData, readNewData, statements } = pairs;
+    const [old, fresh] = [schema, `${schema}; ${migration}`].map((sql) => {
+      const database = new library.oo1.DB(':memory:', 'c');
+      return database.exec(`${sql}; pragma foreign_keys = on`);
+    });
+    // The newer release writes without the triggers of the older one, so that the older columns stay the same.
+    library.capi.sqlite3_db_config(fresh, library.capi.SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, 0);
+    fresh.exec(`${newData};`);
+    library.capi.sqlite3_db_config(fresh, library.capi.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1, 0);
+    const found = alarms(pairs);
+    for (const sql of statements) {
+      const harmed = isHarmed(old, fresh, sql, readNewData);
+      counts[harmed ? 'harmed' : 'harmless']++;
+      if (harmed !== found.has(sql)) {
+        (harmed ? missed : falseAlarms).push(`seed ${seed}: ${sql} | ${migration}`);
+      }
+    }
+    old.close();
+    fresh.close();
+  }
+  expect(missed).toEqual([]);
+  expect(counts.harmed).toBeGreaterThan(2 * SEEDS);
+  expect(falseAlarms.length, falseAlarms.join('\n')).toBeLessThan(counts.harmless / 50);
+});

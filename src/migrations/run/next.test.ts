@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest';
+import type { NamespaceReport, SchemaEvent } from '../../client/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import { defineMigrations, sqlMigration } from '../index.ts';
+import {
+  type Answer,
+  type CoordinatorState,
+  initialState,
+  type Notice,
+  readinessOf,
+} from './coordinator-state.ts';
+import { next } from './next.ts';
+
+const LIST = defineMigrations({
+  entries: [sqlMigration('0001', 'create table t (a)')],
+  repeatable: ['create view if not exists v as select 1'],
+});
+
+function registered(report: Partial<NamespaceReport>): Answer {
+  const fine = { namespace: 'app', version: 1, floor: 0, generation: 1, phase: 'idle' } as const;
+  const namespaces = [{ ...fine, canServe: true, code: '', reason: '', pending: [], ...report }];
+  return { kind: 'registered', registered: { declaration: 'd', namespaces } };
+}
+
+const BEHIND = registered({
+  version: 0,
+  generation: 0,
+  canServe: false,
+  code: 'SCHEMA_TOO_OLD',
+  pending: ['0001'],
+});
+const CURRENT = registered({});
+const SAME: Answer = { kind: 'compared', lists: undefined };
+const HOOKED: Answer = { kind: 'hooked', refusal: undefined };
+const SERVES: readonly Answer[] = [CURRENT, SAME, { kind: 'repeated' }, HOOKED];
+
+function error(code: string): Answer {
+  return { kind: 'error', error: new QuorateError(code, code) };
+}
+
+/** Feeds the inputs to a new coordinator, and returns the tasks that it has asked for and its events. */
+function run(inputs: readonly (Answer | Notice)[], mode: CoordinatorState['mode'] = 'coordinate') {
+  let state = initialState(mode, [LIST]);
+  const tasks: string[] = [];
+  const events: SchemaEvent['kind'][] = [];
+  for (const input of inputs) {
+    const before = { ...state, round: { ...state.round }, failures: new Map(state.failures) };
+    const transition = next(state, input);
+    expect(state, 'the old state is left as it was').toEqual(before);
+    if (transition.state.task !== state.task) tasks.push(transition.state.task.kind);
+    events.push(...transition.events.map(({ kind }) => kind));
+    state = transition.state;
+  }
+  return { state, tasks: tasks.join(' '), events: events.join(' '), verdict: state.verdict.kind };
+}
+
+test('a round applies what is pending, then the repeatable SQL, and serves', () => {
+  expect(run([BEHIND, { kind: 'migrated', by: 'self' }, ...SERVES])).toMatchObject({
+    tasks: 'migrate register compare repeat hooks pause',
+    events: 'registered registered serving',
+    state: { applied: ['app 0001'], repeatable: 'done' },
+  });
+});
+
+test.each([
+  ['MIGRATION_BLOCKED', 'migrate hooks outlook', 'registered blocked waiting'],
+  ['MIGRATION_OUT_OF_ORDER', 'migrate hooks outlook', 'registered blocked waiting'],
+  ['MIGRATION_FAILED', 'migrate hooks pause', 'registered failed refused'],
+  ['DRIFT_DETECTED', 'migrate hooks pause', 'registered failed drift refused'],
+])('the round goes on after a migration ends with %s', (code, tasks, events) => {
+  expect(run([BEHIND, error(code), HOOKED])).toMatchObject({ tasks, events });
+});
+
+test('a rejected list is compared with the history once before it is refused', () => {
+  const rejected = error('MIGRATION_OUT_OF_ORDER');
+  expect(run([rejected, SAME])).toMatchObject({ tasks: 'compare pause', verdict: 'refused' });
+  expect(run([rejected, { kind: 'compared', lists: [LIST] }, rejected])).toMatchObject({
+    tasks: 'compare register pause',
+    verdict: 'refused',
+  });
+});
+
+test('an instance that serves stays ready without a leader, but not when it is fenced', () => {
+  const woke: Answer = { kind: 'woke' };
+  expect(readinessOf(run([...SERVES, woke, error('TIMEOUT')]).state).state).toBe('serving');
+  const fenced = run([...SERVES, woke, error('SCHEMA_TOO_NEW'), SAME]);
+  expect(fenced.events).toBe('registered serving fenced refused');
+  expect(readinessOf(fenced.state)).toEqual({ state: 'not-ready', reason: 'SCHEMA_TOO_NEW' });
+});
+
+test('repeatable SQL waits for a leader that knows it, and drift does not stop the application', () => {
+  const old = run([CURRENT, SAME, error('SCHEMA_BAD_REQUEST')]);
+  expect(readinessOf(old.state).state).toBe('waiting');
+  expect(run([CURRENT, SAME, error('DRIFT_DETECTED')])).toMatchObject({
+    verdict: 'serving',
+    state: { repeatable: 'first' },
+  });
+});
+
+test('a failure that may be older than a repair is ignored', () => {
+  const repaired: Notice = { kind: 'repaired', key: 'app 0001' };
+  expect(run([BEHIND, repaired, error('MIGRATION_STUCK'), HOOKED]).verdict).toBe('waiting');
+});
+
+test('other modes apply only what is asked for', () => {
+  expect(run([BEHIND, HOOKED], 'wait')).toMatchObject({
+    tasks: 'hooks outlook',
+    verdict: 'waiting',
+  });
+  expect(run([BEHIND, HOOKED], 'require').verdict).toBe('refused');
+  expect(run([{ kind: 'allowed', keys: ['app 0001'] }, BEHIND], 'wait').tasks).toBe('migrate');
+});
+
+test('a poke during a round is not lost', () => {
+  expect(run(SERVES).state.task).toMatchObject({ kind: 'pause', ms: 5000 });
+  expect(run([{ kind: 'poked' }, ...SERVES]).state.task).toMatchObject({ kind: 'pause', ms: 20 });
+});
