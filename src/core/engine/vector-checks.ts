@@ -1,7 +1,6 @@
 import { isVectorDefinition, quoteIdentifier } from '../../common/sql/index.ts';
 import type { AuthorizerQuestion } from './authorizer.ts';
 import { NestedQuery, type RawConnection, SqlError } from './nested-query.ts';
-import { SchemaProbe } from './schema-probe.ts';
 import { InvalidVectorIndex } from './vector-definition.ts';
 import { type VectorIndex, vectorDefinitions, vectorIndex } from './vector-index.ts';
 
@@ -10,6 +9,8 @@ export const CHECK_FUNCTION = 'quorate_check_vector';
 
 const PREFIX = '__quorate_vector_';
 const OWN_TRIGGERS = `temp.sqlite_schema where type = 'trigger' and name glob '${PREFIX}*'`;
+/** Reads no row. SQLite recompiles it after any change of either schema, including a change that is rolled back. */
+const SCHEMA_PROBE = 'select 1 from main.sqlite_schema, temp.sqlite_schema limit 0';
 /** SQLITE_DROP_TEMP_TRIGGER, an action code of the authorizer. */
 const DROP_TEMP_TRIGGER = 14;
 const DBCONFIG_DEFENSIVE = 1010;
@@ -51,10 +52,10 @@ export class VectorChecks {
   readonly #connection: CheckedConnection;
   /** A schema version that has no vector index. It spares databases without vectors all further work. */
   #schemaWithoutVectors: number | undefined;
-  /** Undefined until the connection meets a vector index. */
-  #probe: SchemaProbe | undefined;
-  /** The probe's answer when the triggers were last brought up to date. */
-  #lastLook: number | undefined;
+  /** The compiled SCHEMA_PROBE; undefined until the connection meets a vector index. */
+  #probe: NestedQuery | undefined;
+  /** How often the probe had been recompiled when the triggers were last brought up to date. */
+  #compilation: number | undefined;
   /** The last CREATE INDEX for vectors, until the next write. */
   #creation: { readonly statement: WritingStatement; readonly dimensions: number } | undefined;
 
@@ -83,7 +84,7 @@ export class VectorChecks {
       this.#creation = index && { statement, dimensions: index.dimensions };
       if (this.#probe !== undefined) return;
       if (index !== undefined || vectorDefinitions(connection).length > 0) {
-        this.#probe = new SchemaProbe(connection);
+        this.#probe = new NestedQuery(connection, SCHEMA_PROBE, []);
       } else this.#schemaWithoutVectors = connection.file.visible.schema;
     });
     this.renew();
@@ -100,9 +101,11 @@ export class VectorChecks {
     const probe = this.#probe;
     if (probe === undefined) return false;
     return this.#internally(() => {
-      if (probe.look() === this.#lastLook) return false;
+      probe.run();
+      if (probe.compilation === this.#compilation) return false;
       const hasChanged = this.#replaceTriggers();
-      this.#lastLook = probe.look();
+      probe.run();
+      this.#compilation = probe.compilation;
       return hasChanged;
     });
   }
