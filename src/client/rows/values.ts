@@ -37,6 +37,9 @@ export function toValue(value: unknown, place: number | string): Value {
     case 'object':
       if (value === null || value instanceof Uint8Array) return value;
       if (value instanceof ArrayBuffer) return new Uint8Array(value);
+      if (value instanceof Float32Array) {
+        return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+      }
       if (value instanceof Date) {
         if (Number.isNaN(value.getTime())) throw refused(place, 'is an invalid Date; pass null');
         return value.toISOString();
