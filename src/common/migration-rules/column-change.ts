@@ -1,5 +1,6 @@
 import { QuorateError } from '../base/index.ts';
 import { find, findOutside, isAt, partsOf, sameName, type Word, wordsOf } from '../sql/index.ts';
+import type { Presence } from './waits.ts';
 
 /** A column definition, split into the parts that a column change applies at different times. */
 export interface ColumnDefinition {
@@ -37,6 +38,23 @@ export function changeObjectName({ table, fresh }: ColumnChange, suffix?: string
     ...(suffix === undefined ? [] : [suffix]),
   ];
   return CHANGE_PREFIX + parts.join('_');
+}
+
+/**
+ * Returns why a column change may not begin: a member runs an earlier version of Quorate, which could not continue the
+ * change if it became the leader. C dqlite is no obstacle, since it applies no migrations.
+ */
+export function whyChangeWaits(migration: string, presence: Presence): string | undefined {
+  const { members, unfenced, withoutOldNames } = presence;
+  // Exact column changes came with the same version as the old names of renames.
+  const others = new Set(Array.from(unfenced.keys(), (id) => members?.get(id)));
+  const earlier = withoutOldNames.filter((address) => !others.has(address));
+  return earlier.length === 0 ? undefined : upgradeFirst(migration, earlier.join(', '));
+}
+
+/** Returns the message for a column change that waits for `members` to be upgraded. */
+export function upgradeFirst(migration: string, members: string): string {
+  return `${migration} waits for ${members}, whose version of Quorate cannot change columns exactly: upgrade Quorate on all members before you deploy this migration`;
 }
 
 const FORM =

@@ -175,6 +175,18 @@ const REQUESTS = {
   /** Asks which statements the participants' releases have sent lately. Nothing is written. */
   statements: {},
   migrate: { ...CLAIM, ...OPTIONS, sql: SQL },
+  /**
+   * Applies the first step of a column change, which the leader derives from the line `change`. It is no `migrate`
+   * request, because an earlier version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
+   * run, the answer is 'rehearse'. `failure` is why the rehearsal failed; '' = it passed.
+   */
+  change: {
+    ...CLAIM,
+    ...OPTIONS,
+    sql: SQL,
+    change: SQL,
+    rehearsal: optional(objectOf({ failure: REMARK })),
+  },
   batch: { ...CLAIM, ...OPTIONS, batch: BATCH },
   /**
    * Begins the write transaction of a migration that is a function rather than SQL. The program then sends the
@@ -228,6 +240,8 @@ const DRY_RUN_STEP = objectOf({
   /** The migration to try is either this SQL script or, for a backfill, described by `batch`. */
   sql: optional(SQL, ''),
   batch: optional(BATCH),
+  /** For the first step of a column change: its line. */
+  change: optional(SQL),
 });
 
 /** The SQL or backfill of one migration in a dry run. The dry run skips migrations for which none is sent. */

@@ -27,6 +27,7 @@ import {
   sqlChecksum,
   stallLimit,
   stallText,
+  whyChangeWaits,
 } from '../../../common/migration-rules/index.ts';
 import type { Connection } from '../../engine/index.ts';
 import type { RequestFailure } from '../messages.ts';
@@ -92,15 +93,31 @@ export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: Sch
 }
 
 /** Applies a migration that is written as an SQL script. */
-export function migrate(work: SchemaWork, request: SchemaRequest<'migrate'>): object {
+export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'change'>): object {
   const script = schemaScript(request.sql);
   const applied = noteAttempt(work, request, sqlChecksum(request.sql));
   if (applied !== undefined) return applied;
+  const objection = request.op === 'change' && request.rehearsal?.failure;
+  if (objection) throw new QuorateError('PRECHECK_FAILED', objection);
   prepare(work.connection, script, request);
   return writeWithin(work, stallLimit(request), (sql) => {
     const turn = notedTurn(work, sql, request);
     return turn === undefined ? already(sql, request) : carryOut(turn, script);
   });
+}
+
+/** Applies the first step of a column change, or asks the program to rehearse it once nothing else is in its way. */
+export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'change'>): object {
+  if (request.rehearsal !== undefined) return migrate(work, request);
+  const look = (sql: SchemaSql): object => {
+    const turn = turnOf(work, sql, request, sqlChecksum(request.sql));
+    if (turn === undefined) return already(sql, request);
+    refuseAheadOfTemplate(work, turn);
+    const why = whyChangeWaits(request.name, work.participants.presence());
+    if (why !== undefined) throw new QuorateError('MIGRATION_BLOCKED', why);
+    return { outcome: 'rehearse' };
+  };
+  return write(work, look, false);
 }
 
 /** Runs one batch of a backfill. Unlike other migrations, it is recorded as an attempt only if it fails. */

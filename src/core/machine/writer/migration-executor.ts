@@ -16,6 +16,7 @@ import { explain } from './explanation.ts';
 import {
   batch,
   begin,
+  beginColumnChange,
   migrate,
   noteFailure,
   reasonOf,
@@ -78,7 +79,7 @@ export class MigrationExecutor {
       return this.#answer(job, perform(work, request));
     } catch (error) {
       const { op } = request;
-      if (op !== 'migrate' && op !== 'batch' && op !== 'begin') {
+      if (op !== 'migrate' && op !== 'change' && op !== 'batch' && op !== 'begin') {
         return state.fail(job, explain(job, connection, state, error));
       }
       const reason = reasonOf(work, request, error);
@@ -180,6 +181,9 @@ function perform(work: SchemaWork, request: Single): object {
     case 'migrate':
       participants.hear(request.by);
       return migrate(work, request);
+    case 'change':
+      participants.hear(request.by);
+      return beginColumnChange(work, request);
     case 'batch':
       // Count the batch as a sign of life: a program pauses its periodic reports to the leader during a backfill.
       participants.hear(request.by);

@@ -1,4 +1,5 @@
-import { insertTarget, quoteIdentifier } from '../../../../common/sql/index.ts';
+import { insertTarget, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
+import { type OpenChange, openChanges } from '../column-change/open-change.ts';
 import { addedColumns, type Catalog, type ForeignKey, type UniqueKey } from './catalog.ts';
 import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
 import { type Compiled, compile, inSavepoint } from './compile.ts';
@@ -180,13 +181,15 @@ interface ChangedForeignKey {
   readonly isToOnlyKey: boolean;
 }
 
-function changedForeignKeys({ before, after }: SchemaChange): ChangedForeignKey[] {
+function changedForeignKeys({ sql, before, after }: SchemaChange): ChangedForeignKey[] {
+  const columnChanges = openChanges(sql);
   const identity = ({ child, from, parent, to }: ForeignKey): string =>
     JSON.stringify([child, from, parent, to]);
   const earlier = new Map(before.foreignKeys.map((key) => [identity(key), key]));
   return after.foreignKeys.flatMap((key) => {
     const old = earlier.get(identity(key));
     if (old?.onDelete === key.onDelete && old.onUpdate === key.onUpdate) return [];
+    if (columnChanges.some((change) => isSuccessor(key, change, before))) return [];
     return {
       key,
       old,
@@ -194,6 +197,19 @@ function changedForeignKeys({ before, after }: SchemaChange): ChangedForeignKey[
       isToOnlyKey: isToOnlyKey(after, key),
     };
   });
+}
+
+/** Whether a column change has put a key on its new columns that acts like the one on its old columns. */
+function isSuccessor(key: ForeignKey, change: OpenChange, before: Catalog): boolean {
+  const isOn = ({ child, from }: ForeignKey, columns: readonly string[]): boolean =>
+    sameName(child, change.table) &&
+    from.every((each) => columns.some((name) => sameName(name, each)));
+  const actsAlike = ({ parent, onDelete, onUpdate }: ForeignKey): boolean =>
+    parent === key.parent && onDelete === key.onDelete && onUpdate === key.onUpdate;
+  const fresh = change.fresh.map(({ name }) => name);
+  return (
+    isOn(key, fresh) && before.foreignKeys.some((old) => isOn(old, change.old) && actsAlike(old))
+  );
 }
 
 function hasColumns({ tables }: Catalog, { child, from }: ForeignKey): boolean {
