@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { QuorateError } from '../common/base/index.ts';
 import { TestPort } from './testing/port.ts';
 
 let port: TestPort;
@@ -98,4 +99,52 @@ test('a listener is told why no more changes follow', async () => {
 test('asking for the rows of a missing table is an error of the client', async () => {
   const response = await fetch(`${port.url}/quorate/changes?rows=nowhere`);
   expect([response.status, await response.json()]).toMatchObject([400, { code: 'NO_SUCH_TABLE' }]);
+});
+
+test('infinity is a number, not null', async () => {
+  await port.run(
+    'create table tier (low, high, none)',
+    'insert into tier values (-9e999, 9e999, null)',
+  );
+  const heard = events('/quorate/changes?rows=tier&after=0');
+  await heard.next();
+  const { data } = (await heard.next()).value ?? {};
+  expect(JSON.parse(data).new).toEqual({ low: -Infinity, high: Infinity, none: null });
+  await heard.return(undefined);
+});
+
+test('HEAD gets the headers, which ask proxies not to buffer, and turns no log on', async () => {
+  const { status, headers } = await fetch(`${port.url}/quorate/changes?rows=price`, {
+    method: 'HEAD',
+  });
+  expect([status, headers.get('content-type'), headers.get('x-accel-buffering')]).toEqual([
+    200,
+    'text/event-stream',
+    'no',
+  ]);
+  const [{ rows }] = await port.run(
+    "select 1 from sqlite_schema where name = '__quorate_row_of_price'",
+  );
+  expect(rows).toEqual([]);
+});
+
+test('while the node is starting, an EventSource is asked to retry, and other clients get 503', async () => {
+  const client = (): never => {
+    throw new QuorateError('NODE_STARTING', 'the node is starting', { retryable: true });
+  };
+  const starting = await TestPort.open('127.0.0.1:0', { client });
+  onTestFinished(() => starting.close());
+  const url = `${starting.url}/quorate/changes`;
+  for (const header of [
+    ['accept', 'text/event-stream'],
+    ['last-event-id', '7'],
+  ]) {
+    const response = await fetch(url, { headers: [header] });
+    expect([response.status, response.headers.get('content-type'), await response.text()]).toEqual([
+      200,
+      'text/event-stream',
+      ': {"code":"NODE_STARTING","message":"the node is starting"}\nretry: 1000\n',
+    ]);
+  }
+  expect((await fetch(url)).status).toBe(503);
 });

@@ -3,12 +3,14 @@ import {
   type Database,
   jsonValue,
   logRows,
+  mayPass,
   type PlainRow,
   type RowChange,
 } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import type { HttpContext } from './context.ts';
 import type { Exchange } from './exchange.ts';
+import { floatJson } from './hrana/value.ts';
 import { HttpError } from './http-error.ts';
 import { enterStream } from './places.ts';
 import type { Service } from './service.ts';
@@ -16,6 +18,11 @@ import type { Service } from './service.ts';
 const PATH = /^(?:\/([^/]+))?\/quorate\/changes$/;
 /** Interval of keep-alive lines, in ms. Writing them also reveals when a client has disconnected. */
 const ALIVE_MS = 15_000;
+/** Pause in ms after which a client should try again while the node cannot serve it. */
+const RETRY_MS = 1_000;
+const EVENT_STREAM = 'text/event-stream';
+/** Makes nginx pass each event on at once. By default it waits until its buffer is full. */
+const UNBUFFERED = { 'x-accel-buffering': 'no' } as const;
 
 const ROWS_WRITE =
   'the token only reads, and whoever asks for changed rows has the database log them: ask for tables, or with another token';
@@ -39,13 +46,40 @@ export function changesService(context: HttpContext): Service {
     }
   };
   const answer = async (exchange: Exchange): Promise<void> => {
+    if (exchange.request.method === 'HEAD') {
+      exchange.begin(EVENT_STREAM, UNBUFFERED);
+      exchange.end();
+      return;
+    }
     const leave = enterStream(context.streams, exchange.client);
     await listen(exchange).finally(leave);
   };
   return (method, path) => {
     const [isHere, database = ''] = PATH.exec(path) ?? [];
-    return method === 'GET' && isHere !== undefined ? { needs: { database }, answer } : undefined;
+    if (method !== 'GET' || isHere === undefined) return undefined;
+    return { needs: { database }, answer, recover: askToRetry };
   };
+}
+
+/**
+ * Answers an EventSource with an empty stream if the node is starting, has no leader or is overloaded. It reconnects
+ * after a stream has ended, but gives up for good after any status other than 200. Other clients get 503.
+ */
+function askToRetry(exchange: Exchange, error: unknown): boolean {
+  const { accept = '', 'last-event-id': last } = exchange.request.headers;
+  const reconnects = accept.includes(EVENT_STREAM) || last !== undefined;
+  if (!reconnects || !isTemporary(error)) return false;
+  exchange.send(200, { 'content-type': EVENT_STREAM }, retryLines(error));
+  return true;
+}
+
+function isTemporary(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && (mayPass(error) || error.code === 'CLOSED');
+}
+
+/** There is no empty line, which would end an event without an id and so could make the client forget its position. */
+function retryLines({ code, message }: QuorateError): string {
+  return `: ${JSON.stringify({ code, message })}\nretry: ${RETRY_MS}\n`;
 }
 
 async function tell(
@@ -70,7 +104,7 @@ async function tell(
       rows.length > 0
         ? database.changes({ rows, after, signal })
         : database.changes({ tables: tables.length > 0 ? tables : undefined, after, signal });
-    exchange.begin('text/event-stream');
+    exchange.begin(EVENT_STREAM, UNBUFFERED);
     // Send an event id at once, so that a client that reconnects before the first change resumes from this position.
     await exchange.write(`id: ${after}\n\n`);
     for (;;) {
@@ -85,20 +119,31 @@ async function tell(
     if (exchange.aborted) return;
     const isTold = error instanceof QuorateError || error instanceof HttpError;
     if (!isTold || !exchange.hasBegun) throw error;
-    // Send the error as an event. A stream that just ends looks like a broken connection, and clients would retry.
+    // Send a lasting error as an event. A stream that just ends looks like a broken connection, and clients retry.
     const { code, message } = error;
-    await exchange.write(`event: failure\ndata: ${JSON.stringify({ code, message })}\n\n`);
+    const failure = `event: failure\ndata: ${JSON.stringify({ code, message })}\n\n`;
+    await exchange.write(isTemporary(error) ? retryLines(error) : failure);
     exchange.end();
   }
 }
 
 function eventOf(change: Change | RowChange): string {
-  const row = (values: PlainRow | null): object | null =>
-    values &&
-    Object.fromEntries(Object.entries(values).map(([name, value]) => [name, jsonValue(value)]));
-  const told =
-    'table' in change ? { ...change, old: row(change.old), new: row(change.new) } : change;
-  return `id: ${change.index}\ndata: ${JSON.stringify(told)}\n\n`;
+  const data = 'table' in change ? rowChangeJson(change) : JSON.stringify(change);
+  return `id: ${change.index}\ndata: ${data}\n\n`;
+}
+
+function rowChangeJson({ index, table, old, new: fresh }: RowChange): string {
+  return `{"index":${index},"table":${JSON.stringify(table)},"old":${rowJson(old)},"new":${rowJson(fresh)}}`;
+}
+
+function rowJson(row: PlainRow | null): string {
+  if (row === null) return 'null';
+  const members = Object.entries(row).map(([name, value]) => {
+    const isInfinite = typeof value === 'number' && !Number.isFinite(value);
+    const json = isInfinite ? floatJson(value) : JSON.stringify(jsonValue(value));
+    return `${JSON.stringify(name)}:${json}`;
+  });
+  return `{${members.join(',')}}`;
 }
 
 function indexOf(text: string): number {

@@ -102,9 +102,9 @@ export class Exchange {
     this.json({ message, code, error: message }, status);
   }
 
-  /** Starts an answer of unknown length. */
-  begin(type: string): void {
-    this.#response.writeHead(200, { ...HEADERS, 'content-type': type });
+  /** Starts an answer of unknown length. `own` are further headers. */
+  begin(type: string, own: Readonly<Record<string, string>> = {}): void {
+    this.#response.writeHead(200, { ...HEADERS, ...own, 'content-type': type });
   }
 
   /** Writes a part of the answer. Waits while the client has not read the earlier ones. */

@@ -20,7 +20,7 @@ import { locksService } from './locks.ts';
 import { nodeStateService } from './node-state.ts';
 import type { HttpOptions } from './options.ts';
 import { Places } from './places.ts';
-import type { Service } from './service.ts';
+import type { Endpoint, Service } from './service.ts';
 
 /**
  * Idle time before a connection is closed. Load balancers keep connections for up to ten minutes and expect to close
@@ -169,6 +169,7 @@ export class HttpServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const exchange = new Exchange(request, response, this.#context);
+    let endpoint: Endpoint | undefined;
     try {
       const { access, defaultDatabase } = this.#context;
       access.checkOrigin(request);
@@ -176,7 +177,7 @@ export class HttpServer {
       // Some load balancers send HEAD, which is GET without content. Node leaves the content out.
       const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
       const found = this.#services.map((service) => service(method, path));
-      const endpoint = found.find((each) => each !== undefined);
+      endpoint = found.find((each) => each !== undefined);
       if (endpoint === undefined) throw new HttpError(404, 'NOT_FOUND', 'nothing is served here');
       const { needs } = endpoint;
       if (needs !== 'public') {
@@ -188,7 +189,7 @@ export class HttpServer {
       await endpoint.answer(exchange);
     } catch (error) {
       if (exchange.hasBegun) exchange.destroy();
-      else exchange.refuse(this.#refusal(error));
+      else if (endpoint?.recover?.(exchange, error) !== true) exchange.refuse(this.#refusal(error));
     }
   }
 
