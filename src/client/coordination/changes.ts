@@ -13,7 +13,7 @@ import type {
   Session,
 } from '../types.ts';
 import type { Site } from './lease.ts';
-import { SCHEMA, SCHEMA_ROWS, type ToldBy, tableNames } from './table-names.ts';
+import { checkTableNames, SCHEMA, SCHEMA_ROWS, type ToldBy, tableNames } from './table-names.ts';
 import { mayPass } from './tables.ts';
 
 /** Pause in ms before retrying after a node did not answer or was behind. */
@@ -25,8 +25,24 @@ const LOOK_MS = 100;
 const LOOK = `
   select quorate_changes(?, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
 const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
+const CHANGES_OPTIONS = ['tables', 'rows', 'after', 'signal'];
 
 type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
+
+/** Checks what the two forms of `changes()` have in common. Throws INVALID_ARGUMENT. */
+export function checkChangesOptions(options: ChangesOptions, { context }: Site): void {
+  if (typeof options !== 'object' || options === null || Array.isArray(options)) {
+    throw invalidArgument("changes() takes an object, such as { tables: ['item'] }");
+  }
+  const { signal } = options;
+  if (signal !== undefined && typeof Object(signal).addEventListener !== 'function') {
+    throw invalidArgument('signal: expected an AbortSignal');
+  }
+  for (const name of Object.keys(options).filter((each) => !CHANGES_OPTIONS.includes(each))) {
+    const text = `changes() has no option ${name}, so it has no effect; there are ${CHANGES_OPTIONS.join(', ')}`;
+    context.warn?.(invalidArgument(text));
+  }
+}
 
 /** Reports table changes to the listeners of one database handle. They share one request that waits for changes. */
 export class TableChanges {
@@ -48,6 +64,7 @@ export class TableChanges {
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
       throw invalidArgument(`after: ${after} is no index of a change or result`);
     }
+    if (tables !== undefined) checkTableNames('tables', tables);
     const began = after ?? this.#now();
     return endable((ended) => this.#follow(began, tables, ended), signal);
   }
@@ -84,7 +101,7 @@ export class TableChanges {
       if (tables.length > 0) yield { index: change.index, tables };
       // No new change: this replica may lag behind the one that announced a change. Pause to avoid a busy loop.
       if (!isNews) await this.#rest(signal);
-      await this.#until(after, signal);
+      await this.newerThan(after, signal);
     }
   }
 
@@ -108,8 +125,8 @@ export class TableChanges {
     return toldBy;
   }
 
-  /** Waits for a change newer than `after`. */
-  async #until(after: number, signal: AbortSignal): Promise<void> {
+  /** Waits for a write to any table after the log index `after`, and returns the index of the newest known one. */
+  async newerThan(after: number, signal: AbortSignal): Promise<number> {
     while (this.#newest <= after) {
       this.#asking ??= this.#ask();
       const asking = this.#asking;
@@ -117,6 +134,7 @@ export class TableChanges {
       asking.catch(() => undefined);
       await this.#within(signal, (call) => call.race(asking));
     }
+    return this.#newest;
   }
 
   async #ask(): Promise<void> {
@@ -146,6 +164,7 @@ export class TableChanges {
     args: Args | undefined,
     options: LiveOptions,
   ): AsyncIterableIterator<R[]> {
+    if (options.tables !== undefined) checkTableNames('tables', options.tables);
     return endable((signal) => this.#live<R>(sql, args, { ...options, signal }), options.signal);
   }
 

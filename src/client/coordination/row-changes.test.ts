@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { codeOf } from '../../common/base/index.ts';
 import { story } from '../../migrations/testing/copies.ts';
 import type { Database, RowChange, RowChangesOptions } from '../types.ts';
 
@@ -11,6 +12,28 @@ async function take(
   const told: RowChange[] = [];
   for await (const change of database.changes(options)) if (told.push(change) === count) break;
   return told;
+}
+
+/** Turns the log on, and returns the `after` for all later changes of a table that has rows. */
+async function start(database: Database, table: string): Promise<number> {
+  for await (const { index } of database.changes({ rows: [table], after: 0 })) {
+    if (index > 0) return index;
+  }
+  throw new Error('the database was closed');
+}
+
+/** The ids in the changes after `after`, negative for deletions, up to id 99 or the code of an error. */
+async function idsAfter(database: Database, table: string, after: number): Promise<unknown[]> {
+  const ids: unknown[] = [];
+  try {
+    for await (const { old, new: row } of database.changes({ rows: [table], after })) {
+      ids.push(row === null ? -Number(old?.id) : row.id);
+      if (row?.id === 99) break;
+    }
+  } catch (error) {
+    ids.push(codeOf(error));
+  }
+  return ids;
 }
 
 test('old and new rows are reported in order on any node, and can continue after the last change', () =>
@@ -125,3 +148,95 @@ test('a copy built from row changes stays equal to its table through killed lead
       new Map(rows.map(({ id, name }) => [id, name])),
     );
   }));
+
+const COPY =
+  'create table other (id integer primary key, v not null); insert into other select * from item';
+const REPLACE = 'drop table item; alter table other rename to item';
+const LAST = "insert into item values (99, 'z')";
+
+test.each([
+  ['a rebuild with the same rows', `${COPY}; ${REPLACE}; ${LAST}`, [-2, 99]],
+  ['a rebuild with fewer rows', `${COPY} where id > 1; ${REPLACE}; ${LAST}`, [-2, 'CHANGES_LOST']],
+  [
+    'a rebuild that first renames the table',
+    `alter table item rename to old; create table item (id, v); insert into item select * from old; drop table old; ${LAST}`,
+    ['CHANGES_LOST'],
+  ],
+  ['a drop', 'drop table item', [-2, 'CHANGES_LOST']],
+  [
+    'two renames',
+    "alter table item rename to a; alter table a rename to b; insert into b values (99, 'z')",
+    [-2, 99],
+  ],
+  ['a rename and a drop', 'alter table item rename to a; drop table a', [-2, 'CHANGES_LOST']],
+  ['the end of the log', 'drop table __quorate_row', ['CHANGES_LOST']],
+])('a connected listener goes on or is told after %s', (_, change, expected) =>
+  story(195, async (world) => {
+    const database = world.client('a').database('app');
+    await database.executeMultiple(
+      "create table item (id integer primary key, v); insert into item values (1, 'a'), (2, 'b'), (3, 'c')",
+    );
+    const ids = idsAfter(database, 'item', await start(database, 'item'));
+    await world.sleep(1000);
+    await database.executeMultiple(`begin; delete from item where id = 2; ${change}; commit`);
+    expect(await ids).toEqual(expected);
+  }),
+);
+
+test('a connected listener follows a renamed table under its old name, until another table takes that', () =>
+  story(199, async (world) => {
+    const database = world.client('a').database('app');
+    await database.executeMultiple('create table Item (id); insert into item values (1)');
+    const changes = database.changes({ rows: ['item'], after: await start(database, 'item') });
+    await world.sleep(1000);
+    for (const [from, to] of [
+      ['item', 'thing'],
+      ['thing', 'Item'],
+      ['item', 'archive'],
+    ]) {
+      await database.batch([`alter table ${from} rename to ${to}`, `update ${to} set id = 2`]);
+      expect((await changes.next()).value).toMatchObject({ table: 'Item', new: { id: 2 } });
+    }
+    await database.execute('create table item (id)');
+    await expect(changes.next()).rejects.toMatchObject({ code: 'CHANGES_LOST' });
+  }));
+
+test('the unread changes of a renamed table are reported under its new name', () =>
+  story(196, async (world) => {
+    const database = world.client('a').database('app');
+    await database.executeMultiple('create table item (id); insert into item values (1)');
+    const after = await start(database, 'item');
+    await database.executeMultiple(
+      'delete from item; alter table item rename to thing; insert into thing values (99)',
+    );
+    expect(await idsAfter(database, 'thing', after)).toEqual([-1, 99]);
+  }));
+
+test('a change that leaves the pages of its table as they were is reported at once', () =>
+  story(197, async (world) => {
+    const database = world.client('a').database('app');
+    await database.executeMultiple('create table item (id); insert into item values (99)');
+    const ids = idsAfter(database, 'item', await start(database, 'item'));
+    await world.sleep(1000);
+    await database.execute('update item set id = id');
+    expect(await ids).toEqual([99]);
+  }));
+
+test.each([
+  [{ tables: 'item' }, "tables: expected an array of table names, such as ['item']"],
+  [{ tables: [1] }, 'tables: expected an array'],
+  [{ rows: 'item' }, 'rows: expected an array'],
+  [{ rows: [null] }, 'rows: expected an array'],
+  [{ signal: 5 }, 'AbortSignal'],
+  ['item', 'changes() takes an object'],
+  [['item'], 'changes() takes an object'],
+  [null, 'changes() takes an object'],
+])('changes(%j) is refused', (options, message) =>
+  story(198, async (world) => {
+    const database = world.client('a').database('app');
+    const refusal = { code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) };
+    expect(() => Reflect.apply(database.changes, database, [options])).toThrow(
+      expect.objectContaining(refusal),
+    );
+  }),
+);

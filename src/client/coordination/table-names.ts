@@ -1,4 +1,5 @@
 import { isInternalName } from '../../common/migration-rules/index.ts';
+import { invalidArgument } from '../errors.ts';
 import type { Row } from '../types.ts';
 
 /**
@@ -13,6 +14,17 @@ interface Definition {
   readonly name: string;
   /** The CREATE statement of a view or virtual table, in lower case; '' for an ordinary table. */
   readonly text: string;
+}
+
+/** Throws INVALID_ARGUMENT unless the value of `option` is a list of names. */
+export function checkTableNames(option: 'tables' | 'rows', names: unknown): void {
+  if (Array.isArray(names) && names.every((name) => typeof name === 'string')) return;
+  const example = typeof names === 'string' ? names : 'item';
+  throw invalidArgument(`${option}: expected an array of table names, such as ['${example}']`);
+}
+
+export function withoutSchema(name: string): string {
+  return name.replace(/^main\./i, '');
 }
 
 /** Given the tables that have changed, returns which of the tables and views that a listener watches are affected. */
@@ -34,7 +46,7 @@ export function tableNames(
   definitions.set(SCHEMA, { name: SCHEMA, text: '' });
   const unknown: string[] = [];
   const listened = wanted.map((given) => {
-    const name = given.replace(/^main\./i, '');
+    const name = withoutSchema(given);
     const definition = definitions.get(name.toLowerCase());
     if (definition === undefined) unknown.push(given);
     const sources = definition && sourcesOf(name.toLowerCase(), definitions);

@@ -1,11 +1,35 @@
 /*
- * The row log is a table that records changed rows, inside the same database. The engine creates the triggers that
- * write it, and renews them on schema changes (`core/engine/row-triggers.ts`). `db.changes({ rows })` reads it.
+ * The row log is a table that records changed rows, inside the same database. The engine writes it in the transaction
+ * that changes the rows (`core/engine/row-log.ts`), and `db.changes({ rows })` reads it. It has three kinds of entries:
+ *
+ * - A change has the name of its table, the names of the columns, and the old and the new row.
+ * - A marker has the name `LOGGED` + table. Without `old`, it says that the table's log begins here. With `old`, a
+ *   `TableEnd` as JSON, it says that the table has lost its name.
+ * - A tombstone stands for the newest entry of its name that was deleted to limit the size of the log, and has that
+ *   entry's number, negated. It tells a reader that the deleted entries were all about other tables.
+ *
+ * Earlier releases know only changes. Their readers skip markers, whose names they never ask for, and never reach the
+ * negative numbers. For their writers, see `TOMBSTONES_VALID`.
  */
 
 export const ROW_LOG = '__quorate_row';
 /** Changes to a table are recorded in the row log if an empty view named this prefix + the table's name exists. */
 export const LOGGED = `${ROW_LOG}_of_`;
+
+/**
+ * Number of the entry whose presence says that the tombstones are complete. A leader of an earlier release deletes old
+ * entries without leaving tombstones. It starts with the lowest number, so it deletes this entry first.
+ */
+export const TOMBSTONES_VALID = Number.MIN_SAFE_INTEGER;
+
+/** A summary of all rows of a table: their number, and a checksum for each stored column, by its name in lower case. */
+export interface TableDigest {
+  readonly rows: number;
+  readonly columns: readonly (readonly [name: string, checksum: number])[];
+}
+
+/** How a logged table has lost its name. */
+export type TableEnd = { readonly dropped: TableDigest } | { readonly renamedTo: string };
 
 /**
  * Creates the log of changed rows. `number` grows, and is at least the microseconds since 1970, so that a restore never
@@ -15,6 +39,6 @@ export const ROW_LOG_TABLES = [
   `create table if not exists ${ROW_LOG} (
     number integer primary key, offset integer not null, name text not null, columns text not null, old text, new text
   )`,
-  // Holds the rows that INSERT OR REPLACE is about to remove, so they are logged although no delete trigger fires.
+  // Only the triggers that leaders of earlier releases run use this table, for the rows that REPLACE is about to remove.
   `create table if not exists ${ROW_LOG}_replaced (old text not null)`,
 ];

@@ -37,6 +37,11 @@ export class CallerNames {
     return this.#naming === STORED_NAMES;
   }
 
+  /** The renames by which the names that SQLite uses now differ from those in `sqlite_schema`, the newest first. */
+  undoneNow(): Naming['undone'] {
+    return this.#older?.schema.undoneNow() ?? [];
+  }
+
   /** Whether `use` can switch to a naming without loading another schema. */
   suits({ schemaKey }: Naming): boolean {
     return schemaKey === this.#naming.schemaKey;

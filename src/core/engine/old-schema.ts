@@ -46,6 +46,11 @@ export class OldSchema {
     return false;
   }
 
+  /** The renames that are undone in the schema which SQLite has now. Unlike `isLoaded`, this changes nothing. */
+  undoneNow(): readonly Rename[] {
+    return this.#loadedFor !== undefined && hasMarker(this.#connection) ? this.#undone : [];
+  }
+
   #isCurrent(): boolean {
     const { file } = this.#connection;
     return this.#loadedFor === file.visible.schema && this.#loadedFor === file.schema;

@@ -1,27 +1,23 @@
-import { QuorateError, SQLITE } from '../../common/base/index.ts';
-import { LOGGED, NOW_MS, quoteIdentifier, quoteText, ROW_LOG } from '../../common/sql/index.ts';
-import type { Execution } from './execution.ts';
-import { NestedQuery, SqlError } from './nested-query.ts';
+import { NOW_MS, quoteIdentifier, quoteText, ROW_LOG } from '../../common/sql/index.ts';
+import { ACTION, type AuthorizerQuestion } from './authorizer.ts';
+import { NestedQuery, type RawConnection } from './nested-query.ts';
+import { VALUE_BYTES } from './row-encoding.ts';
+import { ENTRY_BYTES, LOG_BYTES } from './row-entries.ts';
 
-/** Size limit of the table that logs changed rows. Above it, each new entry deletes some of the oldest. */
-const LOG_BYTES = 64 * 1024 * 1024;
-/** Maximum number of old entries deleted from the log of changed rows each time an entry is added. */
+/*
+ * Every logged table has triggers in the schema, although this release logs rows with the pre-update hook and compiles
+ * the triggers' work away. They are stored for three reasons:
+ *
+ * - A leader of an earlier release, or plain SQLite with a backup, runs them, and so keeps the log going.
+ * - They show the authorizer which statements can reach a logged table, through whichever triggers and foreign keys.
+ * - SQLite empties a table without triggers in one step, and does not report its rows.
+ */
+
+/** Maximum number of old entries that a trigger deletes from the log each time it adds one. */
 const FORGOTTEN_AT_ONCE = 8;
-/** Estimated size of an entry in the log of changed rows, not counting the row's old and new values. */
-const ENTRY_BYTES = 100;
-/** Column values larger than this are not logged, since the log entry might exceed SQLite's maximum row size. */
-const VALUE_BYTES = 1_000_000;
 /** Maximum number of arguments of an SQL function. */
 const ARGUMENTS_MAX = 100;
 
-const EXISTS = `select 1 from main.sqlite_schema where name = '${ROW_LOG}'`;
-const TRIGGERS = `select name from main.sqlite_schema where type = 'trigger' and name glob '${ROW_LOG}_*'`;
-const LOGGED_TABLES = `
-  select name from main.sqlite_schema where type = 'table' and rootpage > 0
-  and '${LOGGED}' || lower(name) in (select lower(name) from main.sqlite_schema where type = 'view')`;
-const VIEWS = `select name from main.sqlite_schema where type = 'view' and name glob '${LOGGED}*'`;
-const PAGE = 'select rootpage from main.sqlite_schema where name = ?';
-const NAME = "select name from main.sqlite_schema where type = 'table' and rootpage = ?";
 const COLUMNS = 'select name from pragma_table_xinfo(?) where hidden <> 1 order by cid';
 /** Query for a table's unique keys, each as a JSON list of columns in SQL. The primary key comes first. */
 const KEYS = `
@@ -33,99 +29,24 @@ const KEYS = `
     where l."unique" and x.key group by l.name having count(x.name) = count(*) order by 2 desc)`;
 
 /**
- * Handles the triggers that log changed rows while a statement changes the schema. SQLite cannot drop a column that a
- * trigger uses, and existing triggers do not include new columns. So the triggers are dropped before the statement and
- * created again afterwards.
+ * Whether the authorizer is asked about the work of one of these triggers. If it answers SQLITE_IGNORE, SQLite leaves out
+ * the trigger's INSERTs, reads NULL for `offset` so that no old entry is deleted, and writes no page to empty the table
+ * of replaced rows.
  */
-export class RowTriggers {
-  readonly #execution: Execution;
-  readonly #ownsTransaction: boolean;
-  /** Names of the tables whose changes are logged, keyed by root page because that survives a rename. */
-  readonly #tables = new Map<string, string>();
-
-  /**
-   * Drops the triggers that log changed rows, before the statement runs. Returns undefined if the database does not log
-   * changed rows. The methods of this class throw QuorateError.
-   */
-  static before(execution: Execution): RowTriggers | undefined {
-    return run(execution, EXISTS).length > 0 ? new RowTriggers(execution) : undefined;
-  }
-
-  private constructor(execution: Execution) {
-    this.#execution = execution;
-    this.#ownsTransaction = execution.library.exports.sqlite3_get_autocommit(execution.db) !== 0;
-    if (this.#ownsTransaction) this.#run('begin immediate');
-    for (const table of this.#run(LOGGED_TABLES))
-      this.#tables.set(this.#run(PAGE, table)[0], table);
-    for (const name of this.#run(TRIGGERS)) this.#run(`drop trigger main.${quoteIdentifier(name)}`);
-  }
-
-  /** Call this after the statement has succeeded. */
-  keep(): void {
-    try {
-      if (this.#run(EXISTS).length > 0) this.#make();
-      // If the statement has dropped the table that logs changed rows, drop the views that mark tables for logging.
-      else for (const view of this.#run(VIEWS)) this.#run(`drop view ${quoteIdentifier(view)}`);
-      if (this.#ownsTransaction) this.#run('commit');
-    } catch (error) {
-      if (this.#ownsTransaction) this.restore();
-      throw error;
-    }
-  }
-
-  /** Call this after the statement has failed. */
-  restore(): void {
-    // If the failure has already rolled the transaction back, the dropped triggers are back and nothing is left to do.
-    if (this.#execution.library.exports.sqlite3_get_autocommit(this.#execution.db) !== 0) return;
-    if (this.#ownsTransaction) this.#run('rollback');
-    else this.#make();
-  }
-
-  #make(): void {
-    const known = new Set(this.#tables.values());
-    for (const [page, table] of this.#tables) {
-      const [name = table] = this.#run(NAME, page);
-      if (name === table) continue;
-      known.add(name);
-      this.#run(`create view if not exists ${quoteIdentifier(LOGGED + name)} as select 1`);
-      // Update the table's name in the changes already logged, because readers will ask for them under the new name.
-      this.#run(`update ${ROW_LOG} set name = ?1 where name = ?2`, name, table);
-    }
-    for (const table of this.#run(LOGGED_TABLES)) {
-      const keys = this.#run(KEYS, table).map((key) => JSON.parse(key) as string[]);
-      const triggers = triggersOf(table, this.#run(COLUMNS, table), keys);
-      const { definition } = this.#execution.file.hooks;
-      const refused = known.has(table) ? undefined : definition?.(triggers[0]);
-      if (refused !== undefined) {
-        throw new QuorateError('SCHEMA_UNUSABLE', refused, { rawCode: SQLITE.ERROR });
-      }
-      for (const trigger of triggers) this.#run(trigger);
-    }
-  }
-
-  #run(sql: string, ...parameters: readonly string[]): string[] {
-    return run(this.#execution, sql, ...parameters);
-  }
-}
-
-/** Returns the first column of a query. */
-function run(execution: Execution, sql: string, ...parameters: readonly string[]): string[] {
-  try {
-    return NestedQuery.texts(execution, sql, ...parameters);
-  } catch (error) {
-    throw error instanceof SqlError ? execution.errorOf(error.code) : error;
-  }
+export function isTriggerWork({ action, first, second, source }: AuthorizerQuestion): boolean {
+  if (source?.startsWith(`${ROW_LOG}_`) !== true) return false;
+  if (first !== ROW_LOG && first !== `${ROW_LOG}_replaced`) return false;
+  if (action === ACTION.READ) return second === 'offset';
+  return action === ACTION.INSERT || action === ACTION.DELETE;
 }
 
 /**
- * Returns the SQL of the triggers that log a table's changes. `keys` are its unique keys, the primary key first. SQLite
- * fires the newest triggers first, so a change made by a user's trigger is logged after the change that caused it.
+ * Returns the SQL of the triggers for a logged table. SQLite fires the newest triggers first, so a change made by a
+ * user's trigger is logged after the change that caused it. Throws SqlError.
  */
-function triggersOf(
-  table: string,
-  columns: readonly string[],
-  keys: readonly (readonly string[])[],
-): string[] {
+export function triggersOf(connection: RawConnection, table: string): string[] {
+  const columns = NestedQuery.texts(connection, COLUMNS, table);
+  const keys = NestedQuery.texts(connection, KEYS, table).map((key) => JSON.parse(key) as string[]);
   const trigger = (when: string, event: string, body: string): string =>
     `create trigger ${quoteIdentifier(`${ROW_LOG}_${when}_${event}_${table}`)} ${when} ${event}
      on ${quoteIdentifier(table)} begin ${body} end`;

@@ -10,8 +10,8 @@ import { type DoubleQuotes, writtenNames } from './exact-names.ts';
 import type { Execution } from './execution.ts';
 import { refreshVirtualTables } from './integrity-check.ts';
 import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts';
-import { RowTriggers } from './row-triggers.ts';
-import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
+import type { LoggedRun, RowLog } from './row-log.ts';
+import { type Pointer, type SqliteExports, STATUS_REPREPARE, TRANSIENT } from './sqlite-exports.ts';
 import { SCRATCH_BYTES, type SqliteLibrary, sqliteError } from './sqlite-library.ts';
 import type { Traits } from './traits.ts';
 
@@ -21,9 +21,6 @@ const BYTES_PER_UNIT = 3;
 const SHORT_TEXT_BYTES = 24;
 /** Up to this length, copying an ASCII text in a JavaScript loop is faster than `Buffer.write`. */
 const ASCII_LOOP_BYTES = 256;
-
-/** SQLITE_STMTSTATUS_REPREPARE. */
-const STATUS_REPREPARE = 5;
 
 /** Names and declared types of the columns. The type of an expression is ''. */
 interface Columns {
@@ -57,31 +54,38 @@ export class Statement {
   readonly usesCounters: boolean;
   /** False for a plain INSERT of one row without triggers, which SQLite refuses before it writes anything. */
   readonly mayWriteSeveralRows: boolean;
+  /** True if the statement may change a table whose rows are logged, even through a trigger or a foreign key. */
+  changesLoggedRows: boolean;
+  /** The table of the main database that the statement drops, if any. */
+  readonly droppedTable: string | undefined;
   /** sqlite3_stmt_readonly: true if the statement does not change the database, as with BEGIN and COMMIT. */
   readonly readonly: boolean;
   readonly parameterCount: number;
   /** True if the statement can return rows. */
   readonly hasColumns: boolean;
   readonly #execution: Execution;
+  readonly #rowLog: RowLog;
   readonly #library: SqliteLibrary;
   readonly #exports: SqliteExports;
   readonly #released: (statement: Statement) => void;
   readonly #checksIntegrity: boolean;
   #at: Pointer;
   #running = false;
-  #rowTriggers: RowTriggers | undefined;
+  /** Set while the statement runs, if it concerns the log of changed rows. */
+  #logged: LoggedRun | undefined;
   #parameterNames: readonly string[] | undefined;
   #columns: Columns | undefined;
   #writtenNames: readonly string[] | undefined;
 
   constructor(
-    execution: Execution,
+    execution: Execution & { readonly rowLog: RowLog },
     at: Pointer,
     released: (statement: Statement) => void,
     traits: Traits,
     compiled: Pick<Statement, 'sql' | 'tail' | 'quotes' | 'cacheKey'>,
   ) {
     this.#execution = execution;
+    this.#rowLog = execution.rowLog;
     this.#library = execution.library;
     this.#exports = execution.library.exports;
     this.#at = at;
@@ -94,6 +98,8 @@ export class Statement {
     this.definesSchema = traits.definesSchema;
     this.changesObjects = traits.changesObjects;
     this.usesCounters = traits.usesCounters;
+    this.changesLoggedRows = traits.changesLoggedRows;
+    this.droppedTable = traits.droppedTable;
     this.mayWriteSeveralRows = traits.mayWriteSeveralRows;
     this.#checksIntegrity = traits.checksIntegrity;
     this.readonly = this.#exports.sqlite3_stmt_readonly(at) !== 0;
@@ -233,30 +239,57 @@ export class Statement {
   /** Returns whether there is a row. Throws QuorateError with SQLite's code, after resetting the statement. */
   step(): boolean {
     const at = this.#pointer();
+    const { changesLoggedRows } = this;
     if (!this.#running) {
-      this.#checkVectors();
-      const changesObjects = this.changesObjects && !this.isExplain;
-      this.#rowTriggers = changesObjects ? RowTriggers.before(this.#execution) : undefined;
-      this.#execution.begin(this);
+      this.#begin();
       if (this.#checksIntegrity) refreshVirtualTables(this.#execution);
       this.#running = true;
     }
     const code = this.#exports.sqlite3_step(at);
     if (this.#execution.file.isInterrupted) this.#refuseFindings(code);
-    if (code === SQLITE.ROW) return true;
+    if (code === SQLITE.ROW) {
+      if (this.#logged !== undefined) this.#logReturning();
+      return true;
+    }
     this.#running = false;
     if (code === SQLITE.DONE) {
       // The reset ends an implicit transaction. Its result is ignored, since `sqlite3_step` reports a failed commit.
       this.#exports.sqlite3_reset(at);
       // SQLite ignores the result of some callbacks, such as unlocking, so check here whether one has thrown.
-      if (this.#library.failure !== undefined) throw this.#library.takeFailure();
-      this.#rowTriggers?.keep();
+      const failure = this.#library.takeFailure();
+      this.#endLogging(failure);
+      if (failure !== undefined) throw failure;
       return false;
     }
     const error = this.#execution.errorOf(code);
-    this.reset();
-    this.#rowTriggers?.restore();
+    this.#stop();
+    this.#endLogging(error);
+    // The authorizer has stopped the statement before it began, because its rows must be logged now.
+    if (this.changesLoggedRows !== changesLoggedRows) return this.step();
     throw error;
+  }
+
+  #begin(): void {
+    this.#checkVectors();
+    this.#execution.begin(this);
+    const mayBeLogged = (this.changesObjects || this.changesLoggedRows) && !this.isExplain;
+    this.#logged = mayBeLogged ? this.#rowLog.begin(this) : undefined;
+  }
+
+  /** Logs the changes of a statement with RETURNING. If that fails, ends the statement and its transaction. */
+  #logReturning(): void {
+    this.#rowLog.returnsRows(() => {
+      this.#logged = undefined;
+      this.#stop();
+    });
+  }
+
+  /** Call this after the statement was reset. Throws if its changes cannot be logged or committed. */
+  #endLogging(failure: unknown): void {
+    const logged = this.#logged;
+    if (logged === undefined) return;
+    this.#logged = undefined;
+    this.#rowLog.end(logged, failure);
   }
 
   /** Makes sure that the connection checks the vectors that this statement writes. */
@@ -277,24 +310,43 @@ export class Statement {
   }
 
   /**
-   * Executes the statement for many rows of parameters, much faster than `bind` and `step`. It must not return rows or
-   * use functions like changes(). Stops before a row that has a wrong number of values or exceeds 64 KiB.
+   * Executes the statement for many rows of parameters, much faster than `bind` and `step`. It must run inside a
+   * transaction, and must not return rows or use functions like changes(). Stops before a row that has a wrong number
+   * of values or exceeds 64 KiB.
    */
   runRows(rows: PackedRows): RowsRun {
     if (this.#running) this.reset();
     const at = this.#pointer();
-    this.#checkVectors();
-    this.#execution.begin(this);
-    return new PackedRowsLoop(this.#execution, this, at).run(rows);
+    const { changesLoggedRows } = this;
+    this.#begin();
+    const run = new PackedRowsLoop(this.#execution, this, at).run(rows);
+    try {
+      this.#endLogging(run.error);
+    } catch (error) {
+      run.error = error;
+    }
+    return this.changesLoggedRows === changesLoggedRows ? run : this.runRows(rows);
   }
 
   /** Ends the execution and keeps the bindings. Never throws. */
   reset(): void {
     if (this.#at === 0) return;
+    const code = this.#stop();
+    if (this.#logged === undefined) return;
+    try {
+      this.#endLogging(code === SQLITE.OK ? undefined : this.#execution.errorOf(code));
+    } catch {
+      // The statement was left before its last row, and its commit has failed. It is rolled back, as it is in SQLite.
+    }
+  }
+
+  /** Resets the statement in SQLite, and returns the result code. */
+  #stop(): number {
     this.#running = false;
-    this.#exports.sqlite3_reset(this.#at);
+    const code = this.#exports.sqlite3_reset(this.#at);
     // An error of a callback during this reset must not appear in an unrelated call.
     this.#library.takeFailure();
+    return code;
   }
 
   /** Resets the statement, clears its bindings and returns it to the connection. Do not use it afterwards. */

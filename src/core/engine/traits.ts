@@ -13,6 +13,10 @@ export const NO_TRAITS = {
   changesObjects: false,
   definesSchema: false,
   usesCounters: false,
+  changesLoggedRows: false,
+  droppedTable: undefined as string | undefined,
+  /** True if the statement does anything but read and call functions. */
+  acts: false,
   checksIntegrity: false,
   hasInsert: false,
   mayWriteSeveralRows: false,

@@ -1,0 +1,221 @@
+import { fromHexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
+import { LOGGED, ROW_LOG, sameName, TOMBSTONES_VALID } from '../../common/sql/index.ts';
+import { rowsAs } from '../rows/results.ts';
+import type { Database, PlainRow, RowChange, Session } from '../types.ts';
+import { isMissing } from './tables.ts';
+
+/* Reads the row log, whose entries `common/sql/row-log.ts` describes. */
+
+export const PLAIN = { rows: 'plain', integers: 'auto' } as const;
+/** Number of entries that one query reads. */
+const PAGE_ENTRIES = 200;
+
+/** Whether an entry is about one of the listener's tables, which `:tables` lists as JSON. */
+const IS_OURS = `name collate nocase in (
+  select value from json_each(:tables) union all select '${LOGGED}' || value from json_each(:tables))`;
+/** The number of the newest deleted entry of the listener's tables, if that is known. */
+const FORGOTTEN = `
+  select -min(number) from ${ROW_LOG} where number < 0 and number > ${TOMBSTONES_VALID} and ${IS_OURS}
+  and exists (select 1 from ${ROW_LOG} where number = ${TOMBSTONES_VALID})`;
+const NEWEST = `select ifnull(max(number), 0) from ${ROW_LOG}`;
+/** An entry that is not in the log is its own anchor: it may have been lost in a restore, with others before it. */
+const POSITION = `
+  with last(number) as (select ifnull(:after, (${NEWEST})))
+  select number as cursor, iif(number not in (select number from ${ROW_LOG}), number, coalesce(
+    (select number from ${ROW_LOG} where number between 1 and last.number and ${IS_OURS} order by number desc limit 1),
+    (${FORGOTTEN}),
+    number
+  )) as anchor from last`;
+/** A table of the listener that no longer exists, unless an unread entry says that it was dropped. */
+const VANISHED = `
+  select value from json_each(:tables)
+  where not exists (select 1 from sqlite_schema where type = 'table' and name = value collate nocase)
+  and not exists (
+    select 1 from ${ROW_LOG}
+    where number > :after and name = '${LOGGED}' || value collate nocase and old ->> 'dropped' is not null)`;
+/** A name that a table of the listener has lost in a rename, and that another table has now. `:former` lists them. */
+const REUSED = `
+  select name from sqlite_schema where type = 'table' and name collate nocase in (select value from json_each(:former))`;
+const RENAME = `
+  select number, name, old ->> 'renamedTo' as renamedTo from ${ROW_LOG}
+  where number > :after and name = '${LOGGED}' || :table collate nocase and renamedTo is not null
+  order by number desc limit 1`;
+/** The next entries, each with the state of the log, so that both are read from the same version of the database. */
+const PAGE = `
+  with state as materialized (
+    select :after in (select number from ${ROW_LOG}) or :after is (${FORGOTTEN}) as isKnown,
+      (${NEWEST}) as newest, (${VANISHED}) as vanished, (${REUSED}) as reused)
+  select state.*, number, name, columns, old, new from state
+  left join ${ROW_LOG} on isKnown and number > :after and ${IS_OURS}
+  order by number limit ${PAGE_ENTRIES}`;
+
+/** Where a listener is in the log. */
+export interface Position {
+  /** The number of the newest entry that the listener has passed, of any table. */
+  readonly cursor: number;
+  /**
+   * The number of the newest entry of the listener's own tables up to `cursor`. It outlasts the cursor, however much is
+   * written to other tables, because it leaves a tombstone when it is deleted.
+   */
+  readonly anchor: number;
+}
+
+interface Entry {
+  readonly number: number;
+  readonly name: string;
+  readonly columns: string;
+  readonly old: string | null;
+  readonly new: string | null;
+}
+
+interface LogState {
+  /** 1 if the log has all entries of the listener's tables after the given number. */
+  readonly isKnown: number;
+  readonly newest: number;
+  readonly vanished: string | null;
+  readonly reused: string | null;
+}
+
+/** A row of PAGE. If there are no entries, there is one row whose `number` is null. */
+type PageRow = LogState & (Entry | { readonly number: null });
+
+/** A row of RENAME. */
+interface RenameMarker {
+  readonly number: number;
+  readonly name: string;
+  readonly renamedTo: string;
+}
+
+export interface Page {
+  /** Log index of the database version that was read. */
+  readonly index: number;
+  /** Throws CHANGES_LOST after the last change of a table that was dropped or replaced. */
+  readonly changes: Iterable<RowChange>;
+  /** True if more changes may follow at once. */
+  readonly isFull: boolean;
+}
+
+/** Returns the position of a listener that has seen everything up to the entry `after`; by default, the newest. */
+export async function positionAt(
+  reader: Pick<Database, 'query'>,
+  tables: readonly string[],
+  after?: number,
+): Promise<Position> {
+  const values = { tables: JSON.stringify(tables), after: after ?? null };
+  const [position] = await reader.query<Position>(POSITION, values, PLAIN);
+  return position;
+}
+
+/** Reads the changes of some tables for one listener. It follows a table that is renamed, and keeps its former name. */
+export class RowReader {
+  /** The present names of the listener's tables. */
+  #tables: readonly string[];
+  /** The names by which the listener knows its renamed tables, by their present names. */
+  readonly #formerNames = new Map<string, string>();
+  /** Numbers of the markers of the renames that were followed. */
+  readonly #followed = new Set<number>();
+  #position: Position;
+  readonly #warn: (warning: QuorateError) => void;
+
+  constructor(
+    tables: readonly string[],
+    position: Position,
+    warn: (warning: QuorateError) => void,
+  ) {
+    this.#tables = tables;
+    this.#position = position;
+    this.#warn = warn;
+  }
+
+  /** Reads the next changes, and moves past them. It can be repeated if it fails. Throws CHANGES_LOST, NO_SUCH_TABLE. */
+  async next(session: Session, signal: AbortSignal): Promise<Page> {
+    const { cursor, anchor } = this.#position;
+    const { rows, index } = await this.#query(session, signal);
+    const [{ isKnown, newest, vanished, reused }] = rows;
+    if (vanished !== null) {
+      await this.#followRename(vanished, session, signal);
+      return this.next(session, signal);
+    }
+    if (reused !== null) throw lost(replaced(reused));
+    if (isKnown !== 1) {
+      if (cursor === anchor) {
+        throw lost(
+          `changed rows behind ${anchor} are not known: there were too many since, or the database was restored from a backup`,
+        );
+      }
+      this.#position = { cursor: anchor, anchor };
+      return this.next(session, signal);
+    }
+    const entries = rows.filter((row): row is LogState & Entry => row.number !== null);
+    const last = entries.at(-1)?.number ?? anchor;
+    const isFull = entries.length === PAGE_ENTRIES;
+    this.#position = { cursor: isFull ? last : newest, anchor: last };
+    return { index, changes: this.#changesOf(entries), isFull };
+  }
+
+  async #query(session: Session, signal: AbortSignal): Promise<{ rows: PageRow[]; index: number }> {
+    const values = {
+      tables: JSON.stringify(this.#tables),
+      former: JSON.stringify([...this.#formerNames.values()]),
+      after: this.#position.cursor,
+    };
+    try {
+      const { rows, index } = await session.execute(PAGE, values, { integers: 'auto', signal });
+      return { rows: rowsAs<PageRow>(rows), index };
+    } catch (error) {
+      throw isMissing(error) ? lost(`the log of changed rows (${ROW_LOG}) was dropped`) : error;
+    }
+  }
+
+  /** Switches to the new name of a table that has vanished. Its entries in the log have got that name too. */
+  async #followRename(table: string, session: Session, signal: AbortSignal): Promise<void> {
+    const values = { table, after: this.#position.cursor };
+    const [marker] = await session.query<RenameMarker>(RENAME, values, { ...PLAIN, signal });
+    if (marker === undefined || this.#followed.has(marker.number)) {
+      throw new QuorateError('NO_SUCH_TABLE', `rows of ${table}: the table was dropped or renamed`);
+    }
+    const { number, name, renamedTo } = marker;
+    const former = this.#formerNames.get(table) ?? name.slice(LOGGED.length);
+    this.#followed.add(number);
+    this.#tables = this.#tables.map((each) => (each === table ? renamedTo : each));
+    this.#formerNames.delete(table);
+    if (sameName(former, renamedTo)) return;
+    this.#formerNames.set(renamedTo, former);
+    const text = `rows of ${former}: the table was renamed. Its changes are still reported, but ask for ${renamedTo} next time`;
+    this.#warn(new QuorateError('NO_SUCH_TABLE', text));
+  }
+
+  *#changesOf(entries: readonly Entry[]): Generator<RowChange, void, undefined> {
+    for (const { number, name, columns, old, new: fresh } of entries) {
+      if (!name.startsWith(LOGGED)) {
+        const names = JSON.parse(columns) as string[];
+        const table = this.#formerNames.get(name) ?? name;
+        yield { index: number, table, old: rowOf(names, old), new: rowOf(names, fresh) };
+      } else if (old !== null) throw lost(replaced(name.slice(LOGGED.length)));
+    }
+  }
+}
+
+function replaced(table: string): string {
+  return `the table ${table} was dropped, or replaced by another table`;
+}
+
+function lost(reason: string): QuorateError {
+  return new QuorateError('CHANGES_LOST', `${reason}. Begin anew with after: 0`);
+}
+
+/** Decodes a row (`core/engine/row-encoding.ts`). The triggers of earlier releases split wide rows into several lines. */
+function rowOf(names: readonly string[], text: string | null): PlainRow | null {
+  if (text === null) return null;
+  const values = text.split('\n').flatMap((part) => JSON.parse(part) as string[]);
+  const known = names.flatMap((name, i) => (values[i] === '?' ? [] : [[name, decoded(values[i])]]));
+  return Object.fromEntries(known) as PlainRow;
+}
+
+function decoded(text: string): Value {
+  if (text.startsWith('t')) return text.slice(1);
+  if (text === 'NULL') return null;
+  if (text.startsWith('X')) return fromHexadecimal(text.slice(2, -1));
+  const number = Number(text);
+  return /^-?\d+$/.test(text) && !Number.isSafeInteger(number) ? BigInt(text) : number;
+}

@@ -1,0 +1,43 @@
+import { NestedQuery, type Parameter, type RawConnection } from './nested-query.ts';
+
+/** The engine's own statements on one connection, which stay compiled because they run often. Methods throw SqlError. */
+export class KeptQueries {
+  readonly #connection: RawConnection;
+  readonly #queries = new Map<string, NestedQuery>();
+
+  constructor(connection: RawConnection) {
+    this.#connection = connection;
+  }
+
+  get(sql: string): NestedQuery {
+    let query = this.#queries.get(sql);
+    if (query === undefined) {
+      query = new NestedQuery(this.#connection, sql, []);
+      this.#queries.set(sql, query);
+    }
+    return query;
+  }
+
+  /** Runs a statement to its end. */
+  run(sql: string, parameters: readonly Parameter[] = []): void {
+    const query = this.get(sql);
+    query.bind(parameters);
+    query.run();
+  }
+
+  /** Returns the columns of a query that has one row at most, as safe integers. The list is empty if there is no row. */
+  integers(sql: string, parameters: readonly Parameter[] = []): number[] {
+    const query = this.get(sql);
+    const row: number[] = [];
+    query.bind(parameters);
+    query.run(() => {
+      for (let i = 0; i < query.columnCount; i++) row.push(Number(query.integer(i)));
+    });
+    return row;
+  }
+
+  close(): void {
+    for (const query of this.#queries.values()) query.end();
+    this.#queries.clear();
+  }
+}

@@ -1,0 +1,183 @@
+import { QuorateError, SQLITE } from '../../common/base/index.ts';
+import type { Rename } from '../../common/sql/index.ts';
+import type { Execution } from './execution.ts';
+import { KeptQueries } from './kept-queries.ts';
+import { hasRowLog, LoggedSchemaChange } from './logged-schema.ts';
+import { loggedTables } from './logged-tables.ts';
+import { SqlError } from './nested-query.ts';
+import { RowCollector } from './row-collector.ts';
+import { RowEntries } from './row-entries.ts';
+import type { RowHooks } from './row-hooks.ts';
+import { WATCH_SAVEPOINTS } from './savepoint-table.ts';
+
+const CONSTRAINT = 19;
+/** SQLITE_CONSTRAINT_FOREIGNKEY and SQLITE_CONSTRAINT_DATATYPE, the violations to which no conflict clause applies. */
+const ALWAYS_ABORT: ReadonlySet<number> = new Set([787, 3091]);
+
+/** What the authorizer has found out about a statement. */
+export interface LoggedTraits {
+  readonly changesObjects: boolean;
+  readonly changesLoggedRows: boolean;
+  readonly droppedTable: string | undefined;
+}
+
+/** One execution of a statement that concerns the row log. */
+export interface LoggedRun {
+  /** True if the statement is outside a transaction, so that one was begun to hold it together with its entries. */
+  readonly ownsTransaction: boolean;
+  readonly schemaChange: LoggedSchemaChange | undefined;
+}
+
+/**
+ * Logs the rows that the statements of one connection change. They are collected while a statement runs, and appended
+ * to the log after it, in the same transaction. If that fails, the whole transaction is rolled back, because it must
+ * not commit rows without their entries (E11). Methods throw QuorateError.
+ */
+export class RowLog {
+  readonly #execution: Execution;
+  readonly #hooks: RowHooks;
+  readonly #undoneRenames: () => readonly Rename[];
+  readonly #queries: KeptQueries;
+  /** Undefined until a statement may change a logged table. */
+  #collector: RowCollector | undefined;
+  /** How often WATCH_SAVEPOINTS had been recompiled when the collector got its tables; undefined = it needs them anew. */
+  #compilation: number | undefined;
+
+  /** `undoneRenames` tells whether the connection uses old names (`old-schema.ts`). The log has the stored ones. */
+  constructor(execution: Execution, hooks: RowHooks, undoneRenames: () => readonly Rename[]) {
+    this.#execution = execution;
+    this.#hooks = hooks;
+    this.#undoneRenames = undoneRenames;
+    this.#queries = new KeptQueries(execution);
+  }
+
+  /** Call this before the first step of a statement. Returns undefined if the statement does not concern the log. */
+  begin({ changesObjects, changesLoggedRows, droppedTable }: LoggedTraits): LoggedRun | undefined {
+    const ownsTransaction = !this.#inTransaction();
+    try {
+      if (changesObjects ? !hasRowLog(this.#execution) : !changesLoggedRows) return undefined;
+      // Compile the rollback now, since it may be needed because memory has run out.
+      this.#queries.get('rollback');
+      if (ownsTransaction) this.#queries.run('begin immediate');
+      const schemaChange = changesObjects
+        ? new LoggedSchemaChange(this.#execution, this.#queries, droppedTable)
+        : undefined;
+      // DROP TABLE may change rows of other tables through foreign keys. No other change of the schema reports rows.
+      if (!changesObjects || droppedTable !== undefined) this.#collect(droppedTable);
+      return { ownsTransaction, schemaChange };
+    } catch (error) {
+      throw ownsTransaction || changesObjects ? this.#abort(error) : this.#translated(error);
+    }
+  }
+
+  /** Starts collecting the changed rows of all logged tables except `dropped`. */
+  #collect(dropped: string | undefined): void {
+    const execution = this.#execution;
+    const collector = this.#collector ?? this.#createCollector();
+    const watch = this.#queries.get(WATCH_SAVEPOINTS);
+    execution.uncounted(() => watch.run());
+    // SQLite recompiles that statement after each change of the schema, including one that was rolled back.
+    if (watch.compilation !== this.#compilation || dropped !== undefined) {
+      const tables = loggedTables(execution, this.#undoneRenames());
+      collector.watch(tables.filter(({ name }) => name !== dropped));
+      this.#compilation = dropped === undefined ? watch.compilation : undefined;
+    }
+    this.#hooks.attach(execution.db, collector);
+  }
+
+  #createCollector(): RowCollector {
+    const code = this.#hooks.savepointTable.addTo(this.#execution.db);
+    if (code !== SQLITE.OK) throw this.#execution.errorOf(code);
+    this.#collector = new RowCollector(this.#execution, this.#hooks.setup);
+    return this.#collector;
+  }
+
+  /**
+   * Call this when a statement returns its first row. SQLite has made all changes of a statement with RETURNING by then,
+   * so they are logged at once, and the caller may stop reading at any time. `stop` resets the statement.
+   */
+  returnsRows(stop: () => void): void {
+    try {
+      this.#execution.uncounted(() => this.#append());
+    } catch (error) {
+      const translated = this.#translated(error);
+      stop();
+      throw this.#abort(translated);
+    }
+  }
+
+  /** Call this after the statement was reset. `failure` is the error with which it has failed, if any. */
+  end({ ownsTransaction, schemaChange }: LoggedRun, failure?: unknown): void {
+    const execution = this.#execution;
+    execution.rememberChanges();
+    if (!this.#inTransaction() || (ownsTransaction && !commitsAfter(failure))) {
+      this.#rollBack();
+      return;
+    }
+    try {
+      execution.uncounted(() => {
+        this.#append();
+        schemaChange?.finish();
+      });
+      if (ownsTransaction) execution.uninterrupted(() => this.#queries.run('commit'));
+    } catch (error) {
+      throw this.#abort(error);
+    }
+  }
+
+  /** Stops collecting, and appends what was collected. */
+  #append(): void {
+    const collector = this.#collector;
+    this.#hooks.detach(this.#execution.db);
+    if (collector?.isEmpty === false) {
+      const entries = new RowEntries(this.#queries);
+      for (const entry of collector.entries()) entries.append(entry);
+    }
+    collector?.clear();
+  }
+
+  /** Rolls the transaction back because of `error`, and returns the error to throw. */
+  #abort(error: unknown): unknown {
+    const translated = this.#translated(error);
+    this.#rollBack();
+    return translated;
+  }
+
+  #rollBack(): void {
+    const execution = this.#execution;
+    this.#hooks.detach(execution.db);
+    this.#collector?.clear();
+    execution.discardChanges();
+    if (!this.#inTransaction()) return;
+    try {
+      execution.uninterrupted(() => this.#queries.run('rollback'));
+    } catch (error) {
+      throw this.#translated(error);
+    }
+  }
+
+  #translated(error: unknown): unknown {
+    return error instanceof SqlError ? this.#execution.errorOf(error.code) : error;
+  }
+
+  #inTransaction(): boolean {
+    const { library, db } = this.#execution;
+    return library.exports.sqlite3_get_autocommit(db) === 0;
+  }
+
+  close(): void {
+    this.#hooks.detach(this.#execution.db);
+    this.#collector?.close();
+    this.#queries.close();
+  }
+}
+
+/**
+ * Whether SQLite commits what is left of a statement outside a transaction. After a failure it does so only for the
+ * conflict clause FAIL. With ABORT or ROLLBACK, SQLite has undone the statement, so committing what is left is harmless.
+ */
+function commitsAfter(failure: unknown): boolean {
+  if (failure === undefined) return true;
+  const code = (failure instanceof QuorateError && failure.rawCode) || SQLITE.ERROR;
+  return (code & 255) === CONSTRAINT && !ALWAYS_ABORT.has(code);
+}
