@@ -6,11 +6,13 @@ import {
   nextInLine,
   type Presence,
   type Program,
+  pending,
   type SchemaState,
   type Wait,
   waitsOf,
   waitText,
 } from '../../../common/migration-rules/index.ts';
+import { changeOfStep } from './column-change/steps.ts';
 import type { SchemaStore } from './store.ts';
 
 /** The error code for each reason why a migration may have to wait. */
@@ -44,6 +46,9 @@ export function readiness(
   }
   store.checkFormat();
   checkOrder(program, state, entry);
+  // An earlier contract may drop an index or a view of the old columns, so a column change ends only after those.
+  const [first = entry] = changeOfStep({ store, entry }, 'drop') ? pending(program, state) : [];
+  if (first.name !== entry.name) throw outOfOrder(entry, `${first.name} comes first`);
   const [wait] = waitsOf(store.situation(), entry, presence, attemptsMax);
   if (wait === undefined) return 'ready';
   throw new QuorateError(CODES[wait.obstacle], waitText(wait));
