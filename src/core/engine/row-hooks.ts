@@ -9,6 +9,7 @@ export class RowHooks {
   readonly savepointTable: SavepointTable;
   readonly #library: SqliteLibrary;
   readonly #preupdate: number;
+  readonly #refuseCommit: number;
   readonly #collectors = new Map<Pointer, RowCollector>();
 
   constructor(library: SqliteLibrary, setup: CollectorSetup) {
@@ -19,6 +20,7 @@ export class RowHooks {
       this.#collectors.get(db)?.changed(action, library.text(schema), library.text(table));
       return 0;
     });
+    this.#refuseCommit = library.tableFunction('ii', () => 1);
   }
 
   /**
@@ -28,6 +30,14 @@ export class RowHooks {
   attach(db: Pointer, collector: RowCollector): void {
     this.#collectors.set(db, collector);
     this.#library.exports.sqlite3_preupdate_hook(db, this.#preupdate, 0);
+  }
+
+  /**
+   * Refuses commits between a statement and its entries. There would be one only if SQLite ran out of memory just as it
+   * noticed a new schema: it then rolls the transaction back, but recompiles the statement and runs it on its own.
+   */
+  allowCommits(db: Pointer, areAllowed: boolean): void {
+    this.#library.exports.sqlite3_commit_hook(db, areAllowed ? 0 : this.#refuseCommit, 0);
   }
 
   detach(db: Pointer): void {

@@ -64,6 +64,7 @@ export class RowLog {
         : undefined;
       // DROP TABLE may change rows of other tables through foreign keys. No other change of the schema reports rows.
       if (!changesObjects || droppedTable !== undefined) this.#collect(droppedTable);
+      this.#hooks.allowCommits(this.#execution.db, false);
       return { ownsTransaction, schemaChange };
     } catch (error) {
       throw ownsTransaction || changesObjects ? this.#abort(error) : this.#translated(error);
@@ -119,6 +120,7 @@ export class RowLog {
         this.#append();
         schemaChange?.finish();
       });
+      this.#hooks.allowCommits(execution.db, true);
       if (ownsTransaction) execution.uninterrupted(() => this.#queries.run('commit'));
     } catch (error) {
       throw this.#abort(error);
@@ -146,6 +148,7 @@ export class RowLog {
   #rollBack(): void {
     const execution = this.#execution;
     this.#hooks.detach(execution.db);
+    this.#hooks.allowCommits(execution.db, true);
     this.#collector?.clear();
     execution.discardChanges();
     if (!this.#inTransaction()) return;

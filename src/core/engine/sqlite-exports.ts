@@ -51,6 +51,7 @@ export interface SqliteExports {
   sqlite3_last_insert_rowid(db: Pointer): bigint;
   sqlite3_set_last_insert_rowid(db: Pointer, rowid: bigint): void;
   sqlite3_progress_handler(db: Pointer, operations: number, call: Pointer, data: Pointer): void;
+  sqlite3_commit_hook(db: Pointer, call: Pointer, data: Pointer): Pointer;
   sqlite3_preupdate_hook(db: Pointer, call: Pointer, data: Pointer): Pointer;
   sqlite3_preupdate_old(db: Pointer, column: number, out: Pointer): number;
   sqlite3_preupdate_new(db: Pointer, column: number, out: Pointer): number;

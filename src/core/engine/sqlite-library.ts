@@ -223,6 +223,7 @@ export class SqliteLibrary {
   /** Adds a function to a connection, with the connection's pointer as the function's user data. */
   addFunction(db: Pointer, { name, arity, flags, call }: SqlFunction): void {
     const code = this.exports.sqlite3_create_function_v2(db, name, arity, flags, db, call, 0, 0, 0);
+    if (code === SQLITE.NOMEM) throw sqliteError(code, 'out of memory');
     assert(code === 0, () => `sqlite3_create_function_v2: ${code}`);
   }
 
