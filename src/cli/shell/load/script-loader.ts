@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
+import { classify, type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
 import { causeOf } from '../errors.ts';
 import type { ShellSession } from '../session.ts';
 import { LibsqlShadows } from './libsql-shadows.ts';
@@ -11,13 +11,6 @@ import { VirtualTables } from './virtual-tables.ts';
 
 /** With foreign keys on, an INSERT fails with this message if the table that it refers to does not exist yet. */
 const NO_TABLE = /^no such table: /;
-const BEGIN = /^begin\b/i;
-const END = /^(?:commit|end)\b/i;
-/** A transaction is treated as a dump if its first statement after BEGIN is CREATE TABLE or DROP TABLE. */
-const DUMPED = /^(?:create|drop)\s+table\b/i;
-/** Statements that do not need the rows of INSERTs that were postponed for a foreign key, and so may run first. */
-const INDIFFERENT =
-  /^(?:insert|pragma|analyze|create\s+(?:table|virtual|index|unique|view)|delete\s+from\s+["']?sqlite_sequence)\b/i;
 
 /**
  * Runs an SQL script. Dumps, such as those of SQLite's shell, Python and DB Browser, are adapted, because they assume
@@ -65,8 +58,9 @@ export class ScriptLoader {
 
   async #run(statement: FoundStatement): Promise<void> {
     const { sql } = statement;
-    if (this.#hasJustBegun) this.#isDump = DUMPED.test(sql);
-    this.#hasJustBegun = BEGIN.test(sql);
+    if (this.#hasJustBegun) this.#isDump = beginsDump(sql);
+    const { kind } = classify(sql);
+    this.#hasJustBegun = kind === 'begin';
     const inserted = this.#isDump ? insertValues(sql) : undefined;
     const table = inserted && nameIn(inserted.table).toLowerCase();
     const waiting = table === undefined ? undefined : this.#waiting.get(table);
@@ -74,9 +68,9 @@ export class ScriptLoader {
       waiting.push(statement);
       return;
     }
-    if (!INDIFFERENT.test(sql)) await this.#endWaiting();
+    if (needsAllRows(sql)) await this.#endWaiting();
     try {
-      await (END.test(sql) ? this.#commit(statement) : this.#runner(statement));
+      await (kind === 'commit' ? this.#commit(statement) : this.#runner(statement));
       // A dump ends with its transaction. After that, an INSERT that violates a foreign key fails and is not postponed.
       this.#isDump &&= (await this.#session.connection()).inTransaction;
     } catch (error) {
@@ -122,6 +116,22 @@ export class ScriptLoader {
       throw await withMissingReferences(await this.#session.connection(), error);
     }
   }
+}
+
+/** A transaction is treated as a dump if its first statement after BEGIN is CREATE TABLE or DROP TABLE. */
+function beginsDump(sql: string): boolean {
+  const { kind, target } = classify(sql);
+  return (
+    (kind === 'create' || kind === 'drop') && target?.type === 'table' && target.schema !== 'temp'
+  );
+}
+
+/** Whether a statement must wait for the INSERTs that were postponed for a foreign key. */
+function needsAllRows(sql: string): boolean {
+  const { kind, target } = classify(sql);
+  if (kind === 'create') return target?.type === 'trigger';
+  if (kind === 'delete') return target?.name !== 'sqlite_sequence';
+  return kind !== 'insert' && kind !== 'pragma' && kind !== 'analyze';
 }
 
 function isReference(failure: unknown): boolean {
