@@ -6,6 +6,7 @@ export type {
   BackupSchedule,
   LogRecord,
   LogSink,
+  NodeCloseOptions,
   NodeEvents,
   NodeOptions,
   QuorateNode,

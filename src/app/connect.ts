@@ -1,5 +1,12 @@
 import { type Client, createClient, type Participant, type Template } from '../client/index.ts';
-import type { Cluster, Database, DatabaseOptions, PlainRow, PlainRows } from '../client/public.ts';
+import type {
+  CloseOptions,
+  Cluster,
+  Database,
+  DatabaseOptions,
+  PlainRow,
+  PlainRows,
+} from '../client/public.ts';
 import { checkOption, type OptionRule } from '../common/base/index.ts';
 import { openNetwork, programName } from '../common/platform/index.ts';
 import type { TlsOptions } from '../common/platform/public.ts';
@@ -36,8 +43,8 @@ export function connect(options: ConnectOptions): ClusterDatabase {
     const database = client.database(name, defaults);
     const close = database.close.bind(database);
     return Object.assign(database, {
-      async close() {
-        await close();
+      async close(closeOptions?: CloseOptions) {
+        await close(closeOptions);
         await client.close();
       },
     });

@@ -26,6 +26,7 @@ const STARTING = 'the node is starting';
 export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
+  #isStopping = false;
   readonly #question = new SharedQuestion(systemClock, ANSWER_MS, () => this.#node.readiness());
 
   /** Opens the port; undefined = the options ask for none. Throws ADDRESS_IN_USE, CANNOT_LISTEN, BAD_CERTIFICATE. */
@@ -67,13 +68,24 @@ export class HttpPort {
 
   async #readiness(): Promise<Readiness> {
     if (this.#served === undefined) return notReady(STARTING);
+    if (this.#isStopping) return notReady('the node is stopping');
     const { value, isCurrent } = await this.#question.latest();
     if (value !== undefined && isCurrent) return value;
     return notReady('the node is too busy to answer, or has stopped');
   }
 
+  /**
+   * Closes the port after its requests are answered. While the client closes, it refuses new work and lets open
+   * transactions continue. Those may need new connections, so the port stays open until then.
+   */
+  async drain(graceMs: number): Promise<void> {
+    this.#isStopping = true;
+    await this.#served?.client.close({ graceMs });
+    await this.#server?.drain();
+    await this.close();
+  }
+
   async close(): Promise<void> {
     await this.#server?.close();
-    await this.#served?.client.close();
   }
 }

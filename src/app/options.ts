@@ -1,4 +1,5 @@
 import type {
+  CloseOptions,
   Cluster,
   Database,
   DatabaseOptions,
@@ -223,11 +224,19 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   measurements(): Promise<NodeMeasurements>;
   on<E extends keyof NodeEvents>(event: E, listener: (event: NodeEvents[E]) => void): () => void;
   /**
-   * Stops the node. Writes and transactions of this program have up to a second to end. Then, unless `handover` is
-   * false, the node gives its leadership, and its role as voter or stand-by, to other members that can take them, which
-   * takes 5 s at most. Further calls return the same promise.
+   * Stops the node gracefully. New calls are refused, and running writes and transactions have `graceMs` to finish.
+   * Those still waiting then are withdrawn with the outcome 'rolled-back'. The node gives its leadership, and its role
+   * as voter or stand-by, to other members, which takes 5 s at most. Further calls return the same promise.
    */
-  close(options?: { readonly handover?: boolean }): Promise<void>;
+  close(options?: NodeCloseOptions): Promise<void>;
+}
+
+export interface NodeCloseOptions extends CloseOptions {
+  /**
+   * False: keep role and leadership, and cut off the clients of the node's port, as a crash would. `graceMs` then
+   * defaults to 1000. Default true.
+   */
+  readonly handover?: boolean | undefined;
 }
 
 export interface RestoreOptions {

@@ -1,5 +1,11 @@
 import { resolve } from 'node:path';
-import { type Client, createClient, type RowForm, type SchemaOptions } from '../client/index.ts';
+import {
+  type Client,
+  createClient,
+  graceOf,
+  type RowForm,
+  type SchemaOptions,
+} from '../client/index.ts';
 import type { Cluster, Database, DatabaseOptions, PlainRow, PlainRows } from '../client/public.ts';
 import { type Network, QuorateError, type Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
@@ -23,6 +29,7 @@ import { NodeEmitter } from './node-emitter.ts';
 import { type NodeServerHandle, startThreaded } from './node-server/node-server-handle.ts';
 import type {
   LogSink,
+  NodeCloseOptions,
   NodeEvents,
   NodeOptions,
   QuorateNode,
@@ -37,6 +44,8 @@ import { resourcesOf } from './threads/page-memory.ts';
 const READY_POLL_MS = 20;
 const READY_MS = 60_000;
 const CLOSE_MS_MAX = 60_000;
+/** Default grace period of a node that closes without a handover, which is meant to be quick. */
+const ABRUPT_GRACE_MS = 1_000;
 
 /**
  * Starts a node in this process and resolves when it listens. `joined` and `ready` tell when it can be used. Throws
@@ -92,7 +101,7 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
         : startThreaded;
     const handle = await start(nodeServer, sink, listener);
     if (signal?.aborted === true) {
-      await handle.close(false);
+      await handle.close();
       throw signal.reason;
     }
     measurements.serve(handle);
@@ -229,19 +238,28 @@ class RunningNode implements QuorateNode {
     return this.#parts.emitter.on(event, listener);
   }
 
-  close(options: { handover?: boolean } = {}): Promise<void> {
-    this.#closing ??= this.#close(options.handover ?? true);
-    return this.#closing;
+  close(options: NodeCloseOptions = {}): Promise<void> {
+    try {
+      const handover = options.handover ?? true;
+      this.#closing ??= this.#close(
+        handover,
+        graceOf(options, handover ? undefined : ABRUPT_GRACE_MS),
+      );
+      return this.#closing;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
-  async #close(handover: boolean): Promise<void> {
+  /** Drains from the outside in: HTTP and this process's own calls need the node, and the node serves other clients. */
+  async #close(handover: boolean, graceMs: number): Promise<void> {
     // A temporary node normally lets the process end. This timer keeps the process alive while the node closes.
     const timer = systemClock.after(CLOSE_MS_MAX, () => undefined);
     const { handle, leaveDirectory, http, measurements } = this.#parts;
+    const deadline = systemClock.now() + graceMs;
+    await Promise.all([http?.drain(graceMs), this.#client.close({ graceMs })]);
     await this.#backups?.close();
-    await http?.close();
-    await this.#client.close();
-    await handle.close(handover);
+    await handle.close({ handover, graceMs: Math.max(0, deadline - systemClock.now()) });
     measurements.closed();
     leaveDirectory();
     timer.cancel();

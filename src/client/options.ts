@@ -16,7 +16,7 @@ export const NO_OPTIONS: CallOptions = {};
 
 export const MODE = oneWord('write', 'read', 'deferred');
 /** Validation rule for a duration, such as `timeoutMs`. Infinity is allowed and means no limit. */
-const MILLISECONDS: OptionRule = [
+export const MILLISECONDS: OptionRule = [
   'a number of milliseconds, 0 or more',
   (value) => typeof value === 'number' && value >= 0,
 ];

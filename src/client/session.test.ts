@@ -33,7 +33,7 @@ test('closing the database closes its sessions', async () => {
   const tx = await cluster.clock.until(open.transaction('write'));
   const slow = failure(cluster, busy.query('slow'));
   await cluster.clock.advance(10);
-  await db.close();
+  await cluster.clock.until(db.close());
   expect((await slow).code).toBe('CLOSED');
   expect(tx.closed).toBe(true);
   expect((await failure(cluster, idle.query('select 1'))).code).toBe('CLOSED');

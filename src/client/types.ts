@@ -472,6 +472,11 @@ export interface JobOptions extends Pick<CallOptions, 'signal'> {
 
 export type Every = `${number}${'s' | 'm' | 'h' | 'd'}`;
 
+export interface CloseOptions {
+  /** Time in ms for running writes and open transactions to finish; 0 withdraws them at once. Default 5000. */
+  readonly graceMs?: number | undefined;
+}
+
 /** A scheduled job that this program has registered with `Database.once`. */
 export interface Job extends AsyncDisposable {
   /** Stops running the job in this program. If a run is in progress here, aborts its signal and waits for its end. */
@@ -570,8 +575,11 @@ export interface Database<D extends object = Row> extends Transactional<D> {
     event: E,
     listener: (event: DatabaseEvents[E]) => void,
   ): () => void;
-  /** Gives writes and open transactions up to a second to end. Ends other calls with CLOSED, and refuses new ones. */
-  close(): Promise<void>;
+  /**
+   * Refuses new calls, and gives running writes and open transactions `graceMs` to finish. Then it ends all calls with
+   * CLOSED. A write that was still waiting has the outcome 'rolled-back'.
+   */
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /** A database with any form of rows. */

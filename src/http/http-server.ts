@@ -1,8 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+import { type Socket, Server as TcpServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
+import { waitWhile } from '../client/index.ts';
 import { codeOf, formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
@@ -15,7 +16,8 @@ import { Exchange } from './exchange.ts';
 import { HttpStreams } from './hrana/http-streams.ts';
 import { hranaService } from './hrana/service.ts';
 import { SocketSession } from './hrana/socket-session.ts';
-import { HttpError } from './http-error.ts';
+import { HttpError, stoppingError } from './http-error.ts';
+import { IdleConnections } from './idle-connections.ts';
 import { locksService } from './locks.ts';
 import { nodeStateService } from './node-state.ts';
 import type { HttpOptions } from './options.ts';
@@ -28,6 +30,8 @@ import type { Endpoint, Service } from './service.ts';
  */
 const KEEP_ALIVE_MS = 620_000;
 const LOOK_MS = 1_000;
+/** Time limit of a shutdown for sending the last answers, and again for the clients to close their connections. */
+const DRAIN_MS = 1_000;
 /** Maximum memory for all requests and answers in progress. */
 const MEMORY_BYTES = 256 * 1024 * 1024;
 const DEFAULT_DATABASE = 'app';
@@ -67,6 +71,8 @@ export class HttpServer {
   #sockets: Promise<WebSocketServer> | undefined;
   readonly #places: Places;
   readonly #connections = new Set<Socket>();
+  readonly #sessions = new Set<SocketSession>();
+  readonly #idle = new IdleConnections();
 
   private constructor(options: HttpServerOptions, createTlsServer: CreateTlsServer | undefined) {
     const { limits, client, secure, url, tokens, names } = options;
@@ -115,6 +121,8 @@ export class HttpServer {
             handshakeTimeout: limits.handshakeMs,
           });
     this.#server.on('connection', (socket) => this.#connected(socket));
+    const opened = createTlsServer === undefined ? 'connection' : 'secureConnection';
+    this.#server.on(opened, (socket: Socket) => this.#idle.add(socket));
     this.#server.on('request', (request, response) => void this.#answer(request, response));
     this.#server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
     this.#server.on('clientError', (error, socket) => {
@@ -168,6 +176,7 @@ export class HttpServer {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.#idle.asked(request, response);
     const exchange = new Exchange(request, response, this.#context);
     let endpoint: Endpoint | undefined;
     try {
@@ -197,6 +206,7 @@ export class HttpServer {
   #refusal(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
     if (error instanceof QuorateError) {
+      if (error.code === 'CLOSED') return this.#refusal(stoppingError(error));
       const status = MISTAKES.has(error.code) ? 400 : 503;
       return new HttpError(status, error.code, error.message);
     }
@@ -218,6 +228,7 @@ export class HttpServer {
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     socket.on('error', () => socket.destroy());
+    this.#idle.forget(socket);
     const { access } = this.#context;
     let database: string;
     try {
@@ -230,7 +241,11 @@ export class HttpServer {
     const token = tokenOf(request);
     const client = request.socket.remoteAddress ?? '';
     const options = { context: this.#context, database, client, token };
-    const begin = (webSocket: WebSocket): SocketSession => new SocketSession(webSocket, options);
+    const begin = (webSocket: WebSocket): void => {
+      const session = new SocketSession(webSocket, options);
+      this.#sessions.add(session);
+      webSocket.once('close', () => this.#sessions.delete(session));
+    };
     this.#sockets ??= this.#loadSockets();
     this.#sockets.then(
       (sockets) => sockets.handleUpgrade(request, socket, head, begin),
@@ -239,6 +254,17 @@ export class HttpServer {
         refuseBytes(socket, '500 Internal Server Error');
       },
     );
+  }
+
+  /** Stops listening, sends the remaining answers, and asks clients to close their connections. Call `close` next. */
+  async drain(): Promise<void> {
+    const { clock } = this.#context;
+    // The `close` of an HTTP server would also destroy idle connections, on which a request may be on its way.
+    TcpServer.prototype.close.call(this.#server);
+    for (const session of this.#sessions) session.end();
+    await waitWhile(clock, () => !this.#idle.areAllIdle, DRAIN_MS);
+    this.#idle.dismiss();
+    await waitWhile(clock, () => this.#connections.size > 0, DRAIN_MS);
   }
 
   /** Ends all connections; open transactions are rolled back. */

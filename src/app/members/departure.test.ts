@@ -39,7 +39,8 @@ function departing(text: string, leads: boolean, refusing: readonly NodeId[] = [
       return { failureDomain: 0, weight: 0 };
     },
   };
-  return { done, departing: { node, cluster: cluster as Cluster, givesRole: true } };
+  const grace = { graceMs: 0, untilWritten: () => Promise.resolve() };
+  return { done, departing: { node, cluster: cluster as Cluster, givesRole: true, ...grace } };
 }
 
 describe('a planned shutdown (roles-and-app.md §6)', () => {

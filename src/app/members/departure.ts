@@ -6,8 +6,18 @@ import { probeMembers } from './probe.ts';
 
 /** Time limit for handing over role and leadership. After that the node shuts down without a handover. */
 const DEPARTURE_MS = 5_000;
+/** Upper limit on the grace period of a handover, during which no write can begin in the whole cluster. */
+const HANDOVER_GRACE_MS = 1_000;
 
-export interface Departing {
+/** The clients' work that a planned shutdown waits for. */
+export interface Grace {
+  /** Time for open transactions to end. */
+  readonly graceMs: number;
+  /** Resolves when the clients' writes are answered, or after `limitMs`. */
+  untilWritten(limitMs: number): Promise<void>;
+}
+
+export interface Departing extends Grace {
   readonly node: Pick<Node, 'isLeader' | 'status' | 'handover' | 'assign'>;
   readonly cluster: Cluster;
   /** False if roles never change by themselves; then only leadership is handed over. */
@@ -36,8 +46,11 @@ async function handOver(departing: Departing): Promise<void> {
   }
   const change = departing.givesRole ? await wantedChange(departing) : undefined;
   const given = change !== undefined && (await give(departing, change));
-  await node.handover();
-  if (given) await cluster.assign(id, 'spare', { timeoutMs: DEPARTURE_MS });
+  await node.handover(Math.min(departing.graceMs, HANDOVER_GRACE_MS));
+  if (!given) return;
+  // A spare gets no log entries, so it would never learn whether its last writes as leader were committed.
+  await departing.untilWritten(HANDOVER_GRACE_MS);
+  await cluster.assign(id, 'spare', { timeoutMs: DEPARTURE_MS });
 }
 
 export function isPairOfVoters(members: readonly Member[]): boolean {

@@ -85,7 +85,7 @@ test('stopping the manager does not wait for a promotion', async () => {
   leader.lead();
   await assigning;
   expect(leader.assigned).toEqual([[3n, 'voter']]);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 test('members that fail the probe are probed again, even if they answer Raft heartbeats', async () => {
@@ -115,7 +115,7 @@ test('members that fail the probe are probed again, even if they answer Raft hea
   await again;
   expect(asked).toBeGreaterThan(2);
   expect(leader.assigned).toEqual([]);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 /** Time runs so many times faster. */
@@ -163,7 +163,7 @@ test('the second of two remaining voters keeps its vote for 10 s', async () => {
   const waited = (await assigned) - removed;
   expect(leader.assigned).toEqual([[2n, 'stand-by']]);
   expect(waited).toBeGreaterThanOrEqual(10_000);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 test('the second of two remaining voters stays a voter if a member is added meanwhile', async () => {
@@ -172,7 +172,7 @@ test('the second of two remaining voters stays a voter if a member is added mean
   leader.configure([...left, { id: 4n, address: 'c:1', role: 'stand-by' }]);
   await passing(15_000);
   expect(leader.assigned.filter(([id]) => id === 2n)).toEqual([]);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 test('the second of two voters is demoted at once if no member was removed', async () => {
@@ -183,7 +183,7 @@ test('the second of two voters is demoted at once if no member was removed', asy
   leader.configure(MEMBERS.slice(0, 2));
   expect((await assigned) - from).toBeLessThan(10_000);
   expect(leader.assigned).toEqual([[2n, 'stand-by']]);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 test('no other voter is demoted while a voter that shuts down hands over its role', async () => {
@@ -204,7 +204,7 @@ test('no other voter is demoted while a voter that shuts down hands over its rol
   // Without a second step, there is a voter too many.
   expect((await assigned) - given).toBeGreaterThanOrEqual(1_000);
   expect(leader.assigned.map(([, role]) => role)).toEqual(['spare']);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 test('a membership change during a probe starts the next round at once', async () => {
@@ -218,7 +218,7 @@ test('a membership change during a probe starts the next round at once', async (
   // After a rest they would all count as lost: they answer nothing.
   await assigned;
   expect(leader.assigned).toEqual([[3n, 'voter']]);
-  await roleManager.stop(false);
+  await roleManager.stop();
 });
 
 function context(leader: StuckLeader): MemberContext {

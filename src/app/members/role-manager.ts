@@ -18,7 +18,7 @@ import { clearFlag } from '../start/flags.ts';
 import type { MemberContext } from '../start/join.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { askStarting } from '../start/starting-answer.ts';
-import { depart, isPairOfVoters } from './departure.ts';
+import { depart, type Grace, isPairOfVoters } from './departure.ts';
 import { LeaderNotice } from './leader-notice.ts';
 import { PresenceNotice } from './presence-notice.ts';
 import { probeMembers } from './probe.ts';
@@ -109,14 +109,15 @@ export class RoleManager {
    * Resolves when the manager no longer writes to the disk. With `handover`, first hands over this node's role and
    * leadership. Does not wait for a promotion in progress, or for a member that does not answer.
    */
-  async stop(handover: boolean): Promise<void> {
+  async stop(handover?: Grace): Promise<void> {
     this.#stopped = true;
     this.#stopping.resolve(undefined);
     this.#wake?.();
     await this.#done;
     const { cluster } = this.#client;
     const givesRole = this.#targets !== undefined;
-    if (handover) await depart({ node: this.#context.node, cluster, givesRole });
+    if (handover !== undefined)
+      await depart({ ...handover, node: this.#context.node, cluster, givesRole });
     await this.#client.close();
   }
 

@@ -74,7 +74,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     fail(error);
     const exit = (): void => process.exit(1);
     setTimeout(exit, STOP_MS);
-    starting.then((server) => server.close(false)).then(exit, exit);
+    starting.then((server) => server.close()).then(exit, exit);
   });
   // Wait until the SQL thread has loaded its code: once the node has started, an upgrade may replace the files.
   const [server] = await Promise.race([Promise.all([starting, loaded.promise]), death.promise]);
@@ -84,7 +84,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     joined: () => server.joined.then((refusal) => refusal && [refusal.code, refusal.message]),
     accept: (port) => server.accept(new PipeConnection(port)),
     confirm: (question) => new Promise((done) => server.confirm(question, done)),
-    close: (handover) => server.close(handover).catch(fail),
+    close: (shutdown) => server.close(shutdown).catch(fail),
   };
 }
 

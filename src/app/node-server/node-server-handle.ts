@@ -24,7 +24,7 @@ import type {
   PlainError,
   ToNodeServer,
 } from './consensus-thread.ts';
-import type { NodeServer, NodeServerOptions } from './node-server.ts';
+import type { NodeServer, NodeServerOptions, Shutdown } from './node-server.ts';
 
 /** The program's handle on a running node: calls to the node, and local reads, which run on the program's thread. */
 export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
@@ -50,10 +50,10 @@ export function handleOf(
   };
   const pages = new NodePages(published);
   const inProcess = new HostedNode(server.id, server.address, published);
-  const close = (handover: boolean): Promise<void> => {
+  const close = (shutdown?: Shutdown): Promise<void> => {
     pages.close();
     inProcess.close();
-    return server.close(handover);
+    return server.close(shutdown);
   };
   return { ...server, pages, inProcess, close };
 }
@@ -100,9 +100,9 @@ export async function startThreaded(
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),
     tell: (report) => void thread.call('tell', report).catch(() => undefined),
-    close: (handover) => {
+    close: (shutdown) => {
       pageFile?.close();
-      return thread.close(handover);
+      return thread.close(shutdown);
     },
   };
   const statementMs = options.limits.transactionTotalMs;
@@ -157,8 +157,8 @@ class ConsensusThread {
     return answer.promise as Promise<Awaited<ReturnType<ConsensusCalls[K]>>>;
   }
 
-  async close(handover: boolean): Promise<void> {
-    const closed = this.call('close', handover);
+  async close(shutdown?: Shutdown): Promise<void> {
+    const closed = this.call('close', shutdown);
     this.#ending = true;
     await closed.catch(() => undefined);
     await this.#worker.terminate();

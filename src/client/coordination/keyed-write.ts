@@ -127,7 +127,10 @@ export async function keyedWrite(
  * earlier attempt of the write may have committed (`doubt` is that attempt's error), otherwise 'rolled-back'.
  */
 function ofWholeWrite(error: QuorateError, doubt: QuorateError | undefined): QuorateError {
-  if (error.outcome !== undefined) return error;
+  // The outcome of CLOSED is only that of the last attempt, which has not looked the key up.
+  if (error.outcome === 'unknown' || (error.outcome !== undefined && error.code !== 'CLOSED')) {
+    return error;
+  }
   return withOutcome(error, doubt === undefined ? 'rolled-back' : 'unknown');
 }
 

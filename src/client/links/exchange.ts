@@ -48,6 +48,11 @@ export interface Waiter {
 export type RowsResponse = Extract<ExtensionResponse, { type: 'rows' }>;
 export type FinalResponse = Extract<ExtensionResponse, { request: number }>;
 
+/** A stopping node has ended the connection, and says that it has executed none of the unanswered requests. */
+export class Goodbye extends Error {
+  override readonly name = 'Goodbye';
+}
+
 /** Handles the answers of the server to a request. */
 export interface Pending {
   /** Clock.now() in ms after which nobody waits for the answer. */
@@ -61,6 +66,8 @@ export interface Pending {
 
 /** Extra wait after a request's deadline for the server's answer, which tells whether a write was committed. */
 const ANSWER_GRACE_MS = 250;
+/** Time in ms that `close` waits for the server's answer to a write that it has cancelled. */
+export const WITHDRAW_MS = 2_000;
 const NOTHING = (): void => undefined;
 
 export interface ExchangePort {
@@ -143,7 +150,8 @@ export class Exchange implements Pending, Waiter, EndListener {
     this.#grace?.cancel();
     this.call.listeners.delete(this);
     if (result instanceof Error) {
-      this.#answer.reject(new NotAnswered(result.message, true, this.call.ended, result));
+      const wasSeen = !(result instanceof Goodbye);
+      this.#answer.reject(new NotAnswered(result.message, wasSeen, this.call.ended, result));
     } else this.#answer.resolve(result);
   }
 
@@ -155,8 +163,15 @@ export class Exchange implements Pending, Waiter, EndListener {
       this.#answer.reject(new NotAnswered(reason.message, request !== 0, reason));
     };
     if (request !== 0) port.send({ type: 'cancel', request });
-    if (request === 0 || reason.code !== 'TIMEOUT') giveUp();
-    else this.#grace = port.clock.after(ANSWER_GRACE_MS, giveUp);
+    const waitMs = request === 0 ? 0 : this.#answerWaitMs(reason);
+    if (waitMs === 0) giveUp();
+    else this.#grace = port.clock.after(waitMs, giveUp);
+  }
+
+  /** Returns how long to wait for the answer to a cancelled request. Only that answer tells the outcome of a write. */
+  #answerWaitMs({ code }: QuorateError): number {
+    if (code === 'TIMEOUT') return ANSWER_GRACE_MS;
+    return code === 'CLOSED' && this.#run?.write === true ? WITHDRAW_MS : 0;
   }
 
   /** Clock.now() in ms since which the server has been waiting for the caller to consume rows; undefined = no wait. */

@@ -70,21 +70,21 @@ export class PendingChanges {
   }
 
   /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = Raft chooses a voter (S1). */
-  async transfer(target: NodeId): Promise<void> {
+  async transfer(target: NodeId, graceMs = TRANSFER_GRACE_MS): Promise<void> {
     if (!this.#node.isLeader) throw changeError('not-leader', this.#node.leader?.address);
     if (this.#isHandingOver) throw changeError('cannot-change', undefined);
     this.#isHandingOver = true;
-    await this.#transfer(target).finally(() => {
+    await this.#transfer(target, graceMs).finally(() => {
       this.#isHandingOver = false;
     });
   }
 
-  async #transfer(target: NodeId): Promise<void> {
+  async #transfer(target: NodeId, graceMs: number): Promise<void> {
     const { calls, consensus, epochs } = this.#node;
     const id = calls.nextId();
     const isDrained = epochs.led;
     // Have the SQL thread end all transactions and propose their changes. It begins no new one until `resume`.
-    if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs: TRANSFER_GRACE_MS });
+    if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs });
     this.isTransferring = true;
     try {
       await this.#run((tag) => consensus.step({ kind: 'transfer', target, tag }));

@@ -64,6 +64,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   #paused = false;
   /** Called when the output has drained. Set only under back-pressure, when a session waits or reading is paused. */
   drain: (() => void) | undefined;
+  #isDismissed = false;
   #closed = false;
 
   constructor(options: ConnectionOptions, connection: Connection, admission: Admission) {
@@ -81,12 +82,36 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
 
   /** Whether no request is unanswered, and all answers were sent. */
   get idle(): boolean {
-    return this.#plain?.idle !== false && this.#extension.idle && this.bufferedBytes === 0;
+    return this.isAnswered && this.bufferedBytes === 0;
+  }
+
+  get isAnswered(): boolean {
+    return this.#plain?.idle !== false && this.#extension.idle;
+  }
+
+  /** Whether a write may be unanswered, or a transaction open. Every request of a plain dqlite client counts. */
+  get isWriting(): boolean {
+    return this.#plain?.idle === false || this.#extension.isWriting;
   }
 
   /** Refuses new requests of Quorate's own clients, so that they move to another node before this one stops. */
   refuse(): void {
     this.#extension.refuse();
+  }
+
+  /** Cancels the running requests of Quorate's own clients. Each is still answered, with its outcome. */
+  withdraw(): void {
+    this.#extension.withdraw();
+  }
+
+  /** Ends the connection. If possible, first tells the client that requests still on their way are not executed. */
+  dismiss(): void {
+    if (this.#closed) return;
+    if (this.isAnswered) {
+      this.#extension.sayGoodbye();
+      this.#isDismissed = true;
+      this.#connection.end();
+    } else this.destroy();
   }
 
   /** Ends the connection without waiting for the other side. */
@@ -101,7 +126,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   }
 
   send(chunks: readonly Uint8Array[]): void {
-    if (this.#closed) return;
+    if (this.#closed || this.#isDismissed) return;
     this.#connection.writeAll(chunks);
     if (this.#connection.bufferedBytes >= OUTPUT_HIGH_BYTES) this.drain = this.#drained;
   }
@@ -120,7 +145,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   // — handling of incoming data —
 
   data(bytes: Uint8Array): void {
-    if (this.#closed) return;
+    if (this.#closed || this.#isDismissed) return;
     try {
       this.#reader.push(bytes);
       if (!this.#isGreeted) this.#greet();

@@ -427,7 +427,16 @@ describe('ends', () => {
     await until(() => ended);
   });
 
-  test('a planned shutdown waits for earlier requests, with a time limit', async () => {
+  test('a planned shutdown does not wait for ever for a request that is never answered', async () => {
+    const { connect, node, server } = await setup();
+    const client = await connect();
+    client.send(new Uint8Array([...HELLO_WORD, ...OPEN, ...QUERY]));
+    await until(() => node.calls.length === 1);
+    await server.drain(20);
+    await until(() => client.closed);
+  });
+
+  test('a planned shutdown waits for earlier requests, and then ends the connection', async () => {
     const { connect, node, server } = await setup();
     const client = await connect();
     client.send(new Uint8Array([...HELLO_WORD, ...OPEN, ...QUERY]));
@@ -442,9 +451,6 @@ describe('ends', () => {
     node.last.done();
     expect((await client.next())?.type).toBe(7);
     await drain;
-    client.send(QUERY);
-    await until(() => node.calls.length === 2);
-    await server.drain(20);
-    expect(client.closed).toBe(false);
+    await until(() => client.closed);
   });
 });

@@ -4,6 +4,12 @@ import { ClientConnection, type ConnectionOptions } from './client-connection.ts
 /** A shutdown waits until no request has come for this many ms, so that requests already on their way get an answer. */
 const QUIET_MS = 50;
 const LOOK_MS = 5;
+/** A shutdown waits at most this long for running reads, which their clients can repeat at another node. */
+const READS_MS = 2_000;
+/** Time limit for the answers to requests that a shutdown has cancelled. */
+const WITHDRAW_MS = 2_000;
+/** Time limit for clients to read the last message of a shutdown, and close their connections. */
+const HANG_UP_MS = 1_000;
 const GUESTS = 256;
 
 /** Minimum time between two warnings that the connection limit is reached. */
@@ -125,18 +131,43 @@ export class Server {
   }
 
   /**
-   * Prepares a planned shutdown: sends clients to other nodes, and resolves when all requests are answered, or after
-   * `limitMs`. Otherwise a write whose connection ends before its answer would have an unknown outcome.
+   * Ends all connections for a planned shutdown, so that each client learns the outcome of its writes (S1). New
+   * requests are sent to other nodes. Writes and transactions have `graceMs` to finish, and are withdrawn after that.
    */
-  async drain(limitMs: number): Promise<void> {
+  async drain(graceMs: number): Promise<void> {
     this.#refusing = true;
     for (const client of this.connections) client.refuse();
+    await Promise.all([this.untilWritten(graceMs), this.#untilQuiet(Math.min(graceMs, READS_MS))]);
+    // From here on, a new connection is closed before it can send a request.
+    this.#closed = true;
+    for (const client of [...this.connections]) client.withdraw();
+    await this.#untilAll(({ isAnswered }) => isAnswered, WITHDRAW_MS);
+    for (const client of [...this.connections]) client.dismiss();
+    await this.#untilAll(() => false, HANG_UP_MS);
+  }
+
+  /** Resolves when no client has an unanswered write or an open transaction, or after `limitMs`. */
+  untilWritten(limitMs: number): Promise<void> {
+    return this.#untilAll(({ isWriting }) => !isWriting, limitMs);
+  }
+
+  #untilQuiet(limitMs: number): Promise<void> {
+    const { clock } = this.#options;
+    let quietSince = clock.now();
+    return this.#until(() => {
+      if ([...this.connections].some(({ idle }) => !idle)) quietSince = clock.now();
+      return clock.now() - quietSince >= QUIET_MS;
+    }, limitMs);
+  }
+
+  #untilAll(holds: (client: ClientConnection) => boolean, limitMs: number): Promise<void> {
+    return this.#until(() => [...this.connections].every(holds), limitMs);
+  }
+
+  async #until(holds: () => boolean, limitMs: number): Promise<void> {
     const { clock } = this.#options;
     const deadline = clock.now() + limitMs;
-    let quietSince = clock.now();
-    while (clock.now() < deadline) {
-      if ([...this.connections].some(({ idle }) => !idle)) quietSince = clock.now();
-      else if (clock.now() - quietSince >= QUIET_MS) return;
+    while (!holds() && clock.now() < deadline) {
       await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
     }
   }

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { HttpError } from '../http-error.ts';
+import { HttpError, stoppingError } from '../http-error.ts';
 
 export interface Failure {
   readonly message: string;
@@ -27,6 +27,7 @@ const TEXTS: Readonly<Record<string, (message: string) => string>> = {
 export function failureOf(error: unknown): Failure {
   if (error instanceof HttpError) return { message: error.message, code: error.code };
   if (!(error instanceof QuorateError)) return { message: 'internal error', code: 'INTERNAL' };
+  if (error.code === 'CLOSED') return failureOf(stoppingError(error));
   const { code, outcome } = error;
   const message = TEXTS[code]?.(error.message) ?? error.message;
   if (outcome === undefined || (code.startsWith('SQLITE_') && outcome === 'rolled-back')) {

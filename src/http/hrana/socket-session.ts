@@ -13,7 +13,7 @@ import { SqlTexts } from './sql-texts.ts';
 import { type Caller, SqlStream } from './stream.ts';
 
 /** Codes for closing a WebSocket (RFC 6455 §7.4.1). */
-const CLOSE = { protocol: 1002, binary: 1003, refused: 1008 } as const;
+const CLOSE = { goingAway: 1001, protocol: 1002, binary: 1003, refused: 1008 } as const;
 /** Back-pressure: the server stops reading requests while more than this many characters of responses are unsent. */
 const OUTPUT_CHARACTERS = 1024 * 1024;
 /**
@@ -49,6 +49,7 @@ export class SocketSession {
   #isRefused = false;
   #unanswered = 0;
   #isHeard = true;
+  #isEnding = false;
   /** Until the client's `hello` message is accepted, the handshake timeout. After that, the timer of the next ping. */
   #timer: Timer;
   /** Resolves when the last message has been sent. */
@@ -67,6 +68,13 @@ export class SocketSession {
     socket.on('close', () => this.#ended());
     // Errors need no handling: `ws` closes the connection, with a close code that tells the client the reason.
     socket.on('error', () => undefined);
+  }
+
+  /** Closes the socket as soon as all requests are answered. Requests that arrive after that are not run. */
+  end(): void {
+    this.#isEnding = true;
+    if (this.#unanswered > 0) return;
+    this.#socket.close(CLOSE.goingAway, 'the node is stopping; unanswered requests were not run');
   }
 
   #receive(data: RawData, isBinary: boolean): void {
@@ -116,6 +124,7 @@ export class SocketSession {
         share.release();
         this.#unanswered--;
         this.#regulate();
+        if (this.#isEnding) this.end();
       });
   }
 

@@ -288,7 +288,7 @@ export class SqlStream {
 
   /** Ends running statements, and rolls an open transaction back. */
   close(): void {
-    void this.database.close();
+    void this.database.close({ graceMs: 0 });
     this.#leave?.();
     this.#leave = undefined;
   }

@@ -1,9 +1,10 @@
-import { assert, ByteWriter } from '../../../common/base/index.ts';
+import { assert, ByteWriter, failure, type RequestFailure } from '../../../common/base/index.ts';
 import {
   EXTENSION_RESPONSE,
   type ExtensionResponse,
   encodeExtensionResponse,
   encodeMessageHeader,
+  type ReceivedRun,
   ROWS_END,
   type SentEnd,
 } from '../../../common/wire/index.ts';
@@ -15,6 +16,11 @@ const AHEAD = 4;
 
 /** Row batches of at least this size are sent without a copy, since copying a huge one would delay heartbeats. */
 const LONG_BYTES = 64 * 1024;
+
+export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', {
+  retryable: true,
+  outcome: 'rolled-back',
+});
 
 interface CallOwner {
   readonly nodeId: bigint;
@@ -30,6 +36,10 @@ export class ExtensionCall implements AnswerSink {
   readonly stream: number;
   /** Length of the request's message. */
   readonly bytes: number;
+  /** Position of the request among all that have arrived on its connection. */
+  readonly arrival: number;
+  /** The SQL that the request runs; undefined for other requests. */
+  work: ReceivedRun['work'] | undefined;
   readonly #session: CallOwner;
   /** The handle that controls the running request. Undefined until the request has been passed to the node. */
   running: RunningRequest | undefined;
@@ -38,10 +48,12 @@ export class ExtensionCall implements AnswerSink {
   /** Number of row batches that were requested from the node and have not arrived. */
   #asked = 0;
   #cancelled = false;
+  #isWithdrawn = false;
   #done = false;
   #statement = 0;
 
-  constructor(session: CallOwner, request: number, stream: number, bytes: number) {
+  constructor(session: CallOwner, request: number, stream: number, bytes: number, arrival: number) {
+    this.arrival = arrival;
     this.#session = session;
     this.request = request;
     this.stream = stream;
@@ -69,6 +81,12 @@ export class ExtensionCall implements AnswerSink {
     this.running?.interrupt();
   }
 
+  /** Cancels the request because the node is stopping. */
+  withdraw(): void {
+    this.#isWithdrawn = !this.#cancelled;
+    this.cancel();
+  }
+
   rows(batch: Uint8Array): void {
     assert(!this.#done, 'rows after the end of a request');
     this.#sendRows(batch);
@@ -88,9 +106,16 @@ export class ExtensionCall implements AnswerSink {
       response = { type: 'end', request, index, nodeId, inTransaction, results };
     } else if (result.kind === 'described') {
       response = { ...result, type: 'description', request };
-    } else response = { ...result, ...result.failure, type: 'failure', request };
+    } else response = { ...result, ...this.#explained(result.failure), type: 'failure', request };
     output.send([encodeExtensionResponse(response)]);
     this.#session.ended(this);
+  }
+
+  /** Tells the client why its request was interrupted. The outcome stays as the node has reported it. */
+  #explained(reason: RequestFailure): RequestFailure {
+    if (!this.#isWithdrawn || reason.code !== 'SQLITE_INTERRUPT') return reason;
+    const { outcome, statementIndex } = reason;
+    return { ...STOPPING, outcome, statementIndex, retryable: outcome !== 'unknown' };
   }
 
   #sendRows(batch: Uint8Array): void {

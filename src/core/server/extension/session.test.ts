@@ -502,6 +502,7 @@ describe('other requests', () => {
     at.ask(run(2));
     at.answers();
     expect(at.session.idle).toBe(false);
+    at.node.sessions[0].inTransaction = true;
     at.session.refuse();
     at.ask(run(3));
     at.ask(run(4, { stream: 7 }));
@@ -519,5 +520,28 @@ describe('other requests', () => {
       2, 4,
     ]);
     expect(at.session.idle).toBe(true);
+    at.node.sessions[0].inTransaction = false;
+    at.ask(run(5, { stream: 7 }));
+    expect(at.answers()).toMatchObject([{ request: 5, code: 'NODE_STOPPED' }]);
+  });
+
+  test('after the grace period requests are cancelled, and each keeps the outcome that the node reports', () => {
+    const at = SessionHarness.extension();
+    for (const request of [1, 2, 3]) at.ask(run(request));
+    at.session.withdraw();
+    expect(at.node.calls.map(({ interrupts }) => interrupts)).toEqual([1, 1, 1]);
+    const [queued, proposed, lost] = at.node.calls;
+    queued.fail({ code: 'SQLITE_INTERRUPT', outcome: 'rolled-back' });
+    proposed.done();
+    lost.fail({ code: 'SQLITE_INTERRUPT', outcome: 'unknown' });
+    at.session.dismiss();
+    at.ask(run(4));
+    expect(at.node.calls.length).toBe(3);
+    expect(at.answers()).toMatchObject([
+      { request: 1, code: 'NODE_STOPPED', outcome: 'rolled-back', retryable: true },
+      { request: 2, type: 'end' },
+      { request: 3, code: 'NODE_STOPPED', outcome: 'unknown', retryable: false },
+      { request: 0, code: 'NODE_STOPPED' },
+    ]);
   });
 });
