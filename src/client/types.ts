@@ -21,10 +21,11 @@ export type * from './schema/types.ts';
 export type * from './token-types.ts';
 
 /**
- * Values that a parameter can have. Booleans become 1 and 0, buffers become blobs, and a `Date` becomes a text like
- * `2026-12-20T09:00:00.000Z`. To compare a date with results of datetime(), use `timestamp(date)` or `datetime(?)`.
+ * Values that a parameter can have. Booleans become 1 and 0, buffers become blobs, and a `Float32Array` becomes the blob
+ * of a vector. A `Date` becomes a text like `2026-12-20T09:00:00.000Z`. To compare a date with results of datetime(),
+ * use `timestamp(date)` or `datetime(?)`.
  */
-export type InValue = Value | boolean | Date | ArrayBuffer;
+export type InValue = Value | boolean | Date | ArrayBuffer | Float32Array;
 
 /**
  * Positional parameters, or named ones with or without the prefix of the placeholder. Each placeholder needs a value,

@@ -220,7 +220,7 @@ describe.skipIf(typeof libsql === 'string')('vectors behave as in libSQL', () =>
       theirs.exec(schema);
       const search = "select id from vector_top_k('near', ?, 3)";
       const vector = Float32Array.of(1, 0);
-      const found = (await ours.query(search, [vector.buffer])).map((row) => [...row]);
+      const found = (await ours.query(search, [vector])).map((row) => [...row]);
       expect(found).toEqual(theirs.prepare(search).raw().all([vector]));
     },
   );

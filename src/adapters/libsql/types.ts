@@ -3,7 +3,7 @@ export type IntMode = 'number' | 'bigint' | 'string';
 export type TransactionMode = 'write' | 'read' | 'deferred';
 export type Value = null | string | number | bigint | ArrayBuffer;
 /** A `Date` is stored as its milliseconds since 1970. */
-export type InValue = Value | boolean | Uint8Array | Date;
+export type InValue = Value | boolean | Uint8Array | Float32Array | Date;
 /** Statement parameters, by position or by name. A name may omit the placeholder's prefix (`:`, `@` or `$`). */
 export type InArgs = InValue[] | Record<string, InValue>;
 export type InStatement = { sql: string; args?: InArgs } | string;

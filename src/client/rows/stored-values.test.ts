@@ -42,6 +42,7 @@ const VALUES: readonly [value: InValue, type: string, read?: unknown][] = [
   [Uint8Array.of(0, 255, 128), 'blob'],
   [BLOB, 'blob'],
   [BLOB.subarray(3, 20), 'blob'],
+  [Float32Array.of(7, 1, -2).subarray(1), 'blob', Uint8Array.of(0, 0, 128, 63, 0, 0, 0, 192)],
   [new Date(0), 'text', '1970-01-01T00:00:00.000Z'],
 ];
 
