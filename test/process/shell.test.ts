@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -123,7 +123,17 @@ test('the first failure ends the text, on standard error, with 1', async () => {
   expect(await shell(['-m', 'list', 'app'], 'select 1; select bad;\nselect 3;')).toEqual({
     code: 1,
     stdout: '1\n',
-    stderr: 'Error: SQLITE_ERROR: no such column: bad [line 1]\n',
+    stderr: 'Error: SQLITE_ERROR: no such column: bad [line 1, column 18]\n',
+  });
+});
+
+test('.read as an argument names the file, line and column of a failure', async () => {
+  const path = join(root, 'failing.sql');
+  writeFileSync(path, '\nselect bad;');
+  expect(await shell(['app', `.read ${path}`])).toEqual({
+    code: 1,
+    stdout: '',
+    stderr: `quorate: SQLITE_ERROR: no such column: bad [${path} line 2, column 8]\n`,
   });
 });
 

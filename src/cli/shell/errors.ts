@@ -1,4 +1,5 @@
 import { messageOf, printable, QuorateError } from '../../common/base/index.ts';
+import type { FoundStatement } from '../../common/sql/index.ts';
 import { fileFailure } from '../output.ts';
 
 /** Error codes which mean that the shell's connection has ended, or that its node is no longer the leader. */
@@ -14,9 +15,34 @@ export class PlacedError extends Error {
   }
 }
 
-/** Unwraps a PlacedError. Returns any other error unchanged. */
+/** The error of a statement of a script, or of one of several merged INSERTs if it is not known of which. */
+export class StatementError extends Error {
+  readonly statements: readonly FoundStatement[];
+
+  constructor(cause: unknown, statements: readonly FoundStatement[]) {
+    super(messageOf(cause), { cause });
+    this.statements = statements;
+  }
+}
+
+/** Unwraps a PlacedError or StatementError. Returns any other error unchanged. */
 export function causeOf(error: unknown): unknown {
-  return error instanceof PlacedError ? error.cause : error;
+  return error instanceof PlacedError || error instanceof StatementError ? error.cause : error;
+}
+
+/** Returns the error with its place in the message, for callers that print only a QuorateError. */
+export function withPlace(error: unknown): unknown {
+  const cause = causeOf(error);
+  const place = error instanceof PlacedError ? error.place : '';
+  if (place === '' || !(cause instanceof QuorateError)) return cause;
+  const { code, message, outcome, leader } = cause;
+  return new QuorateError(code, `${message} [${place}]`, { outcome, leader, cause });
+}
+
+/** Returns `line 3`, or `lines 3 to 9` if the first and the last differ. */
+export function lineRange(items: readonly { readonly line: number }[]): string {
+  const [first, last] = [items[0]?.line, items.at(-1)?.line];
+  return first === last ? `line ${first}` : `lines ${first} to ${last}`;
 }
 
 /** Returns FILE_FAILED if the operating system has refused to read the file; undefined for other errors. */

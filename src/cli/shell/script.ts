@@ -1,12 +1,14 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
-import { PlacedError } from './errors.ts';
+import { causeOf, lineRange, PlacedError, StatementError } from './errors.ts';
 import { decodedText } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
+import { D1Export } from './load/d1-export.ts';
+import { type Located, locate } from './load/failed-statement.ts';
 import { ScriptLoader } from './load/script-loader.ts';
 import type { ShellSession } from './session.ts';
 
-/** Stands in for the file name when input is typed at a terminal. Errors in such input get no line number. */
+/** Stands in for the file name when input is typed at a terminal or given as arguments. Errors in such input get no line number. */
 export const TYPED = '';
 
 /** Runs a dot command. `line` includes the leading dot. */
@@ -20,6 +22,8 @@ export class Script {
   readonly #command: CommandRunner;
   readonly #reader = new StatementReader();
   readonly #loader: ScriptLoader;
+  /** Passes statements on to the loader. Typed ones go there directly, since none of them may be held back. */
+  readonly #export: D1Export | undefined;
   #line = 0;
 
   constructor(name: string | undefined, session: ShellSession, command: CommandRunner) {
@@ -27,6 +31,7 @@ export class Script {
     this.#session = session;
     this.#command = command;
     this.#loader = new ScriptLoader(session, (statement) => this.#run(statement));
+    this.#export = name === TYPED ? undefined : new D1Export(session, this.#loader);
   }
 
   /** Whether no statement is unfinished, so that the next line can be a dot command. */
@@ -36,6 +41,16 @@ export class Script {
 
   /** Decodes a script from a stream of bytes, and runs it to its end. */
   async read(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    try {
+      await this.#read(chunks);
+    } catch (error) {
+      // After Ctrl-C, the shell itself reports what becomes of an open transaction.
+      if (this.#session.signal?.aborted !== true) await this.#export?.abandon();
+      throw error;
+    }
+  }
+
+  async #read(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const session = this.#session;
     const name = this.#name ?? 'standard input';
     const text = decodedText(chunks, { name, encoding: session.encoding });
@@ -73,7 +88,7 @@ export class Script {
       if (line.startsWith('#')) return;
       const command = line.trim();
       if (command.startsWith('.')) {
-        await this.#loader.flush();
+        await this.#finishStatements();
         await this.#command(this.#session, command);
         return;
       }
@@ -84,15 +99,24 @@ export class Script {
         );
       }
     }
-    for (const statement of this.#reader.add(line, this.#line)) await this.#loader.add(statement);
+    for (const statement of this.#reader.add(line, this.#line)) await this.#add(statement);
+  }
+
+  async #add(statement: FoundStatement): Promise<void> {
+    await (this.#export ?? this.#loader).add(statement);
+  }
+
+  async #finishStatements(): Promise<void> {
+    await this.#export?.end();
+    await this.#loader.flush();
   }
 
   /** Runs the last statement, which may lack its semicolon. */
   async end(): Promise<void> {
     const rest = this.#reader.end();
     await this.#placed(async () => {
-      if (rest !== undefined) await this.#loader.add(rest);
-      await this.#loader.flush();
+      if (rest !== undefined) await this.#add(rest);
+      await this.#finishStatements();
     });
   }
 
@@ -100,7 +124,7 @@ export class Script {
     try {
       await this.#session.run(statement.sql);
     } catch (error) {
-      throw this.#atLine(error, lineOf(error, statement));
+      throw new StatementError(error, [statement]);
     }
   }
 
@@ -110,21 +134,20 @@ export class Script {
       this.#session.checkSignal();
       await run();
     } catch (error) {
-      throw this.#atLine(error, this.#line);
+      if (error instanceof PlacedError) throw error;
+      if (this.#name === TYPED) throw new PlacedError(causeOf(error), '');
+      const { error: cause, position } = await this.#locate(error);
+      throw new PlacedError(
+        cause,
+        this.#name === undefined ? position : `${this.#name} ${position}`,
+      );
     }
   }
 
-  #atLine(error: unknown, line: number): PlacedError {
-    if (error instanceof PlacedError) return error;
-    const file = this.#name === undefined ? '' : `${this.#name} `;
-    return new PlacedError(error, this.#name === TYPED ? '' : `${file}line ${line}`);
+  async #locate(error: unknown): Promise<Located> {
+    if (!(error instanceof StatementError)) return { error, position: `line ${this.#line}` };
+    const { cause, statements } = error;
+    if (statements.length > 1) return { error: cause, position: lineRange(statements) };
+    return await locate(this.#session, statements[0], cause);
   }
-}
-
-/** Returns the script line at which SQLite reports an error, since one statement can span thousands of lines. */
-function lineOf(error: unknown, { sql, line }: FoundStatement): number {
-  const offset = error instanceof QuorateError ? error.offset : undefined;
-  if (offset === undefined) return line;
-  const before = Buffer.from(sql).subarray(0, offset);
-  return line + before.filter((byte) => byte === 10).length;
 }

@@ -8,11 +8,11 @@ import { silence, tellDatabase } from '../databases.ts';
 import { interruptible } from '../interrupt.ts';
 import { writeData } from '../output.ts';
 import { runCommand } from './commands/commands.ts';
-import { causeOf, describeError } from './errors.ts';
+import { causeOf, describeError, withPlace } from './errors.ts';
 import { encodingOf } from './input/encoding.ts';
 import { textsOf } from './input/words.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
-import { Script } from './script.ts';
+import { Script, TYPED } from './script.ts';
 import { ShellSession } from './session.ts';
 import { interact } from './terminal.ts';
 
@@ -111,16 +111,15 @@ async function runShell(input: CommandInput): Promise<number> {
 
 /** Runs the SQL and dot commands given as command-line arguments. Throws at the first failure. */
 async function runArguments(session: ShellSession, args: readonly string[]): Promise<void> {
-  const script = new Script(undefined, session, runCommand);
+  const script = new Script(TYPED, session, runCommand);
   try {
     for (const text of textsOf(args)) {
       await script.add(text.split('\n'), 1);
       await script.end();
     }
   } catch (error) {
-    const cause = causeOf(error);
-    await tellDatabase(cause, session.database);
-    throw cause;
+    await tellDatabase(causeOf(error), session.database);
+    throw withPlace(error);
   }
   if (session.inTransaction) throw new QuorateError('TX_ABORTED', NO_COMMIT);
 }

@@ -1,10 +1,11 @@
 import { CLOSING, closingEnd } from './closing.ts';
 import { piecesOf, skipBlank } from './tokenizer.ts';
 
-/** A statement, and the number of the line on which it begins. */
+/** A statement, and the line and column at which it begins, both from 1. */
 export interface FoundStatement {
   readonly sql: string;
   readonly line: number;
+  readonly column: number;
 }
 
 /** Matches a semicolon, or the start of a quote or comment, inside which a semicolon does not end the statement. */
@@ -23,6 +24,7 @@ export class StatementReader {
   /** Whether the current statement has only blanks and comments so far. */
   #isBlank = true;
   #firstLine = 0;
+  #firstColumn = 0;
   /** Closing delimiter of the quoted text or comment that the last line left open. */
   #closing: string | undefined;
 
@@ -50,12 +52,12 @@ export class StatementReader {
         this.#closing = CLOSING.get(mark[0]);
         continue;
       }
-      this.#take(line.slice(start, at), lineNumber);
+      this.#take(line.slice(start, at), lineNumber, start + 1);
       start = at;
       const statement = this.#ended();
       if (statement !== undefined) found.push(statement);
     }
-    this.#take(`${line.slice(start)}\n`, lineNumber);
+    this.#take(`${line.slice(start)}\n`, lineNumber, start + 1);
     if (this.#closing === '\n') this.#closing = undefined;
     if (this.#isBlank && this.#closing === undefined) {
       const text = this.#pieces.join('');
@@ -74,8 +76,11 @@ export class StatementReader {
     this.#closing = undefined;
   }
 
-  #take(piece: string, lineNumber: number): void {
-    if (this.#pieces.length === 0) this.#firstLine = lineNumber;
+  #take(piece: string, lineNumber: number, column: number): void {
+    if (this.#pieces.length === 0) {
+      this.#firstLine = lineNumber;
+      this.#firstColumn = column;
+    }
     this.#pieces.push(piece);
     this.#sinceSemicolon.push(piece);
   }
@@ -96,8 +101,10 @@ export class StatementReader {
     this.clear();
     const start = skipBlank(text, 0);
     if (start === text.length || text[start] === ';') return undefined;
-    const line = this.#firstLine + text.slice(0, start).split('\n').length - 1;
-    return { sql: text.slice(start).trimEnd(), line };
+    const skipped = text.slice(0, start).split('\n');
+    const line = this.#firstLine + skipped.length - 1;
+    const column = (skipped.length === 1 ? this.#firstColumn : 1) + (skipped.at(-1)?.length ?? 0);
+    return { sql: text.slice(start).trimEnd(), line, column };
   }
 }
 

@@ -1,7 +1,10 @@
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
 
 /** Splits a migration's SQL into statements, each with its line number (from 1) in `file`, which contains `text`. */
-export function placedStatements(text: string, file = text): readonly FoundStatement[] {
+export function placedStatements(
+  text: string,
+  file = text,
+): readonly Omit<FoundStatement, 'column'>[] {
   const inFile = linesIn(text, file);
   const reader = new StatementReader();
   const found = text.split('\n').flatMap((line, i) => reader.add(line, i));

@@ -174,21 +174,25 @@ test.each<[string, string, RegExp]>([
   [
     'a cell in quotes, then a quote in a text',
     'a\tb\n"x"\t1\n"y" z\t2\n',
-    /line 3: .*in line 2 quotes/,
+    /line 3, column \d: .*in line 2 quotes/,
   ],
   [
     'a quote in a text, then a cell in quotes',
     'a\tb\n"y" z\t1\n"x"\t2\n',
-    /line 3: "x" is in quotes/,
+    /line 3, column \d: "x" is in quotes/,
   ],
   [
     'a quote in the last text of a row, then a cell in quotes',
     'a\tb\n1\t"y" z\n2\t"x"\n',
-    /line 3: "x" is in quotes/,
+    /line 3, column \d: "x" is in quotes/,
   ],
-  ['quotes that are not doubled', 'a;b\n"y "or" z";1\n', /line 2: .*Double the quotes/],
-  ['single quotes in two rows', 'a\tb\n"x\t1\ny"\t2\n', /line 2: between two quotes are tabs/],
-  ['a quote without end', 'a\tb\n"x\t1\ny\t2\n', /line 2: a cell begins with a quote/],
+  ['quotes that are not doubled', 'a;b\n"y "or" z";1\n', /line 2, column 1: .*Double the quotes/],
+  [
+    'single quotes in two rows',
+    'a\tb\n"x\t1\ny"\t2\n',
+    /line 2, column 1: between two quotes are tabs/,
+  ],
+  ['a quote without end', 'a\tb\n"x\t1\ny\t2\n', /line 2, column 1: a cell begins with a quote/],
 ])('%s: refused, and --no-quotes reads them as texts', async (_name, content, message) => {
   writeFileSync(path, content);
   const refused = await world.run(`i${++databases}`, `.import "${path}" t`);
@@ -349,7 +353,8 @@ test.each([10, 9000])('in a file of %i rows, each may refer to a later one', asy
   writeFileSync(path, `id,boss\n${lines.join('\n')}${rows + 1}\n`);
   const { error } = await world.run(`i${++databases}`, script);
   const row = `row ${rows} of person to person`;
-  expect(error).toContain(`there are rows that refer to nothing (${row})`);
+  const line = `line ${rows + 1}: FOREIGN KEY constraint failed: the column boss refers to no row of person`;
+  expect(error).toContain(line);
   expect(error).toContain('nothing was imported');
   const inside = script.replace('.import', 'begin;\n.import').replace('select', 'commit; select');
   expect((await world.run(`i${++databases}`, inside)).error).toContain(row);
@@ -443,4 +448,44 @@ test('the encoding can be given with the file, and applies only to that file', a
   expect((await load(latin, '--encoding klingon')).error).toContain(
     'there is no encoding "klingon"',
   );
+});
+
+const KEYS = `create table kind(id integer primary key); insert into kind values (1);
+create table item(id integer primary key, name unique on conflict fail, maker references kind, kind references kind,
+  owner integer references kind deferrable initially deferred, code unique on conflict rollback);`;
+
+test.each<[string, string, string]>([
+  [
+    'a word as id',
+    'x,n,1,1,1,c',
+    'line 702: datatype mismatch: the column id is an INTEGER PRIMARY KEY',
+  ],
+  [
+    'a missing parent',
+    '9999,n,1,2,1,c',
+    'line 702: FOREIGN KEY constraint failed: the column kind refers to no row of kind',
+  ],
+  [
+    'a deferred key',
+    '9999,n,1,1,2,c',
+    'line 702: FOREIGN KEY constraint failed: the column owner refers to no row of kind',
+  ],
+  ['ON CONFLICT FAIL', '9999,n699,1,1,1,c', 'line 702: UNIQUE constraint failed: item.name'],
+  ['ON CONFLICT ROLLBACK', '9999,n,1,1,1,c699', 'to 703: UNIQUE constraint failed: item.code'],
+  [
+    'a cell too many',
+    '9999,n,1,1,1,c,,more',
+    'line 702 has 8 cells, and there are 6 columns: "more" in column 8',
+  ],
+  ['an open quote', '9999,n,"1', 'line 702, column 3: a cell begins with a quote'],
+])('an error names the file, line and column: %s', async (_name, bad, message) => {
+  const rows = Array.from({ length: 700 }, (_, i) => `${i},n${i},1,1,1,c${i}\n`).join('');
+  const { error } = await load(
+    `id,name,maker,kind,owner,code\n${rows}${bad}\n800,z,1,1,1,z\n`,
+    '',
+    KEYS,
+  );
+  expect(error).toContain(`${path} line`);
+  expect(error).toContain(message);
+  expect((await world.run(`i${databases}`, 'select count(*) from item')).text).toBe('0\n');
 });

@@ -1,15 +1,20 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
 import { headerOf, layoutFor, type TableColumn } from '../csv/columns.ts';
 import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
+import { danglingRow } from '../csv/dangling-row.ts';
 import { type CellRules, RowWriter } from '../csv/row-writer.ts';
 import { hasBlanks, separatorOf, toldSeparator } from '../csv/separator.ts';
 import { unreadable } from '../errors.ts';
 import { decodedText, encodingOf } from '../input/encoding.ts';
-import { isMissingReference, withMissingReferences } from '../load/missing-references.ts';
+import {
+  describeKey,
+  isMissingReference,
+  withMissingReferences,
+} from '../load/missing-references.ts';
 import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 
@@ -81,23 +86,44 @@ async function* rowGroups(
   if (reader !== undefined) yield reader.end();
 }
 
-/** Calls `run` atomically: in a savepoint if a transaction is already open, otherwise in a new transaction. */
-async function undoable<T>(connection: DatabaseConnection, run: () => Promise<T>): Promise<T> {
+/** Imports a file atomically: in a savepoint if a transaction is already open, otherwise in a new transaction. */
+async function storeAtomically(session: ShellSession, options: ImportOptions): Promise<RowWriter> {
+  const connection = await session.connection();
   const isPart = connection.inTransaction;
   await connection.execute(isPart ? 'SAVEPOINT quorate_import' : 'BEGIN IMMEDIATE');
   try {
-    const result = await run();
-    await connection.execute(isPart ? 'RELEASE quorate_import' : 'COMMIT');
-    return result;
-  } catch (failure) {
-    const error = isMissingReference(failure)
-      ? await withMissingReferences(connection, failure)
-      : failure;
+    const writer = await store(session, connection, options);
+    await connection
+      .execute(isPart ? 'RELEASE quorate_import' : 'COMMIT')
+      .catch(async (error: unknown) => {
+        throw isMissingReference(error) ? await withLine(session, options, writer, error) : error;
+      });
+    return writer;
+  } catch (error) {
     const undo = isPart ? ['ROLLBACK TO quorate_import', 'RELEASE quorate_import'] : ['ROLLBACK'];
     // The rollback fails if SQLite has already rolled the transaction back by itself, which is harmless.
     for (const sql of undo) await connection.execute(sql).catch(() => undefined);
     throw error;
   }
+}
+
+/** Extends the foreign key error of a failed COMMIT with the line and column at fault, or else with the stored rows. */
+async function withLine(
+  session: ShellSession,
+  options: ImportOptions,
+  { layout }: RowWriter,
+  error: QuorateError,
+): Promise<QuorateError> {
+  const connection = await session.connection();
+  // A pipe cannot be read again, and the search fails for a table without rowids.
+  const found = statSync(options.path).isFile()
+    ? await danglingRow(connection, options.table, layout, rowGroups(session, options)).catch(
+        () => undefined,
+      )
+    : undefined;
+  if (found === undefined) return await withMissingReferences(connection, error);
+  const message = `line ${found.line}: ${error.message}: ${describeKey(found.key)}`;
+  return new QuorateError(error.code, message, { cause: error, outcome: 'rolled-back' });
 }
 
 /** Starts an import: creates the table if it is missing, and returns a `RowWriter` with the first rows queued. */
@@ -131,8 +157,7 @@ async function importFile(session: ShellSession, words: readonly string[]): Prom
       `.import needs a separator of one character, and .separator has set "${separator}"; .mode csv takes that back`,
     );
   }
-  const connection = await session.connection();
-  const writer = await undoable(connection, () => store(session, connection, options))
+  const writer = await storeAtomically(session, options)
     .catch((error: unknown) => Promise.reject(notImported(error, options.path)))
     .finally(() => session.output.progress.clear());
   for (const note of writer.notes()) console.error(printable(`${options.path}: ${note}`));

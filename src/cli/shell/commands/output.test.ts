@@ -129,7 +129,7 @@ test('.read runs a file, and errors contain its name and line', async () => {
   writeFileSync(path, '\ufeffselect 1;\r\n.print two\r\nselect\r\n  bad;\r\n');
   expect(await world.run('read', `select 0;\n.read ${path}\nselect 9;`)).toEqual({
     text: '0\n1\ntwo\n',
-    error: `SQLITE_ERROR: no such column: bad [${path} line 4]`,
+    error: `SQLITE_ERROR: no such column: bad [${path} line 4, column 3]`,
   });
   const missing = await world.run('read', '.read nothing.sql');
   expect(missing.error).toMatch(/^FILE_FAILED: nothing\.sql cannot be read: .*\[line 1\]$/);

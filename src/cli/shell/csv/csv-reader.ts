@@ -203,7 +203,10 @@ export class CsvReader {
   }
 
   #wrong(line: number, why: string): QuorateError {
-    return new QuorateError('TEXT_UNREADABLE', `line ${line}: ${why}`);
+    return new QuorateError(
+      'TEXT_UNREADABLE',
+      `line ${line}, column ${this.#cells.length + 1}: ${why}`,
+    );
   }
 }
 

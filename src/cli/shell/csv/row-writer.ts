@@ -1,7 +1,9 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
-import { isInt64, messageOf, QuorateError, type Value } from '../../../common/base/index.ts';
+import { isInt64, QuorateError, type Value } from '../../../common/base/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
+import { lineRange } from '../errors.ts';
 import { isMissingReference } from '../load/missing-references.ts';
+import { attempt, explainRefusal } from '../load/refused-write.ts';
 import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 
@@ -60,7 +62,7 @@ export class RowWriter {
   readonly #connection: DatabaseConnection;
   readonly #table: string;
   readonly #head: string;
-  readonly #layout: Layout;
+  readonly layout: Layout;
   readonly #rules: CellRules;
   readonly #waiting: { readonly line: number; readonly values: string }[] = [];
   #length = 0;
@@ -85,7 +87,7 @@ export class RowWriter {
     const stored = layout.columns.filter(({ isGenerated }) => isGenerated === 0);
     const names = stored.map(({ name }) => quoteIdentifier(name)).join(',');
     this.#head = `INSERT INTO ${quoteIdentifier(table)}(${names}) VALUES`;
-    this.#layout = layout;
+    this.layout = layout;
     this.#rules = rules;
   }
 
@@ -96,10 +98,11 @@ export class RowWriter {
       return;
     }
     const { cells, line } = row;
-    const { columns } = this.#layout;
+    const { columns } = this.layout;
     const width = columns.length;
-    if (cells.slice(width).some((cell) => cell.trim() !== '')) {
-      const why = 'a cell with the separator inside needs quotes';
+    const extra = cells.findIndex((cell, i) => i >= width && cell.trim() !== '');
+    if (extra >= 0) {
+      const why = `"${cells[extra].slice(0, 40)}" in column ${extra + 1} is one too many. A cell with the separator inside needs quotes`;
       const found = `line ${line} has ${cells.length} cells, and there are ${width} columns`;
       throw new QuorateError('CSV_ROW', `${found}: ${why}`);
     }
@@ -123,7 +126,7 @@ export class RowWriter {
 
   /** Returns notes about what was not stored exactly as it is in the file. */
   notes(): string[] {
-    const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.#layout;
+    const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.layout;
     // A trailing separator may belong to the last value, so warn unless the header and all rows end with a separator.
     const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
     const notes = [
@@ -195,25 +198,27 @@ export class RowWriter {
   async #flush(waiting = this.#waiting.splice(0)): Promise<void> {
     this.#length = 0;
     if (waiting.length === 0) return;
-    const insert = (values: string): Promise<unknown> =>
-      this.#connection.execute(this.#head + values);
-    try {
-      await insert(waiting.map(({ values }) => values).join(','));
-    } catch (error) {
-      if (!(error instanceof QuorateError && error.code.startsWith('SQLITE_'))) throw error;
-      if (this.#connection.closed || !this.#connection.inTransaction) throw error;
-      if (isMissingReference(error) && (await this.#awaitsLaterRows())) {
-        await this.#flush(waiting);
-        return;
-      }
-      // Insert the rows one by one to find the line that failed. The whole import will be rolled back anyway.
-      for (const { line, values } of waiting) {
-        await insert(values).catch((cause: unknown) => {
-          throw new QuorateError(error.code, `line ${line}: ${messageOf(cause)}`, { cause });
-        });
-      }
-      throw error;
+    const rows = waiting.map(({ values }) => values);
+    const refused = (error: QuorateError, where: string, message: string): QuorateError =>
+      new QuorateError(error.code, `${where}: ${message}`, {
+        outcome: error.outcome,
+        cause: error,
+      });
+    const error = await attempt(this.#connection, this.#head + rows.join(',')).catch(
+      (fatal: unknown) => {
+        throw fatal instanceof QuorateError
+          ? refused(fatal, lineRange(waiting), fatal.message)
+          : fatal;
+      },
+    );
+    if (error === undefined) return;
+    if (isMissingReference(error) && (await this.#awaitsLaterRows())) {
+      await this.#flush(waiting);
+      return;
     }
+    const write = { table: this.#table, head: this.#head, rows };
+    const { row, message } = await explainRefusal(this.#connection, write, error);
+    throw refused(error, lineRange(row === undefined ? waiting : [waiting[row]]), message);
   }
 
   /** Inserts the rows that are still buffered, and drops the temporary indexes. */

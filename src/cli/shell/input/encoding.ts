@@ -39,6 +39,8 @@ export async function* decodedText(
 ): AsyncGenerator<string, void, undefined> {
   let decoder: TextDecoder | undefined;
   let line = 1;
+  /** Number of characters of the current line that are decoded. */
+  let column = 0;
   const decode = (bytes: Uint8Array, stream: boolean): string => {
     if (decoder === undefined) refuseOtherFiles(bytes, name);
     decoder ??= new TextDecoder(markedEncoding(bytes) ?? encoding ?? unmarked(bytes), {
@@ -46,10 +48,12 @@ export async function* decodedText(
     });
     try {
       const text = decoder.decode(bytes, { stream });
-      line += text.split('\n').length - 1;
+      const lines = text.split('\n');
+      line += lines.length - 1;
+      column = (lines.length === 1 ? column : 0) + (lines.at(-1)?.length ?? 0);
       return text;
     } catch {
-      if (decoder.encoding === 'utf-8') throw notUtf8(bytes, name, line);
+      if (decoder.encoding === 'utf-8') throw notUtf8(bytes, name, line, column);
       throw new QuorateError('TEXT_UNREADABLE', `${name} line ${line} is not ${decoder.encoding}`);
     }
   };
@@ -63,15 +67,23 @@ export async function* decodedText(
   yield decode(Buffer.concat(waiting), false);
 }
 
-/** Builds the error that names the first invalid UTF-8 line in `bytes`. `first` is the line number of their start. */
-function notUtf8(bytes: Uint8Array, name: string, first: number): QuorateError {
-  const lines = Buffer.from(bytes).toString('latin1').split('\n');
-  const at = lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1')));
-  const bad = Buffer.from(lines[at] ?? '', 'latin1');
+/** Builds the error that names the first invalid UTF-8 in `bytes`, which follow `column` characters of line `first`. */
+function notUtf8(bytes: Uint8Array, name: string, first: number, column: number): QuorateError {
+  const text = Buffer.from(bytes).toString('latin1');
+  // The chunk may begin with the rest of a character, which is no fault.
+  const lines = (first > 1 || column > 0 ? text.replace(/^[\x80-\xbf]{1,3}/, '') : text).split(
+    '\n',
+  );
+  const at = Math.max(
+    0,
+    lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1'))),
+  );
+  const bad = Buffer.from(lines[at], 'latin1');
+  const character = (at === 0 ? column : 0) + Math.max(0, bad.toString().indexOf('\ufffd')) + 1;
   const shown = new TextDecoder('windows-1252').decode(bad).trim().slice(0, SHOWN_LENGTH);
   return new QuorateError(
     'TEXT_UNREADABLE',
-    `${name} line ${first + Math.max(0, at)} is not UTF-8. If this is how it should read: ${shown} — it is Windows-1252: save it as UTF-8, or name the encoding (--encoding windows-1252, in the shell .encoding windows-1252)`,
+    `${name} line ${first + at} is not UTF-8 at character ${character}. If this is how it should read: ${shown} — it is Windows-1252: save it as UTF-8, or name the encoding (--encoding windows-1252, in the shell .encoding windows-1252)`,
   );
 }
 

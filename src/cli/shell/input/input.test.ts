@@ -104,3 +104,10 @@ test.each<[string[], string[]]>([
 ])('arguments %j are the texts %j', (args, texts) => {
   expect(textsOf(args)).toEqual(texts);
 });
+
+test('invalid UTF-8 is found at its line and character, also if a chunk ends within a character', async () => {
+  const bytes = Buffer.concat([Buffer.from('abcdë\nxy'), Buffer.from('ë z', 'latin1')]);
+  for (const size of [5, 8, bytes.length]) {
+    await expect(lines(bytes, size)).rejects.toThrow('a.sql line 2 is not UTF-8 at character 3.');
+  }
+});

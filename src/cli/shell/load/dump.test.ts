@@ -151,7 +151,9 @@ test('rows may refer to tables and rows that come later', async () => {
 
 test('rows with missing references are named at the end, and nothing is stored', async () => {
   const { error } = await world.run('lost', `${BY_NAME}INSERT INTO item VALUES(4,9,1);\nCOMMIT;`);
-  expect(error).toMatch(/refer to nothing \(row 4 of item to kind\)\. PRAGMA foreign_keys=OFF;/);
+  expect(error).toMatch(
+    /refer to nothing \(row 4 of item to kind, by the column kind\)\. PRAGMA foreign_keys=OFF;/,
+  );
   expect((await world.run('lost', 'select * from item')).error).toContain('no such table');
 });
 
@@ -276,7 +278,9 @@ test('AUTOINCREMENT counters can be deleted after a transaction that looked like
 
 test('an error names its line within a long statement', async () => {
   const script = `create table w(x);\n\ninsert into w values\n(1),\n(2),\n(3 4);`;
-  expect((await world.run('lines', script)).error).toMatch(/near "4": syntax error.*\[line 6\]$/);
+  expect((await world.run('lines', script)).error).toMatch(
+    /near "4": syntax error.*\[line 6, column 4\]$/,
+  );
 });
 
 test('a dump of libSQL leaves the shadow tables of its vector indexes out', async () => {

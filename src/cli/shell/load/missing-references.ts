@@ -3,9 +3,42 @@ import { QuorateError } from '../../../common/base/index.ts';
 
 const TOLD_ROWS = 3;
 
+/** A foreign key of a table that some of its rows violate. */
+export interface BrokenKey {
+  readonly id: number;
+  readonly columns: readonly string[];
+  readonly parent: string;
+  /** Number of rows that refer to nothing. */
+  readonly rows: number;
+}
+
 /** Whether the error is a foreign key violation. */
 export function isMissingReference(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.extendedCode === 'SQLITE_CONSTRAINT_FOREIGNKEY';
+}
+
+export async function brokenKeys(
+  connection: DatabaseConnection,
+  table: string,
+): Promise<BrokenKey[]> {
+  const keys = await connection.query<Omit<BrokenKey, 'columns'> & { columns: string }>(
+    `SELECT fkid AS id, parent, count(*) AS rows,
+       (SELECT json_group_array("from") FROM pragma_foreign_key_list(?1) WHERE id = fkid) AS columns
+     FROM pragma_foreign_key_check(?1) GROUP BY fkid`,
+    [table],
+  );
+  return keys.map(({ id, parent, rows, columns }) => ({
+    id,
+    parent,
+    rows,
+    columns: JSON.parse(columns),
+  }));
+}
+
+export function describeKey({ columns, parent }: BrokenKey): string {
+  const subject =
+    columns.length === 1 ? `column ${columns[0]} refers` : `columns ${columns.join(', ')} refer`;
+  return `the ${subject} to no row of ${parent}`;
 }
 
 /** Extends the foreign key error of a failed COMMIT with the first few rows that refer to missing rows. */
@@ -13,10 +46,18 @@ export async function withMissingReferences(
   connection: DatabaseConnection,
   error: QuorateError,
 ): Promise<QuorateError> {
-  const rows = await connection.query<{ table: string; rowid: bigint; parent: string }>(
-    `SELECT * FROM pragma_foreign_key_check LIMIT ${TOLD_ROWS}`,
+  const rows = await connection.query<{
+    table: string;
+    rowid: bigint;
+    parent: string;
+    columns: string;
+  }>(
+    `SELECT *, (SELECT group_concat("from", ', ') FROM pragma_foreign_key_list(broken."table") WHERE id = fkid) AS columns
+     FROM pragma_foreign_key_check AS broken LIMIT ${TOLD_ROWS}`,
   );
-  const told = rows.map((row) => `row ${row.rowid} of ${row.table} to ${row.parent}`).join(', ');
+  const told = rows
+    .map((row) => `row ${row.rowid} of ${row.table} to ${row.parent}, by the column ${row.columns}`)
+    .join('; ');
   return new QuorateError(
     error.code,
     `${error.message}: there are rows that refer to nothing (${told}). PRAGMA foreign_keys=OFF; before BEGIN takes them as they are`,

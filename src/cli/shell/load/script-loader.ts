@@ -2,11 +2,12 @@ import { QuorateError } from '../../../common/base/index.ts';
 import { classify, type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
 import { causeOf } from '../errors.ts';
 import type { ShellSession } from '../session.ts';
+import { KeptCounters } from './kept-counters.ts';
 import { LibsqlShadows } from './libsql-shadows.ts';
 import { furthestApplied, isOfMigrations } from './migration-tables.ts';
 import { isMissingReference, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
-import { systemStatements } from './system-tables.ts';
+import { COUNTING_TABLE, systemStatements } from './system-tables.ts';
 import { VirtualTables } from './virtual-tables.ts';
 
 /** With foreign keys on, an INSERT fails with this message if the table that it refers to does not exist yet. */
@@ -26,6 +27,7 @@ export class ScriptLoader {
   readonly #waiting = new Map<string, FoundStatement[]>();
   #hasJustBegun = false;
   #isDump = false;
+  readonly #counters = new KeptCounters();
   /** Highest migration in the dump's history table, which is skipped. The user is told to run `migrate baseline`. */
   #applied: string | undefined;
 
@@ -52,6 +54,12 @@ export class ScriptLoader {
     for (const each of instead ?? [sql]) await this.#queue.add({ ...statement, sql: each });
   }
 
+  /** Begins a transaction for a dump that has no BEGIN. `first` is the statement to blame if that fails. */
+  async beginDump(first: FoundStatement): Promise<void> {
+    await this.#runner({ ...first, sql: 'BEGIN IMMEDIATE' });
+    this.#isDump = true;
+  }
+
   async flush(): Promise<void> {
     await this.#queue.flush();
   }
@@ -59,7 +67,7 @@ export class ScriptLoader {
   async #run(statement: FoundStatement): Promise<void> {
     const { sql } = statement;
     if (this.#hasJustBegun) this.#isDump = beginsDump(sql);
-    const { kind } = classify(sql);
+    const { kind, target } = classify(sql);
     this.#hasJustBegun = kind === 'begin';
     const inserted = this.#isDump ? insertValues(sql) : undefined;
     const table = inserted && nameIn(inserted.table).toLowerCase();
@@ -69,6 +77,10 @@ export class ScriptLoader {
       return;
     }
     if (needsAllRows(sql)) await this.#endWaiting();
+    if (!this.#isDump) this.#counters.clear();
+    else if (kind === 'drop' && target?.type === 'table') {
+      await this.#counters.remember(await this.#session.connection(), target.name);
+    }
     try {
       await (kind === 'commit' ? this.#commit(statement) : this.#runner(statement));
       // A dump ends with its transaction. After that, an INSERT that violates a foreign key fails and is not postponed.
@@ -103,6 +115,7 @@ export class ScriptLoader {
   async #commit(statement: FoundStatement): Promise<void> {
     const applied = this.#applied;
     this.#applied = undefined;
+    await this.#counters.restore(await this.#session.connection());
     try {
       await this.#runner(statement);
       if (applied !== undefined) {
@@ -130,6 +143,7 @@ function beginsDump(sql: string): boolean {
 function needsAllRows(sql: string): boolean {
   const { kind, target } = classify(sql);
   if (kind === 'create') return target?.type === 'trigger';
+  if (kind === 'drop') return target?.name !== COUNTING_TABLE;
   if (kind === 'delete') return target?.name !== 'sqlite_sequence';
   return kind !== 'insert' && kind !== 'pragma' && kind !== 'analyze';
 }

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { type FoundStatement, insertValues } from '../../../common/sql/index.ts';
+import { StatementError } from '../errors.ts';
 import type { ShellSession } from '../session.ts';
 
 /** INSERTs are merged until they total about this many characters. Larger groups are no faster. */
@@ -51,7 +52,11 @@ export class StatementQueue {
     const inserts = this.#inserts.splice(0);
     const rows = this.#rows.splice(0);
     this.#length = 0;
-    if (inserts.length > 2 && (await this.#runGroup(this.#head, rows))) return;
+    try {
+      if (inserts.length > 2 && (await this.#runGroup(this.#head, rows))) return;
+    } catch (error) {
+      throw new StatementError(error, inserts);
+    }
     for (const statement of inserts) await this.#run(statement);
   }
 
@@ -71,6 +76,8 @@ export class StatementQueue {
       // rows would then be committed on their own.
       if (!isRefused || connection.closed || connection.inTransaction !== inTransaction)
         throw error;
+      // A transaction that the server has rolled back still counts as open, but refuses every statement.
+      if (inTransaction) await connection.execute('SELECT 1').catch(() => Promise.reject(error));
       if (NO_GROUPS.test(error.message)) this.#runsGroups = false;
       return false;
     }

@@ -1,10 +1,11 @@
 import { classify, find, insertValues, wordsOf } from '../../../common/sql/index.ts';
 
 const SYSTEM_TABLE = /^sqlite_s(?:equence|tat\d)$/;
+export const COUNTING_TABLE = 'quorate_counting';
 /** SQLite creates sqlite_sequence with the first table that uses AUTOINCREMENT. */
 const SEQUENCE_MADE = [
-  'CREATE TABLE IF NOT EXISTS quorate_counting(id INTEGER PRIMARY KEY AUTOINCREMENT)',
-  'DROP TABLE quorate_counting',
+  `CREATE TABLE IF NOT EXISTS ${COUNTING_TABLE}(id INTEGER PRIMARY KEY AUTOINCREMENT)`,
+  `DROP TABLE ${COUNTING_TABLE}`,
 ];
 const STATISTICS_MADE = ['ANALYZE sqlite_schema'];
 

@@ -1,0 +1,47 @@
+import { execFileSync } from 'node:child_process';
+import process from 'node:process';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { ordinarySchema } from '../../../migrations/testing/ordinary-schemas.ts';
+import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
+
+const SEEDS = Array.from({ length: Number(process.env.QUORATE_RUNS ?? 10) }, (_, i) => i + 1);
+/** Has bytes that are not UTF-8, and a counter beyond its rows. */
+const LEGACY = `CREATE TABLE legacy(id INTEGER PRIMARY KEY AUTOINCREMENT, name);
+  INSERT INTO legacy(name) VALUES (0.1), (x'fc'), (NULL); DELETE FROM legacy WHERE id = 3;`;
+const LATIN = "INSERT INTO legacy VALUES (0, CAST(x'4dfc' AS TEXT));";
+const LOOK = `SELECT id, typeof(name), hex(name) FROM legacy; SELECT * FROM sqlite_sequence ORDER BY name;
+  SELECT type, name FROM sqlite_schema ORDER BY name; PRAGMA foreign_key_check;`;
+
+let world: ShellWorld;
+
+beforeAll(async () => {
+  world = await startShellWorld();
+});
+
+afterAll(() => world.close());
+
+const sqlite3 = (input: string): string =>
+  execFileSync('sqlite3', ['-bail', ':memory:'], { input, encoding: 'utf8' });
+
+/** Returns a dump of the sqlite3 program in the form of D1, which cannot export virtual tables. */
+function asFromD1(dump: string): string {
+  if (dump.includes('CREATE VIRTUAL TABLE')) return dump;
+  return `PRAGMA defer_foreign_keys=TRUE;\n${dump.split('\n').slice(2, -2).join('\n')}`;
+}
+
+test.skipIf(!hasSqlite3).each(SEEDS)(
+  'a generated database goes from the sqlite3 program through Quorate and back unchanged: seed %i',
+  async (seed) => {
+    const { sql, dump, original } = ordinarySchema(seed);
+    const made = `${sql};\n${LEGACY}\n`;
+    const look = `\n.mode quote\n${dump.map((query) => `${query(original)};\n`).join('')}${LOOK}`;
+    const theirs = sqlite3(`${made}.dump`);
+    const loaded = await world.run(`seed-${seed}`, seed % 2 === 0 ? theirs : asFromD1(theirs));
+    expect(loaded.error).toBe('');
+    const { text: ours } = await world.run(`seed-${seed}`, `${LATIN}\n.dump`);
+    // A connection sees the virtual tables of a dump only after it has read the schema again.
+    const back = sqlite3(`${ours}PRAGMA writable_schema=RESET;${look}`);
+    expect(back).toBe(sqlite3(made + LATIN + look));
+  },
+);
