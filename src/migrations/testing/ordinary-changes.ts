@@ -103,13 +103,10 @@ const SPLIT: Conversion = {
 const MERGE: Conversion = {
   fresh: ['whole'],
   type: 'text',
-  there: ([value, suffix]) => [`${value} || ifnull('|' || ${suffix}, '')`],
-  back: ([whole]) => [
-    `substr(${whole}, 1, instr(${whole} || '|', '|') - 1)`,
-    `iif(instr(${whole}, '|'), substr(${whole}, instr(${whole}, '|') + 1), null)`,
-  ],
-  defaults: ["'none'"],
-  check: "whole <> '' and whole not like '|%'",
+  there: ([value, suffix]) => [`nullif(json_array(${value}, ${suffix}), '[null,null]')`],
+  back: ([whole]) => [`${whole} ->> 0`, `${whole} ->> 1`],
+  defaults: [`'["none",null]'`],
+  check: "whole ->> 0 <> ''",
 };
 
 /** Returns the schema, the change and the statements of a seed. */
