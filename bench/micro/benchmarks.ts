@@ -1,6 +1,5 @@
 import type { MicroBenchmark } from './benchmark.ts';
 import { BYTES } from './bytes.ts';
-import { CHANGED_ROWS } from './changed-rows.ts';
 import { MESSAGES } from './messages.ts';
 import { STATEMENTS } from './statements.ts';
 import { STORE } from './store.ts';
@@ -12,6 +11,5 @@ export const MICRO_BENCHMARKS: readonly MicroBenchmark[] = [
   ...MESSAGES,
   ...STORE,
   ...STATEMENTS,
-  ...CHANGED_ROWS,
   ...VECTOR_SEARCHES,
 ];

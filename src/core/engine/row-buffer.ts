@@ -6,6 +6,8 @@ import { BufferedFile, type CreateFile } from './temporary-files.ts';
 const HEADER_BYTES = 12;
 /** Records are encoded in, and read back through, a buffer of this size, unless they are larger. */
 const WINDOW_BYTES = 64 * 1024;
+/** The newest changes stay strings up to this total length, so that small statements need no file at all. */
+const RECENT_LENGTH = 16 * 1024;
 
 /** A changed row: the number of its table, and the encoded old and new row. */
 export type BufferedChange = readonly [table: number, old: string | null, fresh: string | null];
@@ -19,13 +21,43 @@ export class RowBuffer {
   static readonly #window = Buffer.allocUnsafe(WINDOW_BYTES);
   readonly #file: BufferedFile;
   /** End of the last record. The file may be longer after `cutBackTo`. */
-  size = 0;
+  #size = 0;
+  /** The changes that follow those in the file. */
+  #recent: BufferedChange[] = [];
+  #recentLength = 0;
 
   constructor(create: CreateFile) {
     this.#file = new BufferedFile(create);
   }
 
-  add([table, old, fresh]: BufferedChange): void {
+  get isEmpty(): boolean {
+    return this.#size === 0 && this.#recent.length === 0;
+  }
+
+  add(change: BufferedChange): void {
+    const [, old, fresh] = change;
+    this.#recent.push(change);
+    this.#recentLength += (old?.length ?? 0) + (fresh?.length ?? 0);
+    if (this.#recentLength > RECENT_LENGTH) this.#flush();
+  }
+
+  /** Returns the present end of the buffer, for `cutBackTo`. */
+  mark(): number {
+    this.#flush();
+    return this.#size;
+  }
+
+  #flush(): void {
+    for (const change of this.#recent) this.#write(change);
+    this.#dropRecent();
+  }
+
+  #dropRecent(): void {
+    this.#recent = [];
+    this.#recentLength = 0;
+  }
+
+  #write([table, old, fresh]: BufferedChange): void {
     const oldBytes = Buffer.byteLength(old ?? '');
     const freshBytes = Buffer.byteLength(fresh ?? '');
     const length = HEADER_BYTES + oldBytes + freshBytes;
@@ -35,27 +67,29 @@ export class RowBuffer {
     record.writeUInt32LE(freshBytes, 8);
     if (old !== null) record.write(old, HEADER_BYTES);
     if (fresh !== null) record.write(fresh, HEADER_BYTES + oldBytes);
-    onDisk(() => this.#file.write(this.size, record, 0, length));
-    this.size += length;
+    onDisk(() => this.#file.write(this.#size, record, 0, length));
+    this.#size += length;
   }
 
-  /** Discards the changes that were added since the buffer had this `size`. */
-  cutBackTo(size: number): void {
-    this.size = Math.min(this.size, size);
+  /** Discards the changes that were added after a `mark`. */
+  cutBackTo(mark: number): void {
+    this.#dropRecent();
+    this.#size = Math.min(this.#size, mark);
   }
 
   /** Yields the changes in the order in which they were added. */
   *changes(): Generator<BufferedChange, void, undefined> {
-    for (let offset = 0; offset < this.size; ) {
+    for (let offset = 0; offset < this.#size; ) {
       const { changes, bytes } = this.#readSome(offset, RowBuffer.#window);
       yield* changes;
       offset += bytes;
     }
+    yield* this.#recent;
   }
 
   /** Decodes the records from `offset` on that fit into `space`, but at least one. */
   #readSome(offset: number, space: Buffer): { changes: BufferedChange[]; bytes: number } {
-    const end = Math.min(space.length, this.size - offset);
+    const end = Math.min(space.length, this.#size - offset);
     onDisk(() => this.#file.read(offset, space.subarray(0, end)));
     const text = (from: number, to: number): string | null =>
       from === to ? null : space.toString('utf8', from, to);
@@ -75,7 +109,7 @@ export class RowBuffer {
 
   /** Discards all changes, and frees the memory and the file. The buffer can be used again. */
   clear(): void {
-    this.size = 0;
+    this.cutBackTo(0);
     this.#file.close();
   }
 }

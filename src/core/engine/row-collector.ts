@@ -29,7 +29,7 @@ export class RowCollector implements SavepointListener {
   /** Positions in `#tables` by the name that the hook reports. */
   #positions = new Map<string, number>();
   #virtualColumns: VirtualColumns | undefined;
-  /** Size of the buffer when each savepoint began, by its level. */
+  /** End of the buffer when each savepoint began, by its level. */
   readonly #savepoints = new Map<number, number>();
   /** Why a row could not be collected. The hook cannot fail the statement, so the error waits for `entries`. */
   #failure: unknown;
@@ -41,7 +41,7 @@ export class RowCollector implements SavepointListener {
   }
 
   get isEmpty(): boolean {
-    return this.#buffer.size === 0 && this.#failure === undefined;
+    return this.#buffer.isEmpty && this.#failure === undefined;
   }
 
   /** Sets the tables whose rows are collected. */
@@ -82,7 +82,11 @@ export class RowCollector implements SavepointListener {
   }
 
   savepoint(level: number): void {
-    this.#savepoints.set(level, this.#buffer.size);
+    try {
+      this.#savepoints.set(level, this.#buffer.mark());
+    } catch (error) {
+      this.#failure ??= error;
+    }
   }
 
   rollBackTo(level: number): void {
