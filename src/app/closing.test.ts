@@ -13,6 +13,7 @@ import { startNode } from './start-node.ts';
 
 /** A grace period that no test uses up. */
 const LONG = { graceMs: 100_000 };
+const TOKEN = 'token-for-the-tests-of-closing';
 const INSERT = 'INSERT INTO item VALUES (1)';
 
 let node: QuorateNode;
@@ -27,7 +28,14 @@ beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), 'quorate-close-'));
   const own = `127.0.0.1:${await freePort()}`;
   const log = (): void => undefined;
-  node = await startNode({ dir, address: own, http: { address }, limits, threads: false, log });
+  node = await startNode({
+    dir,
+    address: own,
+    http: { address, tokens: [TOKEN] },
+    limits,
+    threads: false,
+    log,
+  });
   await node.database('app').execute('CREATE TABLE item (a)');
   remote = connect({ servers: [node.address], database: 'app', timeoutMs: 100_000 });
 });
@@ -160,12 +168,20 @@ describe('closing a node', () => {
     expect(await outcomes).toEqual(Array(3).fill('CLOSED rolled-back'));
   });
 
-  const post = (sql: string, baton: string | null = null): Promise<Response> => {
-    const body = JSON.stringify({ baton, requests: [{ type: 'execute', stmt: { sql } }] });
-    return fetch(`${url}/v3/pipeline`, { method: 'POST', body });
-  };
+  const postWith =
+    (token: string) =>
+    (sql: string, baton: string | null = null): Promise<Response> => {
+      const body = JSON.stringify({ baton, requests: [{ type: 'execute', stmt: { sql } }] });
+      return fetch(`${url}/v3/pipeline`, {
+        method: 'POST',
+        body,
+        headers: { authorization: `Bearer ${token}` },
+      });
+    };
 
   test('lets a transaction over HTTP commit, and sends other requests away', async () => {
+    // A token that is stored in the cluster has to be looked up for each request.
+    const post = postWith(await node.cluster.tokens.add('shop', { databases: 'app' }));
     const { baton } = (await (await post('BEGIN IMMEDIATE')).json()) as { baton: string };
     const closed = node.close(LONG);
     await sleep(0);
@@ -179,7 +195,7 @@ describe('closing a node', () => {
   test('answers the queued write of a WebSocket before it closes the socket', async () => {
     await remote.transaction('write');
     const socket = await TestSocket.open(url);
-    socket.send({ type: 'hello' });
+    socket.send({ type: 'hello', jwt: TOKEN });
     await socket.ask({ type: 'open_stream', stream_id: 1 });
     const answer = socket.ask({ type: 'execute', stream_id: 1, stmt: { sql: INSERT } });
     await socket.ask({ type: 'open_stream', stream_id: 2 });

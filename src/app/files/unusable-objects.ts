@@ -1,12 +1,11 @@
 import { must, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
 import { SystemRandom, systemClock } from '../../common/platform/index.ts';
-import { quoteIdentifier } from '../../common/sql/index.ts';
+import { classify, quoteIdentifier } from '../../common/sql/index.ts';
 import { type Connection, Engine } from '../../core/engine/index.ts';
 import { PageStore, RESERVED_BYTES_AT, SlotArena, TreePage } from '../../core/pages/index.ts';
 import type { DatabaseFile } from './database-file.ts';
 
 const TOLD_MAX = 20;
-const VIRTUAL = /^\s*create\s+virtual\s/i;
 /** Matches the names of SQLite's and Quorate's internal tables. */
 const OWN = /^(sqlite_|__quorate_)/i;
 /**
@@ -98,9 +97,10 @@ function unusableObjects(engine: Engine, store: PageStore): string[] {
   }
   const trial = new Trial(engine.open(new PageStore(new SlotArena())));
   const of = (type: string): SchemaObject[] => objects.filter((object) => object.type === type);
+  const isVirtual = (sql: string): boolean => classify(sql).target?.type === 'virtual table';
   // Create virtual tables first, since they create their own shadow tables and would fail if those existed.
-  for (const table of of('table')) if (VIRTUAL.test(table.sql)) trial.table(table);
-  for (const table of of('table')) if (!VIRTUAL.test(table.sql)) trial.table(table);
+  for (const table of of('table')) if (isVirtual(table.sql)) trial.table(table);
+  for (const table of of('table')) if (!isVirtual(table.sql)) trial.table(table);
   for (const index of of('index')) trial.create(index);
   for (const view of of('view')) trial.create(view);
   for (const view of of('view')) trial.use(view, [`select * from ${quoteIdentifier(view.name)}`]);

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError, type Value } from '../../../common/base/index.ts';
 import {
+  classify,
   plainIdentifier,
   quoteIdentifier,
   quoteText,
@@ -20,7 +21,6 @@ const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 const PIECE_LENGTH = 64 * 1024;
 /** Matches Quorate's internal tables, such as the migration history, which users cannot write and dumps omit. */
 const OWN = /^__quorate_/i;
-const VIRTUAL = /^\s*create\s+virtual\s/i;
 /** SQLite's names for the rowid. A real column can hide each of them, so the dump uses the first one that is free. */
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid'] as const;
 
@@ -56,7 +56,8 @@ class Dump {
     for (const object of tables) {
       if (OWN.test(object.name)) this.#line(`-- left out: ${object.name}; quorate backup has it`);
       else if (/^sqlite_/i.test(object.name)) await this.#statistics(object.name);
-      else if (!VIRTUAL.test(object.sql)) await this.#table(object, hasSchema);
+      else if (classify(object.sql).target?.type !== 'virtual table')
+        await this.#table(object, hasSchema);
       else if (hasSchema) this.#schemaRow(object);
       else await this.#virtualRows(object);
     }
