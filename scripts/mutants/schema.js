@@ -57,12 +57,24 @@ export const schema = [
       ],
       [
         'core/machine/writer/migration-attempts.ts',
-        'readiness(store, program, entry, participants.presence(), attemptsMax)',
-        `readiness(store, program, entry, attemptsMax > ATTEMPTS_MAX ? {
+        'readiness(store, program, effective, presence, attemptsMax)',
+        `readiness(store, program, effective, attemptsMax > ATTEMPTS_MAX ? {
       ...participants.presence(),
       members: new Map<string, string>(),
       silentMs: () => Number.POSITIVE_INFINITY,
     } : participants.presence(), attemptsMax)`,
+      ],
+    ],
+  },
+  {
+    name: 'older-release-gets-new-names',
+    rule: 'MI13',
+    profiles,
+    patches: [
+      [
+        'core/machine/migration/renames/naming.ts',
+        'return oldNames(renamesAfter(appliedRenames(sql), knows));',
+        'return eitherNames([renamesAfter(appliedRenames(sql), knows)]);',
       ],
     ],
   },

@@ -20,7 +20,7 @@ const FORMS: readonly ((c: string, id: number, value: string) => string)[] = [
 ];
 
 test.each([1, 2, 3, 4])(
-  'both names of a column have the same value after every write (seed %i)',
+  'in a rename of three steps, both names of a column have the same value after every write (seed %i)',
   (seed) => {
     const random = new SeededRandom(seed);
     const pick = (below: number): number => Math.floor(random.float() * below);
@@ -33,7 +33,8 @@ test.each([1, 2, 3, 4])(
     };
     // One table is being changed. The other one has a single column, and shows the expected result.
     const [changed, plain] = [open(), open()];
-    const [add, fill, drop] = changeColumns('0002', 'user.full_name to name text');
+    const [rename] = changeColumns('0002', 'user.full_name to name text');
+    const [add, fill, drop] = (rename.step === 'sql' && rename.formerly) || [];
     if (add?.step !== 'sql' || fill?.step !== 'batch' || drop?.step !== 'sql')
       throw new Error('other steps');
     changed.execute(add.sql);

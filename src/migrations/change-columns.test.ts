@@ -3,7 +3,7 @@ import type { PlainRow } from '../client/index.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type Migrations } from './define.ts';
 import { lintMigrations } from './lint/lint.ts';
-import { sqlMigration } from './steps.ts';
+import { type Step, sqlMigration } from './steps.ts';
 import { Copy, story } from './testing/copies.ts';
 
 interface Story {
@@ -32,7 +32,7 @@ const STORIES: Readonly<Record<string, Story>> = {
     ],
     oldSees: [{ full_name: 'Ada L.' }, { full_name: 'nobody' }, { full_name: 'Bob' }],
     freshSees: [{ name: 'Ada L.' }, { name: 'nobody' }, { name: 'Bob' }],
-    becomes: `CREATE TABLE user (id integer primary key, "name" text collate nocase default 'nobody' not null)`,
+    becomes: `CREATE TABLE user (id integer primary key, "name" text collate nocase not null default 'nobody')`,
   },
   'a unique column': {
     table: 'create table user (id integer primary key, email text not null unique)',
@@ -44,7 +44,7 @@ const STORIES: Readonly<Record<string, Story>> = {
     ],
     oldSees: [{ email: 'e@f' }, { email: 'c@d' }],
     freshSees: [{ mail: 'e@f' }, { mail: 'c@d' }],
-    becomes: 'CREATE TABLE user (id integer primary key, "mail" text unique not null)',
+    becomes: 'CREATE TABLE user (id integer primary key, "mail" text not null unique)',
   },
   'another type': {
     table: 'create table user (id integer primary key, price real not null)',
@@ -134,12 +134,23 @@ test.each(Object.entries(STORIES))(
   },
 );
 
-test('a column is not changed again before the first change is complete', async () => {
+/** Returns the migrations of a change as an earlier version of Quorate made them: three, even for a rename. */
+function threeSteps(name: string, change: string): readonly Step[] {
+  return changeColumns(name, change).flatMap(
+    (step) => (step.step === 'sql' && step.formerly) || step,
+  );
+}
+
+test('a column is not changed again before a rename in three steps is complete', async () => {
   await story(43, async (world) => {
     const table = 'create table user (id integer primary key, a text not null)';
-    const [one, two] = releases({ table, change: 'user.a to b text not null' });
+    const first = sqlMigration('0001_user', table, { kind: 'expand' });
+    const one = defineMigrations({ entries: [first] });
+    const two = defineMigrations({
+      entries: [first, ...threeSteps('0002_change', 'user.a to b text not null')],
+    });
     const entries = [
-      sqlMigration('0001_user', table, { kind: 'expand' }),
+      first,
       ...changeColumns('0002_change', 'user.a to b text not null'),
       ...changeColumns('0003_again', 'user.b to c text not null'),
     ];
@@ -149,11 +160,11 @@ test('a column is not changed again before the first change is complete', async 
     const next = new Copy(world, 'next', two);
     await next.schema.ready();
     const early = new Copy(world, 'early', defineMigrations({ entries }));
-    await expect(early.schema.ready()).rejects.toThrow(/earlier change of user.b is not complete/);
+    await world.sleep(10_000);
+    expect(early.count('committed')).toBe(0);
 
     await old.database.close();
     await next.schema.wait();
-    await early.schema.repair('0003_again');
     await early.schema.ready();
     await next.database.close();
     await early.schema.wait();
@@ -163,9 +174,11 @@ test('a column is not changed again before the first change is complete', async 
 });
 
 test('the generated SQL stays the same, because databases have recorded its checksums', () => {
-  const digests = Object.values(STORIES).map((told) =>
-    releases(told)[1].program.digest.slice(0, 8),
-  );
+  const digests = Object.values(STORIES).map(({ table, change }) => {
+    const first = sqlMigration('0001_user', table, { kind: 'expand' });
+    const entries = [first, ...threeSteps('0002_change', change)];
+    return defineMigrations({ entries }).program.digest.slice(0, 8);
+  });
   expect(digests).toEqual(['48756d86', '9d248c5b', '1300b9ed', '4e5e8e51', '6b8a98b7', 'c4d7b862']);
 });
 

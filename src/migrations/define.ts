@@ -5,8 +5,12 @@ import {
   bareSqlChecksum,
   digestOf,
   fitsWithOtherEnd,
+  formerRenames,
   inLine,
+  nameResolver,
+  renameTerms,
   sqlChecksum,
+  withThreeSteps,
 } from '../common/migration-rules/index.ts';
 import {
   type Base,
@@ -41,7 +45,11 @@ export interface MigrationsOptions {
 export interface SquashedHistory extends Omit<Base, 'snapshot'> {
   /** A single migration that creates, in an empty database, the schema that the removed old migrations produced. */
   readonly snapshot?: SqlStep | undefined;
+  /** What the same migrations amount to in databases where an earlier version of Quorate renamed in three steps. */
+  readonly formerly?: readonly HistoryEnd[] | undefined;
 }
+
+type HistoryEnd = Pick<Base, 'version' | 'chain' | 'contracts'>;
 
 export interface PlacedTask {
   readonly task: NodeTask;
@@ -57,6 +65,8 @@ export interface RecordedMigration {
   readonly checksum: string;
   /** Checksum of the migration's SQL without comments and white space; undefined if none was recorded. */
   readonly bare?: string | undefined;
+  /** Combined hash of all migrations up to this one. */
+  readonly chain?: string | undefined;
 }
 
 /** A migration's stored kind and checksum. They replace the computed ones if only comments or spacing were edited. */
@@ -66,6 +76,10 @@ interface Variant {
   /** Names of the migrations that the program may apply; undefined = all. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly recorded?: ReadonlyMap<string, Recorded> | undefined;
+  /** Names of the renames that the database has applied, or begun, in three steps. */
+  readonly threeSteps?: ReadonlySet<string> | undefined;
+  /** The one of `base.formerly` that the database's history has. */
+  readonly formerBase?: HistoryEnd | undefined;
 }
 
 /** The migrations of one namespace, as a program knows them. */
@@ -78,12 +92,15 @@ export class Migrations {
   readonly tasks: readonly PlacedTask[];
 
   constructor(options: MigrationsOptions, variant: Variant = {}) {
-    const { namespace = 'app', servesFrom, base } = options;
+    const { namespace = 'app', servesFrom } = options;
+    const base = options.base && { ...options.base, ...variant.formerBase };
+    const declared = withThreeSteps(options.entries, variant.threeSteps ?? new Set());
+    const resolve = nameResolver(declared);
     this.#options = options;
     this.#variant = variant;
     this.namespace = namespace;
-    const entries = options.entries.filter((entry) => entry.step !== 'task');
-    this.tasks = placed(options.entries);
+    const entries = declared.filter((entry) => entry.step !== 'task');
+    this.tasks = placed(declared);
     const tasks = new Map(this.tasks.map(({ task }) => [task.name, task]));
     for (const { name } of entries) if (tasks.has(name)) throw twice(name);
     if (tasks.size < this.tasks.length) throw twice('one of its tasks');
@@ -97,8 +114,15 @@ export class Migrations {
     };
     this.program = new Program({
       namespace,
-      entries: entries.map((step) => asApplied(entryOf(step, tasks), recorded?.get(step.name))),
-      servesFrom,
+      entries: entries.map((step) => {
+        const entry = entryOf(step, tasks, resolve);
+        const renames = renameTerms(step, entries);
+        // Earlier versions of Quorate see only the kind. They cannot serve old names, and so must wait for older code.
+        const safe =
+          renames === undefined ? entry : { ...entry, kind: 'breaking' as const, renames };
+        return asApplied(safe, recorded?.get(step.name));
+      }),
+      servesFrom: servesFrom && resolve(servesFrom),
       base: base && { ...base, snapshot: snapshotEntry },
     });
   }
@@ -109,17 +133,32 @@ export class Migrations {
    * names it as the release to deploy first.
    * @example console.log(JSON.stringify(migrations.baseAt('0040_orders', '2.7.0')));
    */
-  baseAt(name: string, release?: string): Omit<Base, 'snapshot'> {
-    const { program } = this;
-    const { entries, base } = program.manifest;
-    const last = entries.findIndex((entry) => entry.name === name);
+  baseAt(name: string, release?: string): Omit<SquashedHistory, 'snapshot'> {
+    const { entries, base } = this.#options;
+    const last = entries.map((each) => each.name).indexOf(nameResolver(entries)(name));
+    if (last < 0) throw bad(`no history ends with ${name}`);
     const squashed = entries.slice(0, last + 1);
-    const version = program.base + squashed.filter(inLine).length;
-    const chain = program.chain(version);
-    if (last < 0 || version === 0 || chain === undefined) throw bad(`no history ends with ${name}`);
-    const own = squashed.filter((entry) => !inLine(entry)).map((e) => [e.name, e.checksum]);
-    const contracts = { ...base?.contracts, ...Object.fromEntries(own) };
-    return { version, chain, contracts, release };
+    const endOf = (variant: Variant): HistoryEnd => {
+      const options = {
+        ...this.#options,
+        entries: squashed.map(withoutWaits),
+        servesFrom: undefined,
+      };
+      return historyEnd(new Migrations(options, variant).program, name);
+    };
+    // An earlier version of Quorate may have applied the list up to any of its renames.
+    const renames = formerRenames(squashed).map((step) => step.name);
+    const formerBases = base?.formerly ?? [];
+    const formerly = [
+      ...formerBases.map((formerBase) => endOf({ formerBase })),
+      ...renames.map((_, i) => {
+        return endOf({
+          formerBase: formerBases.at(-1),
+          threeSteps: new Set(renames.slice(0, i + 1)),
+        });
+      }),
+    ];
+    return { ...endOf(this.#variant), release, ...(formerly.length > 0 && { formerly }) };
   }
 
   /** The SQL that is rerun after schema changes (triggers, views), joined into one script; '' if there is none. */
@@ -147,6 +186,26 @@ export class Migrations {
    * white space, and the old and the new build can serve side by side.
    */
   asRecorded(history: readonly RecordedMigration[]): Migrations {
+    return this.#withFormerRenames(history).#withRecorded(history);
+  }
+
+  /** Returns this list with the three steps of each rename that `history` has in that form. */
+  #withFormerRenames(history: readonly RecordedMigration[]): Migrations {
+    const { entries, base } = this.#options;
+    const { threeSteps: known = new Set<string>(), formerBase: knownBase } = this.#variant;
+    const found = formerRenames(entries).filter((step) => {
+      const first = step.step === 'sql' ? step.formerly?.[0] : undefined;
+      if (first === undefined || known.has(step.name)) return false;
+      return history.some((row) => row.name === step.name && row.checksum === checksumOf(first));
+    });
+    const formerBase =
+      knownBase ?? base?.formerly?.find(({ chain }) => history.some((row) => row.chain === chain));
+    if (found.length === 0 && formerBase === knownBase) return this;
+    const threeSteps = new Set([...known, ...found.map(({ name }) => name)]);
+    return new Migrations(this.#options, { ...this.#variant, threeSteps, formerBase });
+  }
+
+  #withRecorded(history: readonly RecordedMigration[]): Migrations {
     const recorded = new Map(this.#variant.recorded);
     for (const row of history) {
       const step = this.#steps.get(row.name);
@@ -165,6 +224,24 @@ export class Migrations {
     });
     return same ? this : new Migrations(this.#options, { ...this.#variant, recorded });
   }
+}
+
+/** Returns the schema version, the chain and the contracts that a database has after all migrations of a list. */
+function historyEnd(program: Program, lastName: string): HistoryEnd {
+  const { entries, base } = program.manifest;
+  const chain = program.chain(program.max);
+  if (program.max === 0 || chain === undefined) throw bad(`no history ends with ${lastName}`);
+  const own = entries.filter((entry) => !inLine(entry)).map((each) => [each.name, each.checksum]);
+  return {
+    version: program.max,
+    chain,
+    contracts: { ...base?.contracts, ...Object.fromEntries(own) },
+  };
+}
+
+/** Returns a migration without `after`, which may name one that is not in the first part of the list. */
+function withoutWaits(entry: Step | NodeTask): Step | NodeTask {
+  return entry.step === 'task' ? entry : { ...entry, after: undefined };
 }
 
 /** Gives a declared migration its stored checksum, and its stored kind if only one of the two is `contract`. */
@@ -226,10 +303,14 @@ function bad(what: string): QuorateError {
   return new QuorateError('BAD_MIGRATIONS', what);
 }
 
-function entryOf(step: Step, tasks: ReadonlyMap<string, NodeTask>): ManifestEntry {
+function entryOf(
+  step: Step,
+  tasks: ReadonlyMap<string, NodeTask>,
+  resolve: (name: string) => string,
+): ManifestEntry {
   const { name } = step;
   const needed = (step.after ?? []).flatMap((other) => tasks.get(other) ?? []);
-  const others = (step.after ?? []).filter((other) => !tasks.has(other));
+  const others = (step.after ?? []).filter((other) => !tasks.has(other)).map(resolve);
   // If `after` names tasks (`nodeTask`) but no migration, keep the default of waiting for all earlier migrations.
   const after = needed.length > 0 && others.length === 0 ? undefined : step.after && others;
   const waitsFor = needed.map(({ name: task, once }) => ({ name: task, once }));

@@ -35,6 +35,8 @@ function story(name: string) {
 
 it('three copies go from release 1 to 3 under load, and no request fails', async () => {
   const { code, stdout } = await story('run.mjs');
+  // The rename is applied by the first instance of release 3, while two of release 2 still serve.
+  expect(stdout).toMatch(/c1 \(v3\): committed 0006_customers/);
   expect(stdout).toMatch(/all copies are v3, and nothing is left to apply\n/);
   expect(stdout).toMatch(/\n[1-9]\d* requests, 0 failed/);
   expect(code).toBe(0);

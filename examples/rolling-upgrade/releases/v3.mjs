@@ -1,13 +1,20 @@
-// Release 3 counts money in cents. What ALTER TABLE cannot do at the end (a CHECK, no column for euros) is a rebuild of the table.
+// Release 3 renames a table and a column, which takes one plain migration: release 2 keeps its names while it runs.
+// It also counts money in cents. What ALTER TABLE cannot do at the end (a CHECK, no column for euros) is a rebuild of the table.
 import { batchMigration, defineMigrations, rebuildTable, sqlMigration } from 'quorate';
-import { handlers as before, entries as released } from './v2.mjs';
+import { entries as released } from './v2.mjs';
 
 export const release = '3.0.0';
 
 export const entries = [
   ...released,
   sqlMigration(
-    '0006_cents',
+    '0006_customers',
+    `alter table users rename to customers;
+     alter table customers rename column email to contact`,
+    { kind: 'expand' },
+  ),
+  sqlMigration(
+    '0007_cents',
     `alter table orders add column cents integer;
      create trigger orders_cents after insert on orders when new.cents is null begin
        update orders set cents = cast(round(new.amount * 100) as integer) where id = new.id;
@@ -17,7 +24,7 @@ export const entries = [
      end`,
     { kind: 'expand' },
   ),
-  batchMigration('0007_fill_cents', {
+  batchMigration('0008_fill_cents', {
     table: 'orders',
     key: 'id',
     rows: 200,
@@ -25,12 +32,12 @@ export const entries = [
           where id > :after and id <= :upto and cents is null`,
     verify: 'select count(*) from orders where cents is null',
   }),
-  rebuildTable('0008_only_cents', {
+  rebuildTable('0009_only_cents', {
     kind: 'contract',
     table: 'orders',
     create: `create table orders (
       id integer primary key,
-      user_id integer not null references users (id),
+      user_id integer not null references customers (id),
       cents integer not null check (cents > 0)
     )`,
     drops: ['orders_cents', 'orders_euros'],
@@ -42,7 +49,21 @@ export const migrations = defineMigrations({ entries });
 /** @param {import('quorate').Database} db */
 export function handlers(db) {
   return {
-    ...before(db),
+    /** @param {{ email: string, first: string, last: string }} user */
+    async addUser({ email, first, last }) {
+      const { lastInsertRowid } = await db.execute(
+        'insert into customers (contact, first_name, last_name) values (?, ?, ?)',
+        [email, first, last],
+      );
+      return { id: Number(lastInsertRowid) };
+    },
+    /** @param {number} id */
+    async user(id) {
+      return await db.first(
+        "select id, contact as email, first_name || ' ' || last_name as name from customers where id = ?",
+        [id],
+      );
+    },
     /** @param {{ user: number, cents: number }} order */
     async addOrder({ user, cents }) {
       const { lastInsertRowid } = await db.execute(

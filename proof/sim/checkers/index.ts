@@ -16,7 +16,7 @@ export type { ListTransaction, Step } from './list-versions.ts';
 export { checkOutcomes } from './outcome.ts';
 export { checkRegister, type RegisterOperation } from './register.ts';
 export { misfit } from './schema-fit.ts';
-export { contractsIn } from './schema-mirror.ts';
+export { contractsIn, floorIn } from './schema-mirror.ts';
 export { appliedOf } from './schema-step.ts';
 export { EMPTY_VIEW, type SchemaView, type ViewMember, type ViewState } from './schema-view.ts';
 export { SchemaWitness } from './schema-witness.ts';

@@ -135,7 +135,7 @@ export class SchemaMirror {
     const [version, floor, chain, fingerprint, generation, phase, x] = row;
     return {
       version: Number(version),
-      floor: Number(floor),
+      floor: floorIn(Number(floor), String(x)),
       chain: String(chain),
       fingerprint: String(fingerprint),
       generation: Number(generation),
@@ -205,4 +205,10 @@ export function contractsIn(x: string): Record<string, string> {
   const { contracts } = more;
   if (typeof contracts !== 'object' || contracts === null) return {};
   return Object.fromEntries(Object.entries(contracts).map(([name, sum]) => [name, String(sum)]));
+}
+
+/** Returns the floor for nodes that serve old names. The column has the one for nodes that do not. */
+export function floorIn(column: number, x: string): number {
+  const { renamed }: { renamed?: { version: number; floor: number } } = JSON.parse(x);
+  return renamed?.version === column ? renamed.floor : column;
 }

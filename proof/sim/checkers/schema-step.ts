@@ -19,6 +19,8 @@ export interface StepContext {
   readonly backfill: string;
   /** Tables whose rows a migration may remove. */
   readonly mayLoseRows: ReadonlySet<string>;
+  /** Tables that a migration renames: old name, new name. */
+  readonly renamedTables?: ReadonlyMap<string, string>;
 }
 
 /** Number of failed attempts after which a migration is not tried again automatically. */
@@ -143,14 +145,14 @@ function noSilentLoss(
   before: SchemaView,
   after: SchemaView,
   added: ViewMigration | undefined,
-  { mayLoseRows }: StepContext,
+  { mayLoseRows, renamedTables }: StepContext,
 ): void {
   if (after.danglingReferences > before.danglingReferences) {
     broken('MI7', after, `${after.danglingReferences} references point nowhere`);
   }
   if (added === undefined) return;
   for (const [table, count] of before.counts) {
-    const now = after.counts.get(table);
+    const now = after.counts.get(table) ?? after.counts.get(renamedTables?.get(table) ?? table);
     if (now === count || mayLoseRows.has(table)) continue;
     broken('MI7', after, `${added.name} leaves ${now} of ${count} rows of ${table}`);
   }

@@ -11,6 +11,7 @@ import { EMPTY_VIEW, type SchemaView, type ViewMember } from './schema-view.ts';
 export interface SchemaSubject {
   readonly backfill: string;
   readonly mayLoseRows: ReadonlySet<string>;
+  readonly renamedTables: ReadonlyMap<string, string>;
   /** SQL for the tables that exist before the first migration. */
   readonly tables: string;
   knows(release: string): readonly ManifestEntry[] | undefined;
@@ -22,6 +23,7 @@ export interface SchemaSubject {
 export class SchemaWitness implements StepContext {
   readonly backfill: string;
   readonly mayLoseRows: ReadonlySet<string>;
+  readonly renamedTables: ReadonlyMap<string, string>;
   /** Whether migrations wait for a participant. Set by the code that starts and ends participants. */
   presence: (member: ViewMember) => boolean = () => true;
   readonly #mirror: SchemaMirror;
@@ -39,6 +41,7 @@ export class SchemaWitness implements StepContext {
     this.#subject = subject;
     this.backfill = subject.backfill;
     this.mayLoseRows = subject.mayLoseRows;
+    this.renamedTables = subject.renamedTables;
   }
 
   /** State after the newest entry that any node has applied. */

@@ -15,6 +15,8 @@ export interface Release {
   /** The writes of this release, each with its table. Old code writes old columns, new code new ones. */
   readonly writes: readonly string[];
   readonly reads: readonly string[];
+  /** The names by which this release knows the table of players, and its column that refers to a team. */
+  readonly players: { readonly table: string; readonly column: string };
 }
 
 const PERSON = sqlMigration(
@@ -43,11 +45,21 @@ const FILL = batchMigration('0004_fill', {
   run: 'update person set name = coalesce(name, full_name), touched = touched + 1 where id > :after and id <= :upto',
   verify: 'select count(*) from person where name is null',
 });
+/** Release 1 keeps the old names. */
+const ATHLETE = sqlMigration(
+  '0004b_athlete',
+  'alter table player rename to athlete; alter table athlete rename column team to club',
+  { kind: 'expand' },
+);
 const DROP_NAME = sqlMigration(
   '0005_drop_full_name',
   'drop trigger person_insert; alter table person drop column full_name',
   { kind: 'contract' },
 );
+/** Release 1 may have to go back through two renames, and release 2 through one. */
+const SQUAD = sqlMigration('0005b_squad', 'alter table athlete rename column club to squad', {
+  kind: 'expand',
+});
 const TEXT = sqlMigration('0006_text', 'alter table note add column text text', { kind: 'expand' });
 const DROP_BODY = sqlMigration('0007_drop_body', 'alter table note drop column body', {
   kind: 'contract',
@@ -82,13 +94,12 @@ const EDITED = sqlMigration('0003_name', 'alter table person add column name tex
 });
 
 const V1: readonly Step[] = [PERSON, NOTE];
-const V2: readonly Step[] = [...V1, NAME, FILL, DROP_NAME];
-const V3: readonly Step[] = [...V2, TEXT, DROP_BODY, TEAM, TOKEN];
+const V2: readonly Step[] = [...V1, NAME, FILL, ATHLETE, DROP_NAME];
+const V3: readonly Step[] = [...V2, SQUAD, TEXT, DROP_BODY, TEAM, TOKEN];
 
 const OLD_NAME = "insert into person (full_name) values ('x')";
 const NEW_NAME = "insert into person (name) values ('x')";
 const OLD_NOTE = "insert into note (body) values ('x')";
-const PLAYER = 'insert into player (team) values (1)';
 
 function release(
   name: string,
@@ -97,7 +108,10 @@ function release(
   reads: readonly string[],
 ): Release {
   const migrations = defineMigrations({ entries: steps });
-  return { name, migrations, writes: [...writes, PLAYER], reads };
+  const table = steps.includes(ATHLETE) ? 'athlete' : 'player';
+  const column = steps.includes(SQUAD) ? 'squad' : steps.includes(ATHLETE) ? 'club' : 'team';
+  const player = `insert into ${table} (${column}) values (1)`;
+  return { name, migrations, writes: [...writes, player], reads, players: { table, column } };
 }
 
 const WRITES_2 = [NEW_NAME, OLD_NOTE];
@@ -148,8 +162,13 @@ export function definitionOf(name: string): string | undefined {
 
 export const BACKFILL = FILL.name;
 export const HOPELESS = BAD.name;
-/** The only statement that a foreign key must refuse, whatever happened to the connection before. */
-export const ORPHAN = 'insert into player (team) values (99)';
+/** Tables that a migration renames: old name, new name. */
+export const RENAMED_TABLES: ReadonlyMap<string, string> = new Map([['player', 'athlete']]);
+
+/** Returns the only statement that a foreign key must refuse, whatever happened to the connection before. */
+export function orphanOf({ table, column }: Release['players']): string {
+  return `insert into ${table} (${column}) values (99)`;
+}
 
 /** Reads the state of the migrations that a transaction sees. */
 export const STATE_SEEN = `select version, floor, chain, fingerprint, gen, phase, x from __quorate_schema_state where ns = 'app'`;

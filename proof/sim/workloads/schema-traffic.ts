@@ -1,11 +1,11 @@
 import type { BatchStatement, Database, Row } from '../../../src/client/index.ts';
 import { QuorateError, type Random, randomBelow } from '../../../src/common/base/index.ts';
 import type { ManifestEntry } from '../../../src/common/migration-rules/index.ts';
-import { contractsIn, misfit, type Outcome, type ViewState } from '../checkers/index.ts';
+import { contractsIn, floorIn, misfit, type Outcome, type ViewState } from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectLocalError, outcomeOf } from './expected-errors.ts';
 import { isClosed, isFenced } from './schema-copy.ts';
-import { HISTORY_SEEN, ORPHAN, STATE_SEEN } from './schema-releases.ts';
+import { HISTORY_SEEN, orphanOf, type Release, STATE_SEEN } from './schema-releases.ts';
 import { CALL_MS } from './workload.ts';
 
 const TRAIL = 'insert into trail (release, number) values (?, ?)';
@@ -20,14 +20,16 @@ export interface TrafficSource {
   readonly reads: readonly string[];
   /** undefined = its sessions declare nothing. */
   readonly entries: readonly ManifestEntry[] | undefined;
+  /** undefined = it uses none of the application's tables. */
+  readonly players: Release['players'] | undefined;
   pause(): Promise<void>;
 }
 
 /** Runs a transaction that records its author in the database. */
 export async function write(source: TrafficSource, number: number): Promise<Outcome> {
-  const { database, random, release, writes } = source;
-  const orphan = random.float() < 0.1 && source.entries !== undefined;
-  const own = orphan ? ORPHAN : writes[randomBelow(random, writes.length)];
+  const { database, random, release, writes, players } = source;
+  const orphan = random.float() < 0.1 && players !== undefined;
+  const own = orphan ? orphanOf(players) : writes[randomBelow(random, writes.length)];
   const statements: BatchStatement[] = [[TRAIL, [release, number]], own];
   let committing = true;
   try {
@@ -59,15 +61,23 @@ export async function write(source: TrafficSource, number: number): Promise<Outc
 
 /** Reads together with the state of the migrations in the same version. */
 export async function read(source: TrafficSource): Promise<boolean> {
-  const { database, random, reads, entries, release } = source;
+  const { database, random, reads, entries, release, players } = source;
   const own = reads[randomBelow(random, reads.length)];
   const local = random.float() < 0.3;
   try {
-    const [state, history] = await database.batch([STATE_SEEN, HISTORY_SEEN, own], 'read', {
+    const shape = players === undefined ? 'select 1' : `select * from ${players.table} limit 1`;
+    const statements = [STATE_SEEN, HISTORY_SEEN, shape, own];
+    const [state, history, { columns }] = await database.batch(statements, 'read', {
       timeoutMs: CALL_MS,
       consistency: local ? 'local' : 'linearizable',
       readFrom: random.float() < 0.5 ? 'any' : 'leader',
     });
+    if (players !== undefined && columns.join() !== `id,${players.column}`) {
+      throw new Violation(
+        'MI13',
+        `${release} sees the columns ${columns.join()} in ${players.table}`,
+      );
+    }
     if (entries === undefined) return true;
     const applied = new Map(
       history.rows.map((row) => [
@@ -89,7 +99,7 @@ function seen(row: Row | undefined): ViewState | undefined {
   if (row === undefined) return undefined;
   return {
     version: Number(row.version),
-    floor: Number(row.floor),
+    floor: floorIn(Number(row.floor), String(row.x)),
     chain: String(row.chain),
     fingerprint: String(row.fingerprint),
     generation: Number(row.gen),

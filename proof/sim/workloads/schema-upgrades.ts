@@ -12,6 +12,7 @@ import {
   EDITED_RELEASE,
   HOPELESS,
   RELEASES,
+  RENAMED_TABLES,
   type Release,
   V1_RELEASE,
   V2_RELEASE,
@@ -41,6 +42,7 @@ const UNKNOWN = new Set(['PARTICIPANT_NOT_FOUND', 'MIGRATION_UNKNOWN']);
 export const UPGRADES_SUBJECT = {
   backfill: BACKFILL,
   mayLoseRows: new Set<string>(),
+  renamedTables: RENAMED_TABLES,
   definition: definitionOf,
   knows: (name: string) => releaseOf(name)?.migrations.program.manifest.entries,
 };
@@ -183,6 +185,7 @@ export class SchemaUpgrades implements Workload {
             random,
             release: 'none',
             entries: undefined,
+            players: undefined,
             pause,
             writes: ['select 1'],
             reads: ['select 1'],
@@ -194,6 +197,7 @@ export class SchemaUpgrades implements Workload {
             pause,
             writes: copy.release.writes,
             reads: copy.release.reads,
+            players: copy.release.players,
             entries: copy.release.migrations.program.manifest.entries,
           };
     if (random.float() < 0.4) {
@@ -292,7 +296,8 @@ export class SchemaUpgrades implements Workload {
       });
       const next = known ? line[version] : undefined;
       if (next?.name === HOPELESS) continue;
-      if (next?.kind === 'expand' || next?.kind === 'data') return `${id} could apply ${next.name}`;
+      const isSurvived = next?.kind === 'expand' || next?.kind === 'data' || next?.renames;
+      if (isSurvived) return `${id} could apply ${next.name}`;
       const { entries } = copy.release.migrations.program.manifest;
       const fits = misfit(entries, view.state, appliedOf(view)) === undefined;
       if (fits && !copy.serving) return `${id} fits (${copy.release.name}) and does not serve`;

@@ -28,13 +28,14 @@ export const newCommand: Command = {
     '--kind KIND': `${KINDS.join(', ')}; default: what its statements are`,
     '--sql TEXT': 'its statements',
     '--change TEXT':
-      "columns that get another name or type while older copies run: 'user.full_name to name text not null'",
+      'columns that get another type or shape while older instances run; a rename needs only --sql',
     '--json': 'print JSON',
   },
   examples: [
     'quorate migrate new add_email -m migrations',
     "quorate migrate new add_email -m migrations --sql 'alter table user add email text'",
-    "quorate migrate new name -m migrations --change 'user.full_name to name text'",
+    "quorate migrate new name -m migrations --sql 'alter table user rename column full_name to name'",
+    "quorate migrate new cents -m migrations --change 'item.price to cents integer set cents = round(price * 100), price = cents / 100.0'",
   ],
   words: 1,
   run: runNew,

@@ -9,11 +9,18 @@ import type {
   ChangesOptions,
   Consistency,
   ResultSet,
-  Row,
   Session,
 } from '../types.ts';
+import { FeedNames } from './feed-names.ts';
 import type { Site } from './lease.ts';
-import { checkTableNames, SCHEMA, SCHEMA_ROWS, type ToldBy, tableNames } from './table-names.ts';
+import {
+  checkTableNames,
+  SCHEMA,
+  SCHEMA_ROWS,
+  type ToldBy,
+  tableNames,
+  withoutSchema,
+} from './table-names.ts';
 import { mayPass } from './tables.ts';
 
 /** Pause in ms before retrying after a node did not answer or was behind. */
@@ -89,13 +96,13 @@ export class TableChanges {
   ): AsyncGenerator<Change, void, undefined> {
     const session = this.sessionAt(typeof began === 'number' ? began : 0);
     let after = await began;
-    let toldBy = wanted && (await this.#namesOf(wanted, session, signal));
+    let toldBy: ToldBy | undefined;
     for (;;) {
       const change = await this.#look(session, after, signal);
-      if (wanted !== undefined && change.tables.includes(SCHEMA)) {
+      if (toldBy === undefined || change.tables.includes(SCHEMA)) {
         toldBy = await this.#namesOf(wanted, session, signal);
       }
-      const tables = toldBy?.(change.tables) ?? change.tables;
+      const tables = toldBy(change.tables);
       const isNews = change.index > after;
       if (isNews) after = change.index;
       if (tables.length > 0) yield { index: change.index, tables };
@@ -105,15 +112,31 @@ export class TableChanges {
     }
   }
 
-  /** Resolves the table and view names that a listener watches. Warns of unknown names, which would never match. */
+  /**
+   * Resolves the table and view names that a listener watches; undefined = it watches all. Warns of unknown names,
+   * which would never match.
+   */
   async #namesOf(
-    wanted: readonly string[],
+    wanted: readonly string[] | undefined,
     session: Session,
     signal: AbortSignal,
   ): Promise<ToldBy> {
     const read = async (consistency: Consistency): Promise<ReturnType<typeof tableNames>> => {
-      const query = (): Promise<Row[]> => session.query(SCHEMA_ROWS, [], { signal, consistency });
-      return tableNames(wanted, await this.patiently(signal, query));
+      const call = { signal, consistency };
+      const names = await this.patiently(signal, () => FeedNames.read(this.#site, session, call));
+      if (wanted === undefined) {
+        return { unknown: [], toldBy: (changed) => changed.flatMap((each) => names.namesOf(each)) };
+      }
+      const given = wanted.map(withoutSchema);
+      const rows = await this.patiently(signal, () => session.query(SCHEMA_ROWS, [], call));
+      const { unknown, toldBy } = tableNames(
+        given.map((each) => names.stored(each)),
+        rows,
+      );
+      return {
+        unknown,
+        toldBy: (changed) => toldBy(changed).map((each) => names.nameOf(each, given)),
+      };
     };
     const seen = await read('session');
     // Check unknown names again with a linearizable read: a lagging replica may lack a newly created table.

@@ -118,6 +118,8 @@ export interface Site extends Database {
     readonly who?: string | undefined;
     readonly warn?: ((error: QuorateError) => void) | undefined;
   };
+  /** What the requests to the database say about the migrations that the program knows. */
+  readonly declared?: { readonly declaration: string } | undefined;
   /** Calls `run` with a `Call` that carries the time limit and abort signal of `options`. */
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
 }

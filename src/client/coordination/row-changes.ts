@@ -7,8 +7,9 @@ import {
   ROW_LOG_TABLES,
 } from '../../common/sql/index.ts';
 import { invalidArgument } from '../errors.ts';
-import type { Database, RowChange, RowChangesOptions, Session } from '../types.ts';
+import type { RowChange, RowChangesOptions, Session } from '../types.ts';
 import { endable, type TableChanges } from './changes.ts';
+import { FeedNames, type Listened } from './feed-names.ts';
 import type { Site } from './lease.ts';
 import { PLAIN, type Position, positionAt, RowReader } from './row-reader.ts';
 import { checkTableNames, withoutSchema } from './table-names.ts';
@@ -22,13 +23,15 @@ const FIRST_ENTRY = `
   where not exists (select 1 from ${ROW_LOG})`;
 
 /** Turns on logging of changed rows for these tables. Returns the `after` for the changes that follow from now on. */
-export async function logRows(database: Database, names: readonly string[]): Promise<number> {
+export async function logRows(database: Listened, names: readonly string[]): Promise<number> {
   const { anchor } = await startLogging(database, names.map(withoutSchema));
   return anchor;
 }
 
 /** Turns on logging of changed rows for these tables, and returns the position at the end of the log. */
-async function startLogging(database: Database, tables: readonly string[]): Promise<Position> {
+async function startLogging(database: Listened, given: readonly string[]): Promise<Position> {
+  const names = await FeedNames.read(database);
+  const tables = given.map((table) => names.stored(table));
   for (const table of tables) {
     const isLogged = async () => (await database.first(IS_LOGGED, [table])) !== undefined;
     if (await isLogged()) continue;
@@ -61,9 +64,9 @@ export function followRows(
   if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
     throw invalidArgument(`after: ${after} is no index of a changed row`);
   }
-  const tables = rows.map(withoutSchema);
+  const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.
-  const started = changes.patiently(options.signal, () => startLogging(database, tables));
+  const started = changes.patiently(options.signal, () => startLogging(database, given));
   started.catch(() => undefined);
 
   async function* follow(signal: AbortSignal): AsyncGenerator<RowChange, void, undefined> {
@@ -73,14 +76,31 @@ export function followRows(
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );
     let session = changes.sessionAt(index);
-    if (after === 0) yield* present(session, tables, position.anchor, signal);
+    const readNames = (): Promise<FeedNames> =>
+      changes.patiently(signal, () => FeedNames.read(database, session, { signal }));
+    let names = await readNames();
+    const tables = given.map((table) => names.stored(table));
+    const shapes = new Set<string>();
+    async function* translated(
+      stored: Iterable<RowChange> | AsyncIterable<RowChange>,
+    ): AsyncGenerator<RowChange, void, undefined> {
+      for await (const { index, table, old, new: fresh } of stored) {
+        // A row with other columns than those before may be the first after a rename.
+        const shape = JSON.stringify([table, Object.keys(fresh ?? old ?? {})]);
+        if (!shapes.has(shape)) names = await readNames();
+        shapes.add(shape);
+        const rows = { old: names.row(table, old), new: names.row(table, fresh) };
+        yield { index, table: names.nameOf(table, given), ...rows };
+      }
+    }
+    if (after === 0) yield* translated(present(session, names, tables, position.anchor, signal));
     else if (after !== undefined) {
       position = await changes.patiently(signal, () => positionAt(session, tables, after));
     }
     const reader = new RowReader(tables, position, (warning) => database.context.warn?.(warning));
     for (;;) {
       const page = await changes.patiently(signal, () => reader.next(session, signal));
-      yield* page.changes;
+      yield* translated(page.changes);
       // Wait for any write, not only for one that changes the pages of these tables: a row that is inserted and deleted
       // again, or updated to the same values, has entries too.
       if (!page.isFull) session = changes.sessionAt(await changes.newerThan(page.index, signal));
@@ -93,6 +113,7 @@ export function followRows(
 /** Yields all existing rows as inserts. Only the last gets a resume position (`index`): a scan cannot be resumed. */
 async function* present(
   session: Session,
+  names: FeedNames,
   tables: readonly string[],
   index: number,
   signal: AbortSignal,
@@ -101,7 +122,7 @@ async function* present(
   for (const wanted of tables) {
     // Report the table's name as the schema spells it, like later changes do, even if the caller used another case.
     const { name: table = wanted } = (await session.first<{ name: string }>(FOUND, [wanted])) ?? {};
-    const all = `select * from ${quoteIdentifier(table)}`;
+    const all = `select * from ${quoteIdentifier(names.nameOf(table, []))}`;
     for await (const row of session.stream(all, [], { ...PLAIN, signal })) {
       if (before !== undefined) yield before;
       before = { index: 0, table, old: null, new: row };

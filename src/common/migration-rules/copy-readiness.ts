@@ -3,7 +3,15 @@ import type { Readiness } from '../base/public.ts';
 import type { Program } from './manifest.ts';
 import { nextInLine } from './rules.ts';
 import type { Situation, Trial } from './situation.ts';
-import { blockers, failedTrial, type Presence, type Wait, waitsOf, waitText } from './waits.ts';
+import {
+  blockers,
+  effectiveEntry,
+  failedTrial,
+  type Presence,
+  type Wait,
+  waitsOf,
+  waitText,
+} from './waits.ts';
 
 /**
  * Decides whether this instance of the application may replace older instances in a rolling upgrade. 'serving': the
@@ -50,7 +58,8 @@ export function keptByOlderCode(
 function nextWaits(program: Program, situation: Situation, presence: Presence) {
   const next = nextInLine(program, situation.state);
   const waits = next === undefined ? [] : waitsOf(situation, next, presence);
-  const behind = new Set(next && blockers(situation, next).map(({ id }) => id));
+  const effective = next && effectiveEntry(situation, next, presence);
+  const behind = new Set(effective && blockers(situation, effective).map(({ id }) => id));
   const isOlder = ({ obstacle, participants }: Wait): boolean =>
     obstacle === 'fence' ||
     (participants.length > 0 && participants.every(({ id }) => behind.has(id)));

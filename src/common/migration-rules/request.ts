@@ -62,6 +62,8 @@ const OPTIONS = {
   after: optional(listOf(CHECK), []),
   /** How long writers may wait for the migration, in ms; 0 = the default. */
   stallMs: optional(count, 0),
+  /** `ManifestEntry.renames`, which the stored manifest lacks. */
+  renames: optional(objectOf({ after: listOf(WORD), until: optional(WORD) })),
 };
 
 /** Checks that a migration must pass, the tables from which it may delete rows, and how long it may block writers. */

@@ -27,10 +27,17 @@ const FOREIGN_CHANGES = [0x8000_0000, 0xc000_0000];
 export class OldSchema {
   readonly #connection: PlainConnection;
   readonly #undone: readonly Rename[];
+  readonly #more: readonly string[];
   /** Schema cookie of the version for which the old names were loaded; undefined = they are known to be lost. */
   #loadedFor: number | undefined;
 
-  constructor(connection: PlainConnection, undone: readonly Rename[]) {
+  /** `more` are further statements that change the schema of the fork. */
+  constructor(
+    connection: PlainConnection,
+    undone: readonly Rename[],
+    more: readonly string[] = [],
+  ) {
+    this.#more = more;
     this.#connection = connection;
     this.#undone = undone;
   }
@@ -97,6 +104,7 @@ export class OldSchema {
         'pragma writable_schema = on',
         'begin',
         ...this.#undone.map(undoRename),
+        ...this.#more,
         `create view ${MARKER} as select 1`,
         `pragma schema_version = ${pin.version.schema | 0}`,
         'commit',

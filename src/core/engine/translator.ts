@@ -12,6 +12,12 @@ import type { Statement, WrittenAs } from './statement.ts';
 const REMEMBERED_MAX = 256;
 const REMEMBERED_CHARACTERS_MAX = 16 * 1024;
 
+/** The statistics of ANALYZE go by the names of tables. With them, the two helpers could choose other query plans. */
+const WITHOUT_STATISTICS = [
+  'drop table if exists sqlite_stat1',
+  'drop table if exists sqlite_stat4',
+];
+
 /** Stands in for a CREATE or DROP statement that has nothing to do. */
 export const NO_DEFINITION = 'drop view if exists main.__quorate_nothing';
 
@@ -28,8 +34,8 @@ export interface Translation {
 interface Helpers {
   readonly fork: ForkStore;
   readonly old: PlainConnection;
-  readonly oldSchema: OldSchema;
   readonly stored: PlainConnection;
+  readonly schemas: readonly OldSchema[];
 }
 
 /**
@@ -63,11 +69,7 @@ export class Translator {
         this.#schema = pin.version.schema;
       }
       return orSqlError(() => {
-        if (!helpers.oldSchema.isLoaded()) {
-          helpers.oldSchema.load();
-          // Both helpers must read the statistics of ANALYZE at the same time, or their query plans could differ.
-          helpers.stored.forgetSchema();
-        }
+        for (const schema of helpers.schemas) if (!schema.isLoaded()) schema.load();
         return this.#translate(helpers, compile, quotes);
       });
     });
@@ -77,7 +79,11 @@ export class Translator {
     const old = this.#connection.openHelper(fork);
     try {
       const stored = this.#connection.openHelper(fork);
-      this.#helpers = { fork, old, stored, oldSchema: new OldSchema(old, this.#undone) };
+      const schemas = [
+        new OldSchema(old, this.#undone, WITHOUT_STATISTICS),
+        new OldSchema(stored, [], WITHOUT_STATISTICS),
+      ];
+      this.#helpers = { fork, old, stored, schemas };
       return this.#helpers;
     } catch (error) {
       old.close();

@@ -51,6 +51,11 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
     const fix = 'change these statements one release before, and it runs beside that release';
     findings.push(about('O6', 'warn', text, fix));
   }
+  // An applied migration has a message if it does not let older code keep the names of a rename.
+  if (message !== '') {
+    const fix = 'nothing, if a pause between the releases is acceptable, or that code is gone';
+    findings.push(about('O6', 'warn', `it waits until older code is gone: ${message}`, fix));
+  }
   const largest = Math.ceil(entryPages / Math.max(1, batches));
   if (stallMs > stallLimitMs) {
     const text = `writers would wait ${stallMs} ms, and at most ${stallLimitMs} ms are allowed`;

@@ -1,7 +1,12 @@
 import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, NamespaceReport, Wait } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { byLength, canonicalText, waitsOf } from '../../common/migration-rules/index.ts';
+import {
+  byLength,
+  canonicalText,
+  effectiveEntry,
+  waitsOf,
+} from '../../common/migration-rules/index.ts';
 import type { DryRunReport, SentStatement } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintFinding } from '../lint/finding.ts';
@@ -175,10 +180,19 @@ function planOf(
   const { namespace, version, canServe, code, reason } = report;
   const missing = missingEntries(migrations, report);
   const situation = sight?.tables.of(namespace);
-  const waits = missing.flatMap((entry) =>
+  const tried = rehearsal?.migrations ?? [];
+  const effective = missing.map((entry) => {
+    // The dry run may have found that a rename cannot keep the old names.
+    const isBreaking = tried.some(
+      ({ name, kind, outcome }) =>
+        name === entry.name && outcome === 'applied' && kind === 'breaking',
+    );
+    if (isBreaking) return { ...entry, renames: undefined };
+    return situation && sight ? effectiveEntry(situation, entry, sight.presence) : entry;
+  });
+  const waits = effective.flatMap((entry) =>
     situation && sight ? waitsOf(situation, entry, sight.presence) : [],
   );
-  const tried = rehearsal?.migrations ?? [];
   // If a precondition (`checks.before`) of the next migration fails, deployment waits until the data is corrected.
   const stops = checks.filter(({ outcome, isNext }) => outcome === 'failed' && isNext);
   const inTheWay = [
@@ -197,7 +211,7 @@ function planOf(
     version,
     code,
     reason,
-    pending: missing.map(({ name, kind }) => ({ name, kind })),
+    pending: effective.map(({ name, kind }) => ({ name, kind })),
     waits,
     findings,
     checks,
@@ -228,10 +242,10 @@ export async function dryRunOf(
   call: CallOptions,
   statements: readonly SentStatement[] = [],
 ): Promise<DryRunReport> {
-  const steps = knownEntries(migrations).flatMap(({ name }) => {
+  const steps = knownEntries(migrations).flatMap(({ name, renames }) => {
     const step = migrations.step(name);
     if (step === undefined || step.step === 'code') return [];
-    return { name, ...optionsOf(step), ...workOf(step) };
+    return { name, ...optionsOf(step), ...workOf(step), renames };
   });
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
   const { short, long } = byLength(statements);

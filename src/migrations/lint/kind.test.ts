@@ -37,6 +37,11 @@ test.each([
     'it only adds table a, table b, table c, table d and 1 more',
   ],
   ['create table "a\n; drop table b" (x)', 'it only adds table a\\n; drop table b'],
+  ['ALTER TABLE `a` RENAME TO `b`', 'it only renames a'],
+  [
+    'alter table a rename column "x" to "y"; alter table b add x',
+    'it only adds column b.x and renames x',
+  ],
   ['-- nothing to do here', 'it changes neither tables nor rows'],
   ['begin; select 1; commit', 'it changes neither tables nor rows'],
 ])('expand: %s', (sql, reason) => {
@@ -50,7 +55,9 @@ test.each([
     /drops a/,
   ],
   ['alter table a drop column b', /drops a column of a/],
-  ['alter table a rename to b', /renames a/],
+  ['alter table a rename to b; create table a (x)', /renames a/],
+  ['alter table a rename x to t; alter table a rename y to x', /renames a column of a/],
+  ['alter table a rename x to y; update a set y = 1', /changes rows of a/],
   ['insert into a values (1)', /adds rows to a/],
   ['update a set x = 1', /changes rows of a/],
   ['with c as (select 1) delete from a', /deletes rows of a/],

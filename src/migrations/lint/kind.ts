@@ -1,4 +1,5 @@
 import { printable } from '../../common/base/index.ts';
+import { renamedNames } from '../../common/migration-rules/index.ts';
 import {
   find,
   nameAt,
@@ -23,21 +24,28 @@ const NEUTRAL = new Set(['begin', 'commit', 'end', 'pragma', 'select', 'analyze'
 
 /**
  * Infers the kind of a migration from its statements. The result is `expand` if every statement only adds things that
- * older code can ignore. Otherwise it is `breaking`, which is always safe, and `reason` says what rules out `expand`.
+ * older code can ignore, or renames things whose old names that code can keep. Otherwise it is `breaking`, which is
+ * always safe, and `reason` says what rules out `expand`.
  */
 export function judgedKind(sql: string): JudgedKind {
   const own = new Set<string>();
   const added: string[] = [];
+  const renamed = renamedNames(sql);
   for (const statement of splitStatements(sql)) {
     const words = wordsOf(statement);
-    const { adds, doubt } = effectOf(words, own);
+    const { adds, doubt } = effectOf(words, own, renamed.length > 0);
     if (doubt !== undefined) return { kind: 'breaking', reason: printable(doubt) };
     if (adds !== undefined) added.push(adds);
   }
-  if (added.length === 0) return { kind: 'expand', reason: 'it changes neither tables nor rows' };
-  const more = added.length > NAMES_MAX ? ` and ${added.length - NAMES_MAX} more` : '';
-  const reason = `it only adds ${added.slice(0, NAMES_MAX).join(', ')}${more}`;
-  return { kind: 'expand', reason: printable(reason) };
+  const deeds = [...listed('adds', added), ...listed('renames', renamed)];
+  if (deeds.length === 0) return { kind: 'expand', reason: 'it changes neither tables nor rows' };
+  return { kind: 'expand', reason: printable(`it only ${deeds.join(' and ')}`) };
+}
+
+/** Returns a phrase such as 'adds table a, view b', or nothing if there are no names. */
+function listed(verb: string, names: readonly string[]): string[] {
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
+  return names.length === 0 ? [] : [`${verb} ${names.slice(0, NAMES_MAX).join(', ')}${more}`];
 }
 
 /** Whether the SQL only drops things. New code can then run before the migration is applied. */
@@ -57,8 +65,11 @@ interface Effect {
   readonly doubt?: string | undefined;
 }
 
-/** Judges one statement's effect on older code. `own` has the tables new in this migration, unknown to that code. */
-function effectOf(words: readonly Word[], own: Set<string>): Effect {
+/**
+ * Judges one statement's effect on older code. `own` has the tables new in this migration, unknown to that code.
+ * `keepsNames` = that code can keep the old names of what the migration renames.
+ */
+function effectOf(words: readonly Word[], own: Set<string>, keepsNames: boolean): Effect {
   const first = words[0]?.text ?? '';
   if (NEUTRAL.has(first)) return {};
   const change = changeOf(words);
@@ -90,6 +101,8 @@ function effectOf(words: readonly Word[], own: Set<string>): Effect {
       return { doubt: `it is not certain what ${first.toUpperCase()} does to older code` };
     default:
       if (own.has(change.table)) return {};
+      if (keepsNames && (change.kind === 'rename-table' || change.kind === 'rename-column'))
+        return {};
       return { doubt: `it ${VERBS[change.kind]} ${change.table}, which older code may use` };
   }
 }

@@ -51,9 +51,8 @@ describe('statements that destroy data', () => {
 
 describe('statements that break older code', () => {
   it.each([
-    ['C1', 'error', 'alter table t rename to u'],
-    ['C1', 'error', 'alter table t rename column a to b'],
-    ['C1', 'error', 'alter table t rename a to b'],
+    ['C1', 'error', 'alter table t rename to u; create view t as select * from u'],
+    ['C1', 'error', 'alter table t rename column a to b; alter table t add column a'],
     ['C3', 'warn', 'create unique index i on t(a)'],
   ])('%s in expand only: %s', (code, level, sql) => {
     expect(codes(sql)).toEqual([`${code} ${level}`]);
@@ -319,7 +318,6 @@ it('O3: one finding for all migrations without a kind', () => {
 });
 
 it.each([
-  ['rename column fullName to shownName', 'user.fullName to shownName TYPE'],
   ['alter column email set not null', 'user.email to email TYPE not null set email = VALUE'],
 ])('O3: suggests the change= header that replaces %s without downtime', (clause, change) => {
   const origin = { doubt: 'older code may use it' };

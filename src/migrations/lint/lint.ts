@@ -2,7 +2,7 @@ import { splitStatements, wordsOf } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { compareNumbers, numberOf } from '../numbers.ts';
 import type { Step } from '../steps.ts';
-import { asWritten, changeOf } from './change.ts';
+import { changeOf } from './change.ts';
 import { finding, type LintFinding } from './finding.ts';
 import { judgedKind, onlyDrops } from './kind.ts';
 import { Review } from './review.ts';
@@ -88,13 +88,9 @@ function adviceFor(step: Step): string {
   const sql = step.step === 'sql' ? step.sql : '';
   const instead = 'write this line in place of the statement, and copies of both releases serve:';
   for (const statement of splitStatements(sql)) {
-    const words = wordsOf(statement);
-    const change = changeOf(words);
-    if (change.kind === 'rename-column') {
-      const [table, from, to] = [change.table, change.column, change.to].map((name) =>
-        asWritten(words, name),
-      );
-      return `${instead} -- quorate: change=${table}.${from} to ${to} TYPE`;
+    const { kind } = changeOf(wordsOf(statement));
+    if (kind === 'rename-column') {
+      return 'in a file of its own that reuses no name, a rename is applied at once, and both releases serve';
     }
     const [, table, column] = REQUIRES.exec(statement) ?? [];
     if (column !== undefined) {

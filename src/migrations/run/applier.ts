@@ -5,7 +5,12 @@ import {
   type Random,
   withResolvers,
 } from '../../common/base/index.ts';
-import { type MigrationClaim, stallLimit, stallText } from '../../common/migration-rules/index.ts';
+import {
+  type MigrationClaim,
+  type RenameTerms,
+  stallLimit,
+  stallText,
+} from '../../common/migration-rules/index.ts';
 import { checksumOf, type Migrations } from '../define.ts';
 import { claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
@@ -64,7 +69,7 @@ export async function applyMigration(
   const { namespace, name } = claim;
   const result = await (step.step === 'code'
     ? runCode(applier, step, claim)
-    : send(applier, step, claim));
+    : send(applier, step, claim, migrations.program.entry(name)?.renames));
   if (!result.complete) return false;
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
@@ -76,10 +81,11 @@ async function send(
   { client, clock, onEvent, sleep, isClosed }: Applier,
   step: Exclude<Step, CodeStep>,
   claim: MigrationClaim,
+  renames: RenameTerms | undefined,
 ): Promise<Applied> {
   const { namespace, name } = claim;
   const op = step.step === 'sql' ? 'migrate' : 'batch';
-  const request = JSON.stringify({ op, ...claim, ...optionsOf(step), ...workOf(step) });
+  const request = JSON.stringify({ op, ...claim, ...optionsOf(step), ...workOf(step), renames });
   for (;;) {
     const startedAt = clock.now();
     const answer = await client.access.schemaRequest(request, callFor(step)).catch((error) => {

@@ -26,6 +26,7 @@ import type { Connection, Engine } from '../../engine/index.ts';
 import { ForkStore, type PageSource } from '../../pages/index.ts';
 import { tryAllValues } from './column-change/fill.ts';
 import { changeOfStep } from './column-change/steps.ts';
+import type { LockOut } from './renames/rename-watch.ts';
 import { countRows, userTables } from './row-counts.ts';
 import { schemaDifference, schemaShape } from './schema-difference.ts';
 import { SchemaSql } from './sql.ts';
@@ -216,10 +217,20 @@ class OrderedDryRun {
     const tell = (broken: readonly BrokenStatement[]): void => {
       result.broken = broken;
     };
-    const older = { statements: this.#olderStatements(entry), tell };
+    const { renames } = step;
+    const tried: ManifestEntry =
+      renames === undefined ? entry : { ...entry, kind: 'expand', renames };
+    const older = { statements: this.#olderStatements(tried), tell };
+    result.kind = tried.kind;
+    const beforeLockOut = ({ why, isBreaking }: LockOut): void => {
+      if (isBreaking) result.kind = 'breaking';
+      result.message = why;
+    };
     sql.transaction(() => store.job(entry).attempt(''));
     prepare(this.connection, script, step);
-    const { statements, pages } = sql.transaction(() => carryOut({ ...turn, older }, script));
+    const { statements, pages } = sql.transaction(() =>
+      carryOut({ ...turn, entry: tried, older, beforeLockOut }, script),
+    );
     Object.assign(result, { statements, pages });
     return true;
   }

@@ -25,7 +25,7 @@ const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
  */
 export function repeat(
   sql: SchemaSql,
-  { namespace, sql: text, again }: SchemaRequest<'repeat'>,
+  { namespace, sql: text, by, again }: SchemaRequest<'repeat'>,
   presence: Presence,
 ): { readonly outcome: 'applied' | 'already' } {
   const store = new SchemaStore(sql, namespace);
@@ -37,6 +37,10 @@ export function repeat(
     return { outcome: 'already' };
   }
   const situation = store.situation();
+  // The SQL of a release that lacks a rename has the old names. SQLite has renamed them in what that SQL once created.
+  const { manifest = '' } = situation.participants.find(({ id }) => id === by) ?? {};
+  const knows = situation.programs.get(manifest)?.max ?? Number.POSITIVE_INFINITY;
+  if (knows < (situation.state.renamed ?? 0)) return { outcome: 'already' };
   const { isDrifted } = situation.tables;
   const wait = waitsOf(situation, entry, presence).find(({ obstacle }) => {
     return obstacle !== 'drift' || !isSameText;

@@ -13,6 +13,7 @@ import {
   backfillChecksum,
   brokenText,
   counts,
+  effectiveEntry,
   hasBarrier,
   isApplied,
   type ManifestEntry,
@@ -32,6 +33,8 @@ import {
 import type { Connection } from '../../engine/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import { readiness } from '../migration/readiness.ts';
+import { waitForLockOut } from '../migration/renames/lock-out.ts';
+import type { LockOut } from '../migration/renames/rename-watch.ts';
 import { SchemaSql } from '../migration/sql.ts';
 import { SchemaStore } from '../migration/store.ts';
 import {
@@ -234,8 +237,19 @@ function turnOf(
     const why = `${name}: the sent text has the checksum ${checksum}, but this program has registered ${entry.checksum}: this is a bug in the program`;
     throw new QuorateError('CHECKSUM_MISMATCH', why);
   }
-  const found = readiness(store, program, entry, participants.presence(), attemptsMax);
-  return found === 'applied' ? undefined : { store, program, entry, request, clock, startedMs };
+  const presence = participants.presence();
+  const { renames } = request;
+  const effective =
+    renames !== undefined && entry.kind === 'breaking'
+      ? effectiveEntry(store.situation(), { ...entry, renames }, presence)
+      : entry;
+  if (readiness(store, program, effective, presence, attemptsMax) === 'applied') return undefined;
+  const turn = { store, program, entry: effective, request, clock, startedMs };
+  const beforeLockOut = (lockOut: LockOut): void => {
+    const broken = waitForLockOut(turn, lockOut, presence);
+    if (broken !== undefined) throw new BreaksOlderCode(name, broken);
+  };
+  return { ...turn, beforeLockOut };
 }
 
 /**

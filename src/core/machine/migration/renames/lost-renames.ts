@@ -1,0 +1,52 @@
+import type { SchemaScript } from '../../../../common/migration-rules/index.ts';
+import type { Rename } from '../../../../common/sql/index.ts';
+import { isSqlError } from '../../../engine/index.ts';
+import type { SchemaSql } from '../sql.ts';
+import type { AppliedRenames } from './applied-renames.ts';
+import { programWords, redoRenames, tentatively, undoRenames } from './schema-names.ts';
+
+/** Earlier renames that cannot be undone any more, the newest first, and why. */
+export interface LostRenames {
+  readonly lost: readonly AppliedRenames[];
+  readonly why: string;
+}
+
+/**
+ * Checks after a migration's statements whether the renames of earlier migrations can still be undone; undefined = they
+ * can. They cannot if it has reused an old name or dropped a new one. `own` are the renames of the migration itself.
+ */
+export function lostRenames(
+  sql: SchemaSql,
+  script: SchemaScript | undefined,
+  own: readonly Rename[],
+  earlier: readonly AppliedRenames[],
+): LostRenames | undefined {
+  const isNamed = ({ table = '', from, to }: Rename): boolean =>
+    [table, from, to].some((name) => script?.names.has(name.toLowerCase()) !== false);
+  if (script?.definesSchema === false) return undefined;
+  if (!earlier.some(({ renames }) => renames.some(isNamed))) return undefined;
+  let found: LostRenames | undefined;
+  for (let kept = earlier.length; kept > 0; kept--) {
+    const undone = [...own, ...earlier.slice(0, kept).flatMap(({ renames }) => renames)];
+    const why = whyNotUndone(sql, undone);
+    if (why === undefined) break;
+    found = { lost: earlier.slice(kept - 1), why };
+  }
+  return found;
+}
+
+/** Undoes renames and repeats them. A view or trigger comes back changed if an old name means something else in it. */
+function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undefined {
+  const before = programWords(sql);
+  try {
+    return tentatively(sql, () => {
+      undoRenames(sql, undone);
+      redoRenames(sql, undone);
+      const [object] = [...programWords(sql)].find(([key, now]) => before.get(key) !== now) ?? [];
+      return object && `${object} uses an old name for something else`;
+    });
+  } catch (error) {
+    if (!isSqlError(error)) throw error;
+    return error.message;
+  }
+}

@@ -1,0 +1,76 @@
+import type { SchemaScript } from '../../../../common/migration-rules/index.ts';
+import { find, type Rename, wordsOf } from '../../../../common/sql/index.ts';
+import { isSqlError } from '../../../engine/index.ts';
+import type { SchemaSql } from '../sql.ts';
+import {
+  derivedColumns,
+  isReused,
+  type NamedTable,
+  namedTables,
+  programWords,
+  renamesBetween,
+  withOldNames,
+} from './schema-names.ts';
+
+/** The renames of a migration, or the reason why older code cannot be shown the names from before it. */
+export type OwnRenames = { readonly renames: readonly Rename[] } | { readonly refusal: string };
+
+/**
+ * Reads the schema before a migration that renames. Call the returned function after the migration's statements. It
+ * finds out what was renamed, and checks that undoing it gives older code exactly the schema that it knows.
+ */
+export function watchOwnRenames(sql: SchemaSql, script: SchemaScript): () => OwnRenames {
+  const tablesBefore = namedTables(sql);
+  const wordsBefore = programWords(sql);
+  const columnsBefore = derivedColumns(sql);
+  const changedByUndoing = (): string | undefined => {
+    const [words, columns] = [programWords(sql), derivedColumns(sql)];
+    for (const [object, before] of wordsBefore) {
+      if (words.get(object) !== before) return `${object} uses the new name for something else`;
+    }
+    for (const [name, before = []] of columnsBefore) {
+      const lacking = before.find((column) => !columns.get(name)?.includes(column));
+      if (lacking !== undefined) return `${name} would not have its column ${lacking} any more`;
+    }
+    return undefined;
+  };
+  const brokenTable = (): string | undefined => {
+    const after = derivedColumns(sql);
+    const [name] = [...after].find(([each, columns]) => !columns && columnsBefore.get(each)) ?? [];
+    return name && `the virtual table ${name} reads the old name, and must be created again`;
+  };
+  return () => {
+    if (script.legacyAlterTable) return { refusal: 'it sets PRAGMA legacy_alter_table' };
+    const tables = namedTables(sql);
+    const renames = renamesBetween(tablesBefore, tables);
+    if (renames === undefined) return { refusal: 'it drops a table or column' };
+    try {
+      const refusal =
+        renames.map((each) => refusalOf(sql, each, [...tables.values()])).find(Boolean) ??
+        brokenTable() ??
+        withOldNames(sql, renames, changedByUndoing);
+      return refusal === undefined ? { renames } : { refusal };
+    } catch (error) {
+      if (!isSqlError(error)) throw error;
+      return { refusal: `the old names cannot be restored: ${error.message}` };
+    }
+  };
+}
+
+function refusalOf(
+  sql: SchemaSql,
+  rename: Rename,
+  tables: readonly NamedTable[],
+): string | undefined {
+  const { table, from, to } = rename;
+  // A caller that declares nothing, or a node of an earlier version, would silently get the wrong data.
+  if (isReused(rename, tables)) return `the name ${from} now means something else`;
+  const definitions = sql.texts`select sql from main.sqlite_schema
+    where tbl_name = ${table ?? to} and type in ('table', 'index') and sql is not null`;
+  const has = (word: string): boolean =>
+    definitions.some(([definition]) => find(wordsOf(definition), [word]) >= 0);
+  if (table === undefined && has('autoincrement')) {
+    return `SQLite keeps the AUTOINCREMENT counter of ${from} under the table's name`;
+  }
+  return has('libsql_vector_idx') ? `${table ?? from} has a vector index` : undefined;
+}

@@ -1,0 +1,140 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import * as app from '../../src/index.ts';
+import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
+import { eventually, freePort, NodeProcess } from './processes.ts';
+
+/* Renames beside the nodes and clients of an earlier version of Quorate, which cannot serve old names. */
+
+type Library = typeof app;
+type Client = ReturnType<Library['connect']>;
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-renames-'));
+const EARLIER_PROGRAM = join(root, 'earlier', 'bin', 'quorate.js');
+const USER = `create table user (id integer primary key, full_name text not null);
+  insert into user values (1, 'Ada')`;
+const PLAIN = { rows: 'plain' } as const;
+let earlier: Library;
+const running: NodeProcess[] = [];
+const clients: Client[] = [];
+
+beforeAll(async () => {
+  await buildRelease(RELEASE_2, join(root, 'earlier'));
+  earlier = await import(pathToFileURL(join(root, 'earlier/dist/app/quorate.js')).href);
+});
+
+afterEach(async () => {
+  await Promise.all(clients.splice(0).map((client) => client.close()));
+  await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
+});
+
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+/** Starts a node of this version, or of the one whose `program` is given. */
+async function start(port: number, joins: string[], program?: string): Promise<NodeProcess> {
+  const node = NodeProcess.inPlace(port, join(root, `node-${port}`), joins, program);
+  running.push(node);
+  await node.start();
+  return node;
+}
+
+/** Opens a release of the application with a version of Quorate. `waits` collects why its migrations wait. */
+function release(
+  library: Library,
+  servers: string[],
+  more: readonly app.Step[],
+  waits: string[] = [],
+): Client {
+  const entries = [library.sqlMigration('0001_user', USER, { kind: 'expand' }), ...more];
+  const onEvent = (event: app.SchemaEvent): void => {
+    if (event.kind === 'blocked') waits.push(event.error.message);
+  };
+  const schema = { migrations: library.defineMigrations({ entries }), onEvent };
+  const client = library.connect({ servers, database: 'app', schema });
+  clients.push(client);
+  return client;
+}
+
+async function lead(client: Client, address: string): Promise<void> {
+  await eventually(`${address} leads`, async () => {
+    const members = await client.cluster.members();
+    if (members.some(({ role }) => role !== 'voter')) return undefined;
+    const { id } = members.find((member) => member.address === address) ?? {};
+    if ((await client.cluster.leader())?.id === id) return true;
+    await client.cluster.transfer(id);
+    return undefined;
+  });
+}
+
+it('a rename waits until all members serve old names, and a downgraded node refuses the older release', async () => {
+  const ports = [await freePort(), await freePort(), await freePort()];
+  const servers = ports.map((port) => `127.0.0.1:${port}`);
+  let first = await start(ports[0], [], EARLIER_PROGRAM);
+  for (const port of ports.slice(1)) await start(port, ['--join', servers[0]]);
+  const old = release(earlier, servers, []);
+  await old.schema?.ready();
+  await lead(old, servers[0]);
+  const waits: string[] = [];
+  const rename = 'alter table user rename column full_name to name';
+  const fresh = release(
+    app,
+    servers,
+    [app.sqlMigration('0002_name', rename, { kind: 'expand' })],
+    waits,
+  );
+  const waitsWith = (reason: RegExp): Promise<boolean> =>
+    eventually(
+      `a wait with ${reason}`,
+      async () => waits.some((why) => reason.test(why)) || undefined,
+    );
+  await waitsWith(/older code would break: upgrade it/);
+  await lead(old, servers[1]);
+  await waitsWith(new RegExp(`${servers[0]} cannot serve the old names`));
+  await old.execute("insert into user (full_name) values ('Bob')");
+
+  await first.stop();
+  first = await start(ports[0], []);
+  await fresh.schema?.ready();
+  await old.execute("insert into user (full_name) values ('Cy')");
+  for (const readFrom of servers) {
+    const last = 'select * from user where id = 3';
+    expect(await old.first(last, [], { ...PLAIN, readFrom })).toEqual({ id: 3, full_name: 'Cy' });
+    expect(await fresh.first(last, [], { ...PLAIN, readFrom })).toEqual({ id: 3, name: 'Cy' });
+  }
+
+  await first.stop();
+  await start(ports[0], [], EARLIER_PROGRAM);
+  const onEarlier = { ...PLAIN, readFrom: servers[0] };
+  expect(await fresh.first('select * from user', [], onEarlier)).toEqual({ id: 1, name: 'Ada' });
+  await expect(old.first('select * from user', [], onEarlier)).rejects.toMatchObject({
+    code: 'SCHEMA_FENCED',
+  });
+});
+
+it('a rename that the earlier version began in three steps is finished in three steps', async () => {
+  const port = await freePort();
+  const servers = [`127.0.0.1:${port}`];
+  const node = await start(port, [], EARLIER_PROGRAM);
+  const change = ['0002_name', 'user.full_name to name text not null'] as const;
+  const old = release(earlier, servers, []);
+  await old.schema?.ready();
+  const begun = release(earlier, servers, earlier.changeColumns(...change));
+  await begun.schema?.ready();
+  await node.stop();
+  await start(port, []);
+
+  const fresh = release(app, servers, app.changeColumns(...change));
+  await fresh.schema?.ready();
+  await old.execute("insert into user (full_name) values ('Bob')");
+  await begun.close();
+  await old.close();
+  await fresh.schema?.wait();
+  expect(await fresh.query('select * from user', [], PLAIN)).toEqual([
+    { id: 1, name: 'Ada' },
+    { id: 2, name: 'Bob' },
+  ]);
+  expect(await fresh.query("select name from sqlite_schema where type = 'trigger'")).toEqual([]);
+});
