@@ -33,6 +33,8 @@ export class RowCollector implements SavepointListener {
   readonly #savepoints = new Map<number, number>();
   /** Why a row could not be collected. The hook cannot fail the statement, so the error waits for `entries`. */
   #failure: unknown;
+  /** True if SQLite has gone back to the outermost savepoint. Without one of the caller, that is the statement's own. */
+  isAllUndone = false;
 
   constructor(execution: Execution, setup: CollectorSetup) {
     this.#execution = execution;
@@ -91,6 +93,7 @@ export class RowCollector implements SavepointListener {
 
   rollBackTo(level: number): void {
     this.#buffer.cutBackTo(this.#savepoints.get(level) ?? 0);
+    this.isAllUndone ||= level === 0;
   }
 
   /** Yields what was collected, in order. Throws if a changed row could not be collected. */
@@ -106,6 +109,7 @@ export class RowCollector implements SavepointListener {
   clear(): void {
     this.#buffer.clear();
     this.#savepoints.clear();
+    this.isAllUndone = false;
     this.#failure = undefined;
   }
 

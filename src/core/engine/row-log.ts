@@ -111,7 +111,9 @@ export class RowLog {
   end({ ownsTransaction, schemaChange }: LoggedRun, failure?: unknown): void {
     const execution = this.#execution;
     execution.rememberChanges();
-    if (!this.#inTransaction() || (ownsTransaction && !commitsAfter(failure))) {
+    // SQLite writes the pages of a statement that it has undone, so a commit would make the failure look partly done.
+    const isUndone = failure !== undefined && this.#collector?.isAllUndone === true;
+    if (!this.#inTransaction() || (ownsTransaction && (isUndone || !commitsAfter(failure)))) {
       this.#rollBack();
       return;
     }
@@ -177,7 +179,7 @@ export class RowLog {
 
 /**
  * Whether SQLite commits what is left of a statement outside a transaction. After a failure it does so only for the
- * conflict clause FAIL. With ABORT or ROLLBACK, SQLite has undone the statement, so committing what is left is harmless.
+ * conflict clause FAIL. With ABORT, SQLite has undone the statement, or it had written nothing yet.
  */
 function commitsAfter(failure: unknown): boolean {
   if (failure === undefined) return true;
