@@ -1,6 +1,5 @@
 import { ByteReader, logIndex, type Value } from '../../src/common/base/index.ts';
 import {
-  changesStatement,
   decodeExtensionRequest,
   decodeExtensionResponse,
   type ExtensionRequest,
@@ -61,7 +60,8 @@ export function unpacked(request: ReceivedRequest): SentRequest {
   return {
     ...asked,
     deadlineMs: timeoutMs,
-    kind: action,
+    kind: action === 'changes' ? 'statement' : action,
+    ...(action === 'changes' ? { changes: work } : {}),
     mode: action === 'batch' ? work.mode : 'write',
     borrows: action === 'statement' ? work.borrows : undefined,
     statements: statementsOf(work),
@@ -83,7 +83,7 @@ function statementsOf(work: NodeRequest['work']): readonly StatementText[] {
     case 'script':
       return [{ sql: work.sql, parameters: work.parameters }];
     case 'changes':
-      return [changesStatement(work.changes, work.end)];
+      return [];
     case 'describe':
       return positional(work.sql, []);
     default:

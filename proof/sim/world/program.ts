@@ -11,14 +11,9 @@ import {
   type Random,
 } from '../../../src/common/base/index.ts';
 import { Latency } from '../../../src/common/metrics/index.ts';
+import type { Grant } from '../../../src/common/wire/index.ts';
 import type { Statement } from '../../../src/core/engine/index.ts';
-import {
-  DirectRun,
-  type Fork,
-  Forks,
-  type Published,
-  ShortReader,
-} from '../../../src/core/machine/index.ts';
+import { type Fork, Forks, type Published, ShortReader } from '../../../src/core/machine/index.ts';
 import { around } from '../profile/fault-plan.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -99,8 +94,9 @@ export class HostingProgram implements InProcessNode {
     const { published } = this.#member;
     if (published === undefined) return undefined;
     if (this.#life?.published !== published) {
-      const run = new DirectRun({ budget: { progress: 8, pages: this.#pages } });
-      const forks = new Forks({ ...published, run, isImpatient: false });
+      const forks = Forks.forTransactions(published, {
+        budget: { progress: 8, pages: this.#pages },
+      });
       const reader = new ShortReader(Forks.short(published));
       this.#life = { published, reader, forks, mayResume: false };
     }
@@ -117,33 +113,32 @@ export class HostingProgram implements InProcessNode {
     return this.#current?.reader.read(database, declaration, query.sql, take);
   }
 
-  begin(database: string, lent: string): LocalTransaction | undefined {
+  begin(database: string, grant: Grant): LocalTransaction | undefined {
     const life = this.#current;
-    const fork = life?.forks.write(database, JSON.parse(lent));
+    const fork = life?.forks.write(database, grant);
     return life && fork && new HostedTransaction(fork, life);
   }
 
-  resume(database: string, lent: string): LocalTransaction | undefined {
+  resume(database: string, grant: Grant): LocalTransaction | undefined {
     const life = this.#current;
     if (life?.mayResume !== true) return undefined;
-    const fork = life.forks.resume(database, JSON.parse(lent));
+    const fork = life.forks.resume(database, grant);
     return fork && new HostedTransaction(fork, life);
   }
 
   async follow(
     database: string,
-    lent: string,
+    grant: Grant,
     index: LogIndex,
   ): ReturnType<InProcessNode['follow']> {
-    const told = JSON.parse(lent);
-    const voters = told.voters.map(BigInt);
+    const { term, voters } = grant;
     const reached = await new Promise<LogIndex | undefined>((resolve) => {
-      this.#ask({ term: told.term, voters, index }, resolve);
+      this.#ask({ term, voters, index }, resolve);
       this.clock.after(BEHIND_MS, () => resolve(undefined));
     });
     const life = this.#current;
     if (reached === undefined || life === undefined) return undefined;
-    const fork = life.forks.follow(database, told, index);
+    const fork = life.forks.follow(database, grant, index);
     return fork && { transaction: new HostedTransaction(fork, life), isProven: reached !== 0 };
   }
 }
@@ -159,10 +154,6 @@ class HostedTransaction implements LocalTransaction {
     this.#fork = fork;
     this.#life = life;
     this.leave = (drops) => fork.leave(drops);
-  }
-
-  get epoch(): number {
-    return this.#fork.epoch;
   }
 
   run(query: LocalQuery): ReturnType<LocalTransaction['run']> {

@@ -49,9 +49,6 @@ async function warm(): Promise<{ cluster: FakeCluster; neighbour: Neighbour }> {
   const neighbour = new Neighbour();
   const cluster = new FakeCluster({}, { inProcess: neighbour });
   const database = cluster.client.database('app');
-  for (let i = 0; i < 63; i++) await cluster.clock.until(database.query('SELECT n FROM warm'));
-  expect(neighbour.asked).toEqual([]);
-  expect(cluster.statements).toHaveLength(63);
   await cluster.clock.until(database.query('SELECT n FROM warm'));
   expect(neighbour.queries).toHaveLength(1);
   neighbour.queries.length = 0;

@@ -2,30 +2,31 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
 import { Deadlines, logIndex } from '../../common/base/index.ts';
-import { Call } from '../call.ts';
+import { type Grant, NO_RESULT } from '../../common/wire/index.ts';
+import { Call, pause } from '../call.ts';
 import type { LinkStream, Place, Run, RunEnd } from '../links/link.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';
 import { InProcessTransactions } from './transactions.ts';
 
-const LENT = JSON.stringify({ turn: 1, epoch: 1, sequence: 1, counters: ['0', '0', '0'] });
-const BEGIN = { kind: 'statement', statements: [{ sql: 'begin immediate' }] } as unknown as Run;
+const IDLE_MS = 700;
+const GRANT = { turn: 1, epoch: 1, sequence: 1, idleMs: IDLE_MS } as Grant;
+const runOf = (sql: string): Run =>
+  ({ kind: 'statement', statements: [{ sql }] }) as unknown as Run;
+const BEGIN = runOf('begin immediate');
 
-test('a cancelled BEGIN whose follower is catching up leaves no transaction behind', async () => {
-  const ended: boolean[] = [];
-  const transaction: Partial<LocalTransaction> = { end: (isAccepted) => ended.push(isAccepted) };
-  let catchUp: (followed: Awaited<ReturnType<InProcessNode['follow']>>) => void = () => undefined;
-  const node: Partial<InProcessNode> = {
-    address: '127.0.0.1:9002',
-    follow: () =>
-      new Promise((resolve) => {
-        catchUp = resolve;
-      }),
-  };
+/** Opens a stream from a follower to a leader that grants the write lock. `hear` gets each request that is sent. */
+function openOnFollower(
+  follow: InProcessNode['follow'],
+  hear: (run: Run) => void = () => undefined,
+): LinkStream {
+  const node: Partial<InProcessNode> = { address: '127.0.0.1:9002', follow };
   const leader: Partial<LinkStream> = {
     run: async (run) => {
-      run.rows?.()(0, ['lent'], [[LENT]], () => undefined);
-      return { index: logIndex(7), inTransaction: true } as RunEnd;
+      hear(run);
+      const grant = run.borrows === true ? GRANT : undefined;
+      return { index: logIndex(7), inTransaction: true, grant } as RunEnd;
     },
+    close: () => undefined,
   };
   const place: Partial<Place> = {
     protocol: 'extension',
@@ -33,9 +34,21 @@ test('a cancelled BEGIN whose follower is catching up leaves no transaction behi
     openStream: () => ({ ...leader, place }) as LinkStream,
   };
   const options = { database: 'app', readOnly: false, idleMs: 0 };
-  const transactions = new InProcessTransactions(node as InProcessNode);
+  return new InProcessTransactions(node as InProcessNode).openStream(place as Place, options);
+}
+
+test('a cancelled BEGIN whose follower is catching up leaves no transaction behind', async () => {
+  const ended: boolean[] = [];
+  const transaction: Partial<LocalTransaction> = { end: (isAccepted) => ended.push(isAccepted) };
+  let catchUp: (followed: Awaited<ReturnType<InProcessNode['follow']>>) => void = () => undefined;
+  const stream = openOnFollower(
+    () =>
+      new Promise((resolve) => {
+        catchUp = resolve;
+      }),
+  );
   const call = new Call(new Deadlines(new TestClock()), 100);
-  const begun = transactions.openStream(place as Place, options).run(BEGIN, call);
+  const begun = stream.run(BEGIN, call);
   await nextTurn();
   call.expire();
   await expect(begun).rejects.toThrow('no result within 100 ms');
@@ -43,3 +56,37 @@ test('a cancelled BEGIN whose follower is catching up leaves no transaction behi
   await nextTurn();
   expect(ended).toEqual([false]);
 });
+
+test.each([[[50]], [[170, 690]], [[690]]])(
+  'a follower with pauses of %j ms is never silent for as long as the idle limit of its leader',
+  async (pauses) => {
+    const clock = new TestClock();
+    const deadlines = new Deadlines(clock);
+    const taken = { columns: [], columnTypes: [], rows: [] };
+    const transaction: Partial<LocalTransaction> = {
+      run: () => ({ taken, result: { ...NO_RESULT, rowsAffected: 1 } }),
+      end: () => undefined,
+    };
+    const heardAt: number[] = [];
+    const stream = openOnFollower(
+      async () => ({ transaction: transaction as LocalTransaction, isProven: true }),
+      () => heardAt.push(clock.now()),
+    );
+    const send = (run: Run) => clock.until(stream.run(run, new Call(deadlines, 60_000)));
+    await send(BEGIN);
+    const beganAt = clock.now();
+    for (let i = 0; i < 40; i++) {
+      await clock.until(pause(clock, pauses[i % pauses.length]));
+      await send(runOf('insert into t values (1)'));
+    }
+    const gaps = [...heardAt.slice(1), clock.now()].map((at, i) => at - heardAt[i]);
+    expect(Math.max(...gaps)).toBeLessThan(IDLE_MS);
+    expect(heardAt.length).toBeLessThanOrEqual(2 + (4 * (clock.now() - beganAt)) / IDLE_MS);
+    // A transaction that has really stopped is not kept alive.
+    await clock.until(pause(clock, IDLE_MS));
+    const count = heardAt.length;
+    await clock.until(pause(clock, 10 * IDLE_MS));
+    expect(heardAt).toHaveLength(count);
+    stream.close();
+  },
+);

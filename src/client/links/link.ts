@@ -1,5 +1,10 @@
 import type { LogIndex, Member, NodeId, Value } from '../../common/base/index.ts';
-import type { ExtensionWork, IntegerReader, StatementResult } from '../../common/wire/index.ts';
+import type {
+  ExtensionWork,
+  Grant,
+  IntegerReader,
+  StatementResult,
+} from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import type { ExecutedBy, ReadFrom, RowForm, StatementInfo } from '../types.ts';
 
@@ -54,6 +59,8 @@ export interface RunEnd {
   readonly executedBy: ExecutedBy;
   readonly inTransaction: boolean;
   readonly results: readonly StatementResult[];
+  /** Set if the leader has lent the write lock, as a request with `borrows` or `changes` may ask it to. */
+  readonly grant?: Grant | undefined;
 }
 
 export interface LeaderClaim {

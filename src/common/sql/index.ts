@@ -7,6 +7,7 @@ export * from './format-table.ts';
 export * from './insert-values.ts';
 export * from './newer-syntax.ts';
 export * from './pragma-refusal.ts';
+export * from './pragmas.ts';
 export * from './quote.ts';
 export * from './renames.ts';
 export * from './row-log.ts';

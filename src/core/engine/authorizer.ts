@@ -1,5 +1,4 @@
-import { pragmaRefusal } from '../../common/sql/index.ts';
-import { pragmaMakesState } from './pragmas.ts';
+import { pragmaMakesState, pragmaRefusal } from '../../common/sql/index.ts';
 
 /** Action codes of sqlite3_set_authorizer that this file uses. */
 export const ACTION = {

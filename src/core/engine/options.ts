@@ -1,4 +1,7 @@
 import type { Clock, Random, TemporaryFile } from '../../common/base/index.ts';
+import type { PragmaAnswer } from '../../common/sql/index.ts';
+
+export type { PragmaAnswer };
 
 /** Database version to read: 'published' = the newest that Raft has committed, 'head' = even if unreplicated (M4). */
 export type PinPolicy = 'published' | 'head';
@@ -45,8 +48,8 @@ export interface ConnectionOptions {
    */
   readonly functions?: ReadonlySet<string>;
   /**
-   * Refuses all pragmas (SQLITE_AUTH), also those behind table-valued functions and virtual tables. For connections
-   * with lowered limits, whose errors an integrity check would report as damage (M22). Default false.
+   * Refuses pragmas (SQLITE_AUTH), also behind table-valued functions and virtual tables, unless they describe a table.
+   * For connections with lowered limits, whose errors an integrity check would report as damage (M22). Default false.
    */
   readonly refusesPragmas?: boolean;
   /** SQLite's page cache, in pages; default 2000. */
@@ -89,6 +92,3 @@ export interface ConnectionHooks {
    */
   changes?(version: number, after: number, tables: string): string | undefined;
 }
-
-/** Result of a pragma that Quorate answers itself: one row, keyed by column name. An empty object means no row. */
-export type PragmaAnswer = Readonly<Record<string, string | number>>;

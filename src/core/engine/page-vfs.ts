@@ -8,10 +8,10 @@ import {
   type Random,
   SQLITE,
 } from '../../common/base/index.ts';
+import { answerPragma } from '../../common/sql/index.ts';
 import { writeProblem } from '../pages/index.ts';
 import { type FileHandle, type FileRefusal, LOCK } from './execution.ts';
 import type { EngineOptions } from './options.ts';
-import { answerPragma } from './pragmas.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 import { TemporaryFiles } from './temporary-files.ts';

@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { LIMITS, SeededRandom } from '../../common/base/index.ts';
+import { LOGGED, ROW_LOG_TABLES } from '../../common/sql/index.ts';
 import { Forks } from './fork/forks.ts';
+import type { Published } from './fork/homes.ts';
 import { ShortReader } from './fork/short-reader.ts';
 import { ForkClient, forksOf } from './testing/fork-client.ts';
 import { ReaderWorld, sqlite, useSqlite, World } from './testing/world.ts';
@@ -24,12 +26,15 @@ function stored(world: World, sql: string): unknown[] {
   return new ReaderWorld(world.machine.directory, world.clock).rows(sql).flat().map(Number);
 }
 
-function shortForks({ machine, clock }: World): Forks {
+function published({ machine, clock }: World): Published {
   const { engineBytes } = LIMITS;
   const random = new SeededRandom(3);
-  const directory = () => machine.directory;
-  return Forks.short({ module: sqlite, clock, random, directory, engineBytes });
+  return { module: sqlite, clock, random, directory: () => machine.directory, engineBytes };
 }
+
+const shortForks = (world: World): Forks => Forks.short(published(world));
+const applicationForks = (world: World): Forks =>
+  Forks.forTransactions(published(world), { budget: { progress: 1e9, pages: 1e9 } });
 
 const ACCOUNTS = [
   'create table account (id integer primary key, cents integer, factor real) strict',
@@ -106,7 +111,7 @@ describe('a failed attempt leaves nothing behind (M21)', () => {
   });
 });
 
-describe('a limit of a fast path is no finding of a check (M22)', () => {
+describe('a limit of a fast path is never visible (M22)', () => {
   const CHECKS = ['pragma integrity_check', 'select * from pragma_integrity_check'];
 
   it.each(CHECKS)('%s on a table with long values', (sql) => {
@@ -116,6 +121,21 @@ describe('a limit of a fast path is no finding of a check (M22)', () => {
     );
     const reader = new ShortReader(shortForks(world));
     expect(reader.read('main.db', '', sql, (statement) => statement.step())).toBeUndefined();
+  });
+
+  it('an entry of the row log that is too long for a fork', () => {
+    const world = ready(
+      'create table item (id integer primary key, count, text)',
+      "insert into item values (1, 0, 'a'), (2, 0, hex(zeroblob(20000)))",
+      ...ROW_LOG_TABLES,
+      `create view ${LOGGED}item as select 1`,
+    );
+    const client = new ForkClient(world, 1, applicationForks(world));
+    client.begin();
+    const answers = [1, 2].map((id) => client.run(`update item set count = 1 where id = ${id}`));
+    client.commit();
+    expect([client.here, ...answers]).toEqual([1, ...Array(2).fill({ rows: [], affected: 1 })]);
+    expect(stored(world, "select count(*) from __quorate_row where name = 'item'")).toEqual([2]);
   });
 
   it('a check that runs out of pages in a fork', () => {

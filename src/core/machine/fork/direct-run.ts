@@ -1,9 +1,10 @@
 import { QuorateError } from '../../../common/base/index.ts';
+import { placementOf } from '../../../common/paths/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { Described, RowFormat } from '../messages.ts';
 import { describe } from '../statement/cursor.ts';
 import { attempt, needsOwnConnection, readOnly } from '../statement/failure.ts';
-import { guess } from '../statement/placement.ts';
 
 const QUERIES_ONLY = 'a local read takes queries only';
 
@@ -92,7 +93,7 @@ export class DirectRun {
   /** Compiles a statement and returns its description; undefined = another thread must describe the statement. */
   describe(connection: Connection, sql: string, format: RowFormat): Described | undefined {
     // Do not compile a statement that changes connection state: some pragmas take effect during compilation.
-    if (guess(sql).placement === 'state') return undefined;
+    if (placementOf(classify(sql)) === 'state') return undefined;
     return attempt(() => this.within(connection, () => describe(connection, sql, format)));
   }
 

@@ -92,7 +92,7 @@ it('a page that looks damaged after the turn was lost does not end transactions 
     turn.revoke();
     throw new DamagedPage('page 2 is damaged');
   };
-  expect(query(must(client.fork), 'select * from t7')).toBe('move');
+  expect(query(must(client.fork), 'select * from t7')).toBe('declined');
   memory.readPlace = readPlace;
   client.fork?.end();
   const fork = must(read(forks, world));

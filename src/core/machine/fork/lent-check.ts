@@ -1,12 +1,11 @@
 import { DecodeError, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
-import { decodeCommand, type TransactionChanges } from '../../../common/wire/index.ts';
-
 import {
+  decodeCommand,
   type LentVersion,
-  LOCK_BYTE_PAGE,
-  pageOneProblem,
-  sizeAfterUpdate,
-} from '../../pages/index.ts';
+  type TransactionChanges,
+} from '../../../common/wire/index.ts';
+
+import { LOCK_BYTE_PAGE, pageOneProblem, sizeAfterUpdate } from '../../pages/index.ts';
 
 /**
  * Whether the page changes that a program sent were made under the write lock lent to its session, and form a complete

@@ -1,10 +1,10 @@
 import { type LogIndex, logIndex, QuorateError } from '../../../common/base/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import { freshCounters, type Statement } from '../../engine/index.ts';
 import type { RequestEnd, RowFormat, ShortWork } from '../messages.ts';
 import { TextCursor } from '../statement/cursor.ts';
 import { attempt } from '../statement/failure.ts';
 import { resultOf } from '../statement/job.ts';
-import { guess } from '../statement/placement.ts';
 import { StatementRun } from '../statement/run.ts';
 import type { Forks } from './forks.ts';
 
@@ -37,7 +37,7 @@ export class ShortReader {
     sql: string,
     take: (statement: Statement) => T,
   ): { readonly index: LogIndex; readonly taken: T } | undefined {
-    if (guess(sql).placement !== 'reader') return undefined;
+    if (classify(sql).kind !== 'select') return undefined;
     return attempt(() => {
       const pin = this.#forks.newest(database, declaration);
       return { index: logIndex(pin.index), taken: pin.query(sql, take) };

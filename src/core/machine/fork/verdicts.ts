@@ -1,9 +1,8 @@
 import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts';
 import { operationsOf } from '../statement/bytecode.ts';
-import { guess } from '../statement/placement.ts';
 
 /**
- * How a statement may run outside the SQL thread. `query`: with a time limit. `short`: a write without loops, which
+ * How a query, INSERT, UPDATE or DELETE may run outside the SQL thread. `query`: with a time limit. `short`: a write without loops, which
  * needs no time limit. `long`: a write that may be interrupted or end the transaction, so that earlier writes must be
  * saved first. `elsewhere`: not at all.
  */
@@ -53,10 +52,9 @@ function judge(
   quotes: DoubleQuotes,
   statement: Statement,
 ): Verdict {
-  // The SQL thread must run scripts of several statements, and anything but an INSERT, UPDATE, DELETE or query.
-  if (statement.sql.length !== sql.length || statement.definesSchema) return 'elsewhere';
-  if (statement.readonly) return statement.hasColumns ? 'query' : 'elsewhere';
-  if (!guess(sql).isDml) return 'elsewhere';
+  // A text with several statements is an error, which the SQL thread reports.
+  if (statement.sql.length !== sql.length) return 'elsewhere';
+  if (statement.readonly) return 'query';
   let verdict: Verdict = 'short';
   for (const { name, operand, conflict } of operationsOf(connection, sql, quotes)) {
     // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's private COMMITs.

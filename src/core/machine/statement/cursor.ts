@@ -8,7 +8,7 @@ import {
   utf8,
   type Value,
 } from '../../../common/base/index.ts';
-import { CLASSIFIED_LENGTH_MAX, statementStart } from '../../../common/sql/index.ts';
+import { CLASSIFIED_LENGTH_MAX, classify, statementStart } from '../../../common/sql/index.ts';
 import {
   type ExtensionParameters,
   readParameters,
@@ -169,6 +169,15 @@ export class BatchCursor implements WorkCursor {
     this.#run++;
     this.#inRun = 0;
   }
+}
+
+/** Throws BATCH_TRANSACTION for a statement that begins or ends a transaction. Savepoints are allowed in a batch. */
+export function checkWithinBatch(sql: string): void {
+  const { kind } = classify(sql);
+  if (kind !== 'begin' && kind !== 'commit' && kind !== 'rollback') return;
+  throw new QuorateError('BATCH_TRANSACTION', 'a batch is a transaction by itself', {
+    rawCode: SQLITE.ERROR,
+  });
 }
 
 /** Returns undefined for work without statements. */

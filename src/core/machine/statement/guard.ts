@@ -1,4 +1,5 @@
 import { assert, type Clock, SQLITE } from '../../../common/base/index.ts';
+import { classify, type StatementKind } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
 import {
@@ -12,7 +13,6 @@ import {
   TRANSACTION_TOO_LONG,
 } from './failure.ts';
 import { type Job, resultOf, type StopReason } from './job.ts';
-import { guess } from './placement.ts';
 import { rowsNotExpected } from './run.ts';
 import type { SqlSession } from './session.ts';
 
@@ -37,6 +37,15 @@ const SUSPENDED_MAX = 8;
  */
 const SHARED_PROGRESS_MAX = 10;
 const SHARED_PAGES_MAX = 256;
+
+/** Statements that, like CREATE INDEX, rewrite or order existing data, in a time that the database's size bounds. */
+const MAINTENANCE: ReadonlySet<StatementKind> = new Set([
+  'vacuum',
+  'reindex',
+  'analyze',
+  'alter',
+  'drop',
+]);
 
 export interface GuardOptions {
   readonly clock: Clock;
@@ -222,9 +231,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     assert(cursor !== undefined, 'nothing to run');
     connection.counters = session.counters;
     const rowsBefore = request.rows.length;
-    const { isDml, isMaintenance } = guess(statement.sql);
+    const { isDml, kind, target } = classify(statement.sql);
     const dml = isDml && !statement.readonly;
-    request.endsByItself = isMaintenance;
+    request.endsByItself = MAINTENANCE.has(kind) || target?.type === 'index';
     let failedAtWork = false;
     try {
       cursor.bind(statement);

@@ -1,5 +1,5 @@
+import { type Classification, classify } from '../../../common/sql/index.ts';
 import type { Connection } from '../../engine/index.ts';
-import { guess } from './placement.ts';
 
 /**
  * Pragmas that tune SQLite but never change its answers or the stored data. Programs send them once at startup, and
@@ -18,7 +18,7 @@ const TUNING: ReadonlySet<string> = new Set(
  * tried on `connection`, which must not be used afterwards. Setting a pragma to its current value loses nothing.
  */
 export function losesState(connection: Connection, sql: string): boolean {
-  const { pragma } = guess(sql);
+  const pragma = pragmaName(classify(sql));
   if (pragma !== undefined && TUNING.has(pragma)) return false;
   const before = pragma === undefined ? undefined : setting(connection, pragma);
   const statement = connection.prepare(sql);
@@ -43,4 +43,9 @@ function setting(connection: Connection, pragma: string): unknown {
   } finally {
     statement?.release();
   }
+}
+
+/** Returns the name of a pragma of the main database or of the connection; undefined for any other statement. */
+export function pragmaName({ kind, pragma }: Classification): string | undefined {
+  return kind === 'pragma' && pragma?.schema !== 'temp' ? pragma?.name : undefined;
 }

@@ -1,6 +1,5 @@
 import { must, QuorateError, SeededRandom, type Value } from '../../../common/base/index.ts';
-import type { TransactionChanges } from '../../../common/wire/index.ts';
-import type { LentVersion } from '../../pages/index.ts';
+import type { LentVersion, TransactionChanges } from '../../../common/wire/index.ts';
 import { DirectRun, type RunLimit } from '../fork/direct-run.ts';
 import type { Fork } from '../fork/fork.ts';
 import { Forks } from '../fork/forks.ts';
@@ -76,7 +75,7 @@ export class ForkClient {
     if (fork === undefined) return this.onSqlThread(sql);
     const work = statementWork(sql);
     try {
-      const answer = work.action === 'statement' ? fork.answer(work, 'extension') : 'move';
+      const answer = work.action === 'statement' ? fork.answer(work, 'extension') : 'declined';
       if (typeof answer === 'string') return this.move(sql);
       this.here++;
       return told({ rows: answer.rows, end: answer.end });

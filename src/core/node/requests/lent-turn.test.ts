@@ -37,8 +37,8 @@ function run(session: NodeSession, options: Partial<NodeRequest>, sql = ''): Pro
 async function borrow(session: NodeSession): Promise<ChangesWork['changes']> {
   const { work } = request('begin immediate', {});
   if (work.action !== 'statement') throw new Error('no statement');
-  const { rows } = await run(session, { work: { ...work, borrows: true } });
-  const { turn, epoch, sequence } = JSON.parse(rows);
+  const { result } = await run(session, { work: { ...work, borrows: true } });
+  const { turn, epoch, sequence } = must(result.kind === 'done' ? result.grant : undefined);
   const command = encodeFrames('main', [2], (_, target) => target.fill(0));
   const counters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
   return { turn, epoch, sequence, command, counters };

@@ -1,13 +1,24 @@
-import { logIndex, must, QuorateError } from '../../../common/base/index.ts';
+import { assert, logIndex, must, QuorateError } from '../../../common/base/index.ts';
 import {
-  type Begun,
-  type Fork,
-  type Forks,
-  guess,
-  type LentVersion,
-  type Observed,
-  type RequestEnd,
-  type SessionState,
+  type BorrowEvent,
+  type BorrowState,
+  type CollectedChanges,
+  endEvent,
+  nextStep,
+  plainEnd,
+  takesWriteLock,
+} from '../../../common/paths/index.ts';
+import { classify } from '../../../common/sql/index.ts';
+import type { LentVersion, TransactionChanges } from '../../../common/wire/index.ts';
+import type {
+  Begun,
+  Fork,
+  Forks,
+  Observed,
+  RequestEnd,
+  SessionState,
+  ShortWork,
+  Work,
 } from '../../machine/index.ts';
 import type { NodeRequest } from '../contract.ts';
 import type { ShortReads } from './short-reads.ts';
@@ -15,26 +26,42 @@ import type { ShortReads } from './short-reads.ts';
 const READING: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
 const WRITING: SessionState = { ...READING, transaction: 'write' };
 
-/** A statement's answer, or the next step: move to the SQL thread, borrow the write lock, or end the transaction. */
-type OwnAnswer =
-  | { readonly rows: readonly Uint8Array[]; readonly end: RequestEnd }
-  | 'move'
-  | 'borrow'
-  | 'commit'
-  | 'rollback'
-  | 'lost';
+/** The answer of a statement that ran on this thread. */
+export interface OwnAnswer {
+  readonly rows: readonly Uint8Array[];
+  readonly end: RequestEnd;
+}
+
+/** A request of the transaction, with the means to carry out the protocol's actions on the consensus thread. */
+export interface TransactionRequest {
+  readonly request: NodeRequest;
+  /** Fails the request and returns true if the disk is full. The transaction then stays as it is. */
+  refusesForFullDisk(): boolean;
+  /** Passes an answer to the output gate. `observed` is undefined if the transaction has read nothing yet. */
+  answerHere(answer: OwnAnswer, observed: Observed | undefined, state: SessionState): void;
+  /** Completes a BEGIN, COMMIT or ROLLBACK. `transaction` is undefined if it has ended. */
+  controlled(transaction: OwnTransaction | undefined): void;
+  /** Sends the request to the SQL thread, with the transaction's state so far, and optionally other `work`. */
+  handOver(transaction: OwnTransaction, begun: Begun | undefined, work?: Work): void;
+  /** Proposes the transaction's pages. Returns false if its write lock has been revoked. */
+  propose(changes: TransactionChanges, keeps: boolean): boolean;
+  /** Fails the request, and ends the session's transaction. */
+  abort(): void;
+}
 
 /**
  * A session's open transaction that runs on the consensus thread, since a hop to the SQL thread costs more than most
- * statements. The transaction's first statement fixes the database version that it sees.
+ * statements. It follows the protocol of `common/paths/borrowed-transaction.ts`. Its first statement fixes the database
+ * version that it sees.
  */
 export class OwnTransaction {
   readonly #forks: Pick<Forks, 'read' | 'write'>;
   readonly #shortReads: ShortReads;
   readonly #epoch: number;
-  fork: Fork | undefined;
+  #state: BorrowState = 'reading';
+  #fork: Fork | undefined;
   /** The database version that the transaction's answers have seen. */
-  observed: Observed | undefined;
+  #observed: Observed | undefined;
 
   /** `epoch` is the number of the period of leadership in which the transaction begins. */
   constructor(forks: Pick<Forks, 'read' | 'write'>, shortReads: ShortReads, epoch: number) {
@@ -43,57 +70,126 @@ export class OwnTransaction {
     this.#epoch = epoch;
   }
 
-  get state(): SessionState {
-    return this.fork?.hasTurn ? WRITING : READING;
+  get sessionState(): SessionState {
+    return this.#state === 'writing' ? WRITING : READING;
+  }
+
+  /** Handles the BEGIN of the transaction. */
+  begin(pending: TransactionRequest, sql: string): void {
+    if (takesWriteLock(classify(sql))) this.#step(pending, 'needs-lock');
+    else pending.controlled(this);
+  }
+
+  /** Handles a request that arrives while the transaction is open on this thread. */
+  serve(pending: TransactionRequest): void {
+    const { work } = pending.request;
+    const end = work.action === 'statement' ? plainEnd(work.sql) : undefined;
+    if (end === undefined) {
+      const staysHere = this.#shortReads.takes('consensus-transaction', work, 'borrowed');
+      this.#step(pending, staysHere ? 'statement' : 'declined');
+    } else if (this.#state === 'reading') this.#step(pending, 'discard');
+    else if (!pending.refusesForFullDisk()) {
+      const collected = this.#inFork(() => this.#fork?.leave(end === 'rollback'));
+      if (collected === 'lost') this.#step(pending, 'lost');
+      else this.#step(pending, endEvent(end, collected), collected);
+    }
   }
 
   /** Called when the SQL thread has lent this transaction the write lock, with the database version `observed`. */
-  borrowed(database: string, lent: LentVersion, observed: Observed): void {
-    this.fork?.grant(lent);
-    this.fork ??= must(this.#forks.write(database, lent), 'a lent version of an unknown database');
-    this.observed = observed;
+  granted(database: string, lent: LentVersion, observed: Observed): void {
+    this.#state = nextStep(this.#state, 'granted').state;
+    this.#fork?.grant(lent);
+    this.#fork ??= must(this.#forks.write(database, lent), 'a lent version of an unknown database');
+    this.#observed = observed;
   }
 
-  run(request: NodeRequest): OwnAnswer {
+  #step(pending: TransactionRequest, event: BorrowEvent, collected?: CollectedChanges): void {
+    const { action, state } = nextStep(this.#state, event);
+    const needsSqlThread = action === 'borrow' || action === 'move' || action === 'release';
+    if (needsSqlThread && pending.refusesForFullDisk()) return;
+    const begun = needsSqlThread ? (collected?.changes ?? this.#begun()) : undefined;
+    if (begun === 'lost') {
+      this.#step(pending, 'lost');
+      return;
+    }
+    this.#state = state;
+    const { work } = pending.request;
+    switch (action) {
+      case 'run':
+        this.#run(pending);
+        break;
+      case 'borrow':
+        assert(work.action === 'statement', 'only statements write');
+        pending.handOver(this, begun, { ...work, borrows: true });
+        break;
+      // The SQL thread gets the write lock back by running the COMMIT or ROLLBACK itself.
+      case 'release':
+      case 'move':
+        pending.handOver(this, begun);
+        break;
+      case 'propose':
+        this.#propose(pending, must(collected).changes);
+        break;
+      case 'answer':
+        this.end();
+        pending.controlled(undefined);
+        break;
+      case 'abort':
+        pending.abort();
+    }
+  }
+
+  #run(pending: TransactionRequest): void {
+    const { request } = pending;
     const { work } = request;
-    const control = work.action === 'statement' ? guess(work.sql).control : undefined;
-    if (control === 'commit' || control === 'rollback') return control;
+    assert(work.action === 'statement' || work.action === 'describe', 'no work for this thread');
+    const answer = this.#inFork(() => this.#answer(request, work));
+    if (typeof answer === 'string') this.#step(pending, answer);
+    else pending.answerHere(answer, this.#observed, this.sessionState);
+  }
+
+  #answer(request: NodeRequest, work: ShortWork): OwnAnswer | 'declined' | 'needs-lock' {
+    if (this.#fork === undefined) {
+      if (work.action === 'describe') {
+        // Describing only compiles the statement, so the transaction need not pin a database version yet.
+        const answer = this.#shortReads.answer(request);
+        return answer === undefined ? 'declined' : { rows: [], end: answer.end };
+      }
+      if (classify(work.sql).isDml) return 'needs-lock';
+      this.#fork = this.#forks.read(request.database, this.#epoch, request.declaration);
+      if (this.#fork === undefined) return 'declined';
+      this.#observed = { kind: 'published', index: logIndex(this.#fork.index) };
+    }
+    const answer = this.#fork.answer(work, request.format);
+    if (answer === 'declined') this.#shortReads.declined(work);
+    return answer;
+  }
+
+  #propose(pending: TransactionRequest, changes: TransactionChanges): void {
+    // Treat the changes as final before Raft commits them: only lost leadership undoes them, and it resets SQLite.
+    const isAccepted = pending.propose(changes, false);
+    this.#state = nextStep(this.#state, isAccepted ? 'accepted' : 'lost').state;
+    this.end(isAccepted);
+  }
+
+  /** State from which the SQL thread can continue the transaction; undefined = its write lock has been revoked. */
+  #begun(): Begun | 'lost' | undefined {
+    return this.#inFork(() => (this.#fork === undefined ? 0 : this.#fork.begun));
+  }
+
+  /** Calls the fork, which throws a QuorateError only if SQLite has rolled the transaction back. */
+  #inFork<T>(call: () => T): T | 'lost' {
     try {
-      return this.#run(request);
+      return call();
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       return 'lost';
     }
   }
 
-  #run(request: NodeRequest): OwnAnswer {
-    const { work, database, declaration, format } = request;
-    if (!this.#shortReads.mayAnswer(request)) return 'move';
-    if (work.action !== 'statement' && work.action !== 'describe') return 'move';
-    if (this.fork === undefined) {
-      if (work.action === 'describe') {
-        // Describing only compiles the statement, so the transaction need not pin a database version yet.
-        const answer = this.#shortReads.answer(request);
-        return answer === undefined ? 'move' : { rows: [], end: answer.end };
-      }
-      const { isDml, placement } = guess(work.sql);
-      if (isDml && placement !== 'reader') return 'borrow';
-      this.fork = this.#forks.read(database, this.#epoch, declaration);
-      if (this.fork === undefined) return 'move';
-      this.observed = { kind: 'published', index: logIndex(this.fork.index) };
-    }
-    const answer = this.fork.answer(work, format);
-    if (answer === 'move') this.#shortReads.declined(work);
-    return answer;
-  }
-
-  /** State from which the SQL thread can continue the transaction; undefined = the transaction has ended. */
-  get begun(): Begun | undefined {
-    return this.fork === undefined ? 0 : this.fork.begun;
-  }
-
+  /** Frees the transaction's connection. `isAccepted` = its changes have become the next version of the database. */
   end(isAccepted = false): void {
-    this.fork?.end(isAccepted);
-    this.fork = undefined;
+    this.#fork?.end(isAccepted);
+    this.#fork = undefined;
   }
 }

@@ -55,13 +55,13 @@ export class RequestContext {
   readonly unled = new Set<StartedRequest>();
 
   constructor(node: RequestNode) {
-    const { clock, machine, readers, shortReader } = node.options;
+    const { clock, machine, readers, shortReader, forcedPaths } = node.options;
     assert(readers.length > 0, 'a node needs a reader');
     this.clock = clock;
     this.node = node;
     this.machine = { port: machine, isReader: false, load: 0 };
     this.#readers = readers.map((port) => ({ port, isReader: true, load: 0 }));
-    this.shortReads = new ShortReads(shortReader);
+    this.shortReads = new ShortReads(shortReader, forcedPaths);
     this.gathering = new Gathering(clock);
     this.deadlines = new Deadlines(clock);
   }

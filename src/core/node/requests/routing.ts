@@ -1,4 +1,5 @@
-import { guess, type SessionState } from '../../machine/index.ts';
+import { choosePath } from '../../../common/paths/index.ts';
+import type { SessionState } from '../../machine/index.ts';
 import type { NodeRequest } from '../contract.ts';
 
 /** The initial state of a session, which has not run any statement yet. */
@@ -73,19 +74,9 @@ function readCondition(consistency: NodeRequest['consistency'], leader: boolean)
   return consistency === 'lease' ? 'lease' : 'read-round';
 }
 
-/** Guesses the thread from the SQL text, as the threads do too. They redirect a statement if the guess was wrong. */
+/** Returns the thread of the request's path. A thread redirects the request if SQLite finds it to be of another kind. */
 function firstPlace(work: NodeRequest['work'], leader: boolean): Place {
-  switch (work.action) {
-    case 'changes':
-    case 'schema':
-      return 'machine';
-    case 'describe':
-    case 'dry-run':
-      return 'reader';
-    case 'batch':
-      return work.mode === 'read' || (work.mode === 'deferred' && !leader) ? 'reader' : 'machine';
-    case 'script':
-      if (leader) return 'machine';
-  }
-  return guess(work.sql).placement === 'reader' ? 'reader' : 'machine';
+  if (work.action === 'changes') return 'machine';
+  const path = choosePath(work, leader ? 'leader' : 'follower');
+  return path === 'reader' || path === 'dry-run' ? 'reader' : 'machine';
 }

@@ -1,11 +1,7 @@
-import { type Clock, SlowStatements, type Value } from '../../../common/base/index.ts';
-import type { ExtensionParameters } from '../../../common/wire/index.ts';
+import type { Clock } from '../../../common/base/index.ts';
+import { type FastPath, FastPaths, type Situation } from '../../../common/paths/index.ts';
 import type { ShortAnswer, ShortReader, ShortWork } from '../../machine/index.ts';
 import type { NodeRequest } from '../contract.ts';
-
-const TEXT_MAX = 4 * 1024;
-/** Longest value, in bytes or characters, that the consensus thread copies into SQLite. */
-const VALUE_MAX = 16 * 1024;
 
 /** Number of reads that skip batching after a batch held only one read. Batching is then tried again. */
 const ALONE = 16;
@@ -14,19 +10,20 @@ const ALONE = 16;
 export class ShortReads {
   /** Runs the reads, and aborts those that take longer than expected. */
   readonly #reader: Pick<ShortReader, 'answer' | 'mayBegin'> | undefined;
-  /** Statements that `#reader` recently aborted as too slow. */
-  readonly #long = new SlowStatements();
+  readonly #paths: FastPaths;
 
-  constructor(reader: Pick<ShortReader, 'answer' | 'mayBegin'> | undefined) {
+  constructor(
+    reader: Pick<ShortReader, 'answer' | 'mayBegin'> | undefined,
+    forced?: readonly FastPath[],
+  ) {
     this.#reader = reader;
+    this.#paths = new FastPaths(forced);
   }
 
-  /** Whether a request is likely a quick read: its SQL and parameters are small, and it was not too slow lately. */
-  mayAnswer({ work }: NodeRequest): boolean {
-    if (this.#reader === undefined) return false;
-    if (work.action !== 'statement' && work.action !== 'describe') return false;
-    if (work.sql.length > TEXT_MAX || this.#long.skip(work.sql)) return false;
-    return work.action === 'describe' || !isLong(work.parameters);
+  /** Whether a request takes this fast path of the consensus thread. */
+  takes(path: FastPath, work: NodeRequest['work'], situation: Situation): boolean {
+    if (this.#reader === undefined || work.action === 'changes') return false;
+    return this.#paths.takes(path, work, situation);
   }
 
   mayBegin({ database, declaration }: NodeRequest): boolean {
@@ -43,7 +40,7 @@ export class ShortReads {
 
   /** Marks a statement as too slow for this thread, so that other threads run it for a while. */
   declined({ sql }: ShortWork): void {
-    this.#long.add(sql);
+    this.#paths.declined(sql);
   }
 }
 
@@ -75,14 +72,4 @@ export class Gathering {
     if (reads.length === 1) this.#alone = ALONE;
     for (const read of reads) read();
   }
-}
-
-function isLong({ kind, values }: ExtensionParameters): boolean {
-  return kind === 'positional'
-    ? values.some(isLongValue)
-    : values.some(([, value]) => isLongValue(value));
-}
-
-function isLongValue(value: Value): boolean {
-  return (typeof value === 'string' || value instanceof Uint8Array) && value.length > VALUE_MAX;
 }

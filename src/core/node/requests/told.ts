@@ -1,14 +1,8 @@
 import { type RequestRecorder, SLOW_MS } from '../../../common/metrics/index.ts';
-import {
-  type Answer,
-  jsonRow,
-  type LentVersion,
-  type RequestEnd,
-  type Work,
-} from '../../machine/index.ts';
-import type { Lender, NodeRequest, RequestResult } from '../contract.ts';
+import type { Answer, RequestEnd } from '../../machine/index.ts';
+import type { NodeRequest, RequestResult } from '../contract.ts';
 
-/* Functions that inspect requests and answers, and statements that the node makes itself. */
+/* Functions that inspect requests and answers. */
 
 /** Whether a request ran several SQL statements, and so may have ended one transaction and begun another. */
 export function isOfSeveral(end: RequestEnd): boolean {
@@ -25,14 +19,8 @@ export function hasEffect({ end }: Answer): boolean {
   return results.some(({ columns, rowsAffected }) => columns.length === 0 || rowsAffected > 0);
 }
 
-/** Adds a row for a client that runs a transaction locally: the version to run on, and the leader's term and voters. */
-export function withRow(answer: Answer, lent: LentVersion, { term, voters }: Lender): Answer {
-  const told = { ...lent, term, voters: voters.map(String) };
-  return { ...answer, rows: [jsonRow('extension', told)] };
-}
-
 /** Returns the SQL that the client wrote; undefined = the request has none. */
-export function textOf(work: NodeRequest['work']): string | undefined {
+function textOf(work: NodeRequest['work']): string | undefined {
   if (work.action === 'batch') return work.statements.runs.map(({ sql }) => sql).join('; ');
   return work.action === 'statement' || work.action === 'script' ? work.sql : undefined;
 }
@@ -54,14 +42,4 @@ export function record(
   if (ranMs < SLOW_MS) return;
   const sql = textOf(work);
   if (sql !== undefined) recorder.slow(database, sql, ranMs);
-}
-
-/* Statements that the node itself sends to the SQL thread, to continue a transaction begun outside that thread. */
-
-/** A statement without effect, sent only to move a transaction to the SQL thread. */
-export const GO_ON = statement('SELECT changes()');
-export const COMMIT = statement('COMMIT');
-
-function statement(sql: string): Work {
-  return { action: 'statement', sql, parameters: { kind: 'positional', values: [] }, rows: 'send' };
 }

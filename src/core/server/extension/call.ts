@@ -3,6 +3,7 @@ import {
   EXTENSION_RESPONSE,
   type ExtensionResponse,
   encodeExtensionResponse,
+  encodeGrant,
   encodeMessageHeader,
   type ReceivedRun,
   ROWS_END,
@@ -102,7 +103,8 @@ export class ExtensionCall implements AnswerSink {
     const { nodeId, output } = this.#session;
     let response: ExtensionResponse | SentEnd;
     if (result.kind === 'done') {
-      const { index, results, inTransaction } = result;
+      const { index, results, inTransaction, grant } = result;
+      if (grant !== undefined) this.#sendRows(encodeGrant(grant));
       response = { type: 'end', request, index, nodeId, inTransaction, results };
     } else if (result.kind === 'described') {
       response = { ...result, type: 'description', request };

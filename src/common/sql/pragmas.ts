@@ -1,4 +1,5 @@
-import type { PragmaAnswer } from './options.ts';
+/** Result of a pragma that Quorate answers itself: one row, keyed by column name. An empty object means no row. */
+export type PragmaAnswer = Readonly<Record<string, string | number>>;
 
 /** Pragmas that, even with an argument, change no setting of the connection: they read or change the database. */
 const STATELESS = new Set(
@@ -8,6 +9,19 @@ const STATELESS = new Set(
     'table_xinfo user_version'
   ).split(' '),
 );
+
+const DESCRIBING = new Set([
+  'table_info',
+  'table_xinfo',
+  'index_list',
+  'index_info',
+  'index_xinfo',
+]);
+
+/** Whether a pragma only lists the columns or indexes of a table, from the parsed schema. */
+export function describesTables(name: string): boolean {
+  return DESCRIBING.has(name.toLowerCase());
+}
 
 /** Whether a pragma leaves session state in the connection (M11). The name is in lower case. */
 export function pragmaMakesState(name: string, argument: string | undefined): boolean {

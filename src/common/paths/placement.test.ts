@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { guess } from './placement.ts';
+import { classify } from '../sql/index.ts';
+import { placementOf } from './placement.ts';
 
-describe('guess', () => {
+const placed = (sql: string): string => placementOf(classify(sql));
+
+describe('placementOf', () => {
   it.each([
     ['select 1', 'reader'],
     [' /* begin */ SELECT 1', 'reader'],
@@ -45,19 +48,19 @@ describe('guess', () => {
     ['', 'reader'],
     ['vacuum', 'shared'],
   ])('%s', (sql, expected) => {
-    expect(guess(sql).placement).toBe(expected);
+    expect(placed(sql)).toBe(expected);
   });
 
   it('looks at a long run of comments in linear time', () => {
-    expect(guess(`${'/* */'.repeat(20_000)} insert`).placement).toBe('shared');
-    expect(guess('-'.repeat(100_000)).placement).toBe('reader');
-    expect(guess(`${' ;'.repeat(10_000_000)}insert`).placement).toBe('shared');
+    expect(placed(`${'/* */'.repeat(20_000)} insert`)).toBe('shared');
+    expect(placed('-'.repeat(100_000))).toBe('reader');
+    expect(placed(`${' ;'.repeat(10_000_000)}insert`)).toBe('shared');
   });
 
   it('knows the ends of a transaction', () => {
-    expect(guess('ROLLBACK;').isRollback).toBe(true);
-    expect(guess('rollback transaction to savepoint a').isRollback).toBe(false);
-    expect(guess('end transaction').isCommit).toBe(true);
-    expect(guess('release a').isCommit).toBe(false);
+    expect(classify('ROLLBACK;').kind).toBe('rollback');
+    expect(classify('rollback transaction to savepoint a').kind).toBe('rollback to');
+    expect(classify('end transaction').kind).toBe('commit');
+    expect(classify('release a').kind).toBe('release');
   });
 });

@@ -1,0 +1,406 @@
+import {
+  LIMITS,
+  type LogIndex,
+  must,
+  QuorateError,
+  requireStack,
+  sameAddress,
+  type Timer,
+} from '../../common/base/index.ts';
+import {
+  type BorrowEvent,
+  type BorrowState,
+  type CollectedChanges,
+  endEvent,
+  needsProof,
+  nextStep,
+  plainEnd,
+} from '../../common/paths/index.ts';
+import {
+  type ChangesEnd,
+  type Grant,
+  NO_RESULT,
+  type TransactionChanges,
+} from '../../common/wire/index.ts';
+import type { Call } from '../call.ts';
+import { failureDetails, NotAnswered, transactionAborted, withoutTransaction } from '../errors.ts';
+import type { LinkStream, Place, Run, RunEnd, StreamOptions } from '../links/link.ts';
+import { isRead } from '../links/statement-effects.ts';
+import { INTEGER_READERS } from '../rows/results.ts';
+import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
+import type { InProcessNode, LocalAnswer, LocalTransaction } from './node.ts';
+
+/** A granted write lock, with the log index and the application's schema version at which it was granted. */
+export interface Loan {
+  readonly grant: Grant;
+  readonly index: LogIndex;
+  readonly declaration: string;
+}
+
+/** A write lock that a finished transaction keeps for the next one. Another writer may take it away. */
+export interface KeptLoan extends Loan {
+  readonly stream: LinkStream;
+  readonly idleMs: number;
+}
+
+/** What the transactions of one client share. */
+export interface Borrower {
+  readonly node: InProcessNode;
+  /** Whether a request begins a transaction on this thread or, if one is open (`isBorrowed`), runs in it. */
+  takes(run: Run, isBorrowed: boolean): boolean;
+  keep(database: string, loan: KeptLoan): void;
+  take(database: string): KeptLoan | undefined;
+  /** Returns a promise if statements have occupied the thread for so long that timers and sockets must run first. */
+  giveWay(call: Call): Promise<void> | undefined;
+}
+
+/** A transaction tells a remote leader that it is alive this many times within the leader's idle limit. */
+const KEEP_ALIVES_PER_LIMIT = 4;
+const NOT_LEADING = 'the transaction was rolled back: the node is no longer the leader';
+const NO_RESULTS = [NO_RESULT];
+const NOTHING = (): void => undefined;
+
+/**
+ * Wraps an SQLite connection at the leader, and runs its write transactions on this thread while they are fast. It
+ * follows the protocol of `common/paths/borrowed-transaction.ts`.
+ */
+export class BorrowingStream implements LinkStream {
+  readonly #borrower: Borrower;
+  readonly #options: StreamOptions;
+  #stream: LinkStream;
+  /** True if the leader is this process's node. */
+  readonly #isOwn: boolean;
+  #state: BorrowState = 'ended';
+  /** The open transaction, while it runs on this thread. */
+  #transaction: LocalTransaction | undefined;
+  #loan: Loan | undefined;
+  /** Proof that the leader still led after BEGIN (M6). It is owed once the caller has seen that rows were changed. */
+  #proof: 'none' | 'owed' | 'given' = 'none';
+  /** True if no statement has run outside a transaction, so the next transaction may reuse the leader's connection. */
+  #isPlain = true;
+  /** True if the write lock was kept for the next transaction, in which case `close` leaves `#stream` open. */
+  #isKept = false;
+  /** Time of the last message to the leader about the transaction, and the timer for the next one. */
+  #reportedAt = 0;
+  #keepAlive: Timer | undefined;
+  /**
+   * Resolves when the latest request that begins or ends a transaction has finished. Until then it is unknown whether
+   * later requests must run on this thread or at the leader.
+   */
+  #boundary: Promise<void> | undefined;
+
+  constructor(borrower: Borrower, stream: LinkStream, options: StreamOptions) {
+    this.#isOwn = sameAddress(stream.place.address, borrower.node.address);
+    this.#borrower = borrower;
+    this.#stream = stream;
+    this.#options = options;
+  }
+
+  get place(): Place {
+    return this.#stream.place;
+  }
+
+  get closed(): boolean {
+    return this.#stream.closed;
+  }
+
+  run(run: Run, call: Call): Promise<RunEnd> {
+    const before = this.#boundary;
+    const begins = this.#borrower.takes(run, false);
+    const end = run.kind === 'statement' ? plainEnd(run.statements[0].sql) : undefined;
+    const done =
+      before === undefined
+        ? this.#serve(run, call, begins, end)
+        : before.then(() => {
+            call.check();
+            return this.#serve(run, call, begins, end);
+          });
+    if (begins || end !== undefined) {
+      const boundary = done.then(NOTHING, NOTHING);
+      this.#boundary = boundary;
+      boundary.then(() => {
+        if (this.#boundary === boundary) this.#boundary = undefined;
+      });
+    }
+    return before === undefined ? done : call.race(done);
+  }
+
+  /** Turns a request into an event of the protocol. */
+  async #serve(
+    run: Run,
+    call: Call,
+    begins: boolean,
+    end: 'commit' | 'rollback' | undefined,
+  ): Promise<RunEnd> {
+    const transaction = this.#transaction;
+    if (transaction === undefined) {
+      if (begins) {
+        this.#state = 'reading';
+        return this.#step('needs-lock', run, call);
+      }
+      this.#isPlain = false;
+      return this.#stream.run(run, call);
+    }
+    call.check();
+    if (this.#stream.closed) return this.#step('declined', run, call);
+    if (end === undefined) {
+      return this.#step(this.#borrower.takes(run, true) ? 'statement' : 'declined', run, call);
+    }
+    const collected = this.#inFork(() => transaction.leave(end === 'rollback'));
+    return this.#step(endEvent(end, collected), run, call, collected);
+  }
+
+  #step(
+    event: BorrowEvent,
+    run: Run,
+    call: Call,
+    collected?: CollectedChanges,
+  ): RunEnd | Promise<RunEnd> {
+    const { action, state } = nextStep(this.#state, event);
+    this.#state = state;
+    switch (action) {
+      case 'run':
+        return this.#runHere(run, call);
+      case 'borrow':
+        return this.#borrow(run, call);
+      case 'move':
+        return this.#move(run, call, collected);
+      case 'propose':
+        return this.#propose(must(collected).changes, run, call);
+      case 'release':
+        return this.#release(run, call, collected);
+      case 'answer':
+        return this.#end(state === 'writing', NO_RESULTS);
+      case 'abort':
+        throw this.#abort(transactionAborted(NOT_LEADING));
+    }
+  }
+
+  /** Calls the local transaction. If that throws, it no longer exists. */
+  #inFork<T>(call: () => T): T {
+    try {
+      return call();
+    } catch (error) {
+      throw this.#abort(error);
+    }
+  }
+
+  /** Ends the transaction and the stream. Returns the error for the caller. */
+  #abort(error: unknown): unknown {
+    this.close();
+    return error instanceof QuorateError ? withoutTransaction(error) : error;
+  }
+
+  #end(inTransaction: boolean, results: RunEnd['results']): RunEnd {
+    const { id, address } = this.#borrower.node;
+    const { index } = must(this.#loan);
+    return { index, executedBy: { id, address }, inTransaction, results };
+  }
+
+  // — borrowing the write lock —
+
+  async #borrow(run: Run, call: Call): Promise<RunEnd> {
+    this.#proof = 'none';
+    this.#reportedAt = call.clock.now();
+    if (this.#resumes(run)) return this.#step('granted', run, call);
+    const { grant, ...done } = await this.#stream.run({ ...run, borrows: true }, call);
+    if (grant !== undefined) {
+      this.#loan = { grant, index: done.index, declaration: run.declaration };
+      this.#transaction = await this.#beginOn(grant, done.index, run, call);
+    }
+    const isHere = this.#transaction !== undefined;
+    this.#state = nextStep(this.#state, isHere ? 'granted' : 'declined').state;
+    // Without a grant the leader runs the transaction already, as for an empty database or in an older release.
+    if (grant !== undefined && !isHere) await this.#send(noChanges(grant), 'go on', run, call);
+    return { ...done, results: NO_RESULTS };
+  }
+
+  /** Begins the transaction with the write lock that the previous one has kept, if there is one. */
+  #resumes({ database, declaration }: Run): boolean {
+    const kept = this.#isPlain && this.#isOwn ? this.#borrower.take(database) : undefined;
+    if (kept === undefined) return false;
+    const isSame = kept.declaration === declaration && kept.idleMs === this.#options.idleMs;
+    this.#transaction = isSame ? this.#borrower.node.resume(database, kept.grant) : undefined;
+    if (this.#transaction === undefined) {
+      kept.stream.close();
+      return false;
+    }
+    this.#stream.close();
+    this.#stream = kept.stream;
+    this.#loan = kept;
+    return true;
+  }
+
+  async #beginOn(
+    grant: Grant,
+    index: LogIndex,
+    { database }: Run,
+    call: Call,
+  ): Promise<LocalTransaction | undefined> {
+    const { node } = this.#borrower;
+    if (this.#isOwn) return node.begin(database, grant);
+    const following = node.follow(database, grant, index);
+    const followed = await call.race(following).catch((error: unknown) => {
+      // The caller has timed out or aborted. If the local transaction still starts later, roll it back.
+      following.then((late) => late?.transaction.end(false), NOTHING);
+      throw error;
+    });
+    if (followed?.isProven === true) this.#proof = 'given';
+    return followed?.transaction;
+  }
+
+  // — statements —
+
+  #runHere(run: Run, call: Call): RunEnd | Promise<RunEnd> {
+    const transaction = must(this.#transaction);
+    requireStack();
+    // The node reports INTEGER_RANGE, since its error says whether a write with RETURNING has taken effect.
+    const accepts = run.integers === INTEGER_READERS.number ? hasNoBigint : undefined;
+    const answer = this.#inFork(() => transaction.run(localQuery(run), accepts));
+    if (answer === undefined) return this.#step('declined', run, call);
+    if (!this.#isOwn) this.#reportActivity(run, call);
+    if (this.#proof !== 'given') this.#proof = 'owed';
+    const mustProve = this.#proof === 'owed' && needsProof(answer.result);
+    const wait = mustProve ? this.#prove(run, call) : this.#borrower.giveWay(call);
+    if (wait === undefined) return this.#deliver(answer, run);
+    return wait.then(() => this.#deliver(answer, run));
+  }
+
+  #deliver({ taken: { columns, rows }, result }: LocalAnswer, run: Run): RunEnd {
+    if (columns.length > 0) run.rows?.()(0, columns, rows, NOTHING);
+    return this.#end(true, [result]);
+  }
+
+  /**
+   * Lets a remote leader know that a statement has run, or it would give the write lock to a waiting writer. A message
+   * is sent at most a few times within the idle limit. A statement in between is reported when the next one is due.
+   */
+  #reportActivity(run: Run, call: Call): void {
+    if (this.#keepAlive !== undefined) return;
+    const { grant } = must(this.#loan);
+    const idleMs = grant.idleMs || this.#options.idleMs || LIMITS.transactionIdleMs;
+    const leftMs = this.#reportedAt + idleMs / KEEP_ALIVES_PER_LIMIT - call.clock.now();
+    const report = (): void => {
+      this.#keepAlive = undefined;
+      const own = call.outliving(idleMs);
+      this.#askLeader(run, own)
+        .catch(NOTHING)
+        .finally(() => own.finish());
+    };
+    if (leftMs <= 0) report();
+    else this.#keepAlive = call.clock.after(leftMs, report);
+  }
+
+  async #askLeader(run: Run, call: Call): Promise<void> {
+    this.#reportedAt = call.clock.now();
+    await this.#send(noChanges(must(this.#loan).grant), 'ask', run, call);
+  }
+
+  /** Confirms that the node which granted the write lock is still the leader. Throws if that is not certain. */
+  async #prove(run: Run, call: Call): Promise<void> {
+    if (!this.#isOwn) await this.#askLeader(run, call);
+    else if ((await this.#confirm(run, call)) === undefined) await this.#step('lost', run, call);
+    this.#proof = 'given';
+  }
+
+  async #confirm(run: Run, call: Call): Promise<LogIndex | undefined> {
+    const { node } = this.#borrower;
+    const { epoch } = must(this.#loan).grant;
+    try {
+      return await call.race(new Promise((resolve) => node.confirm(epoch, resolve)));
+    } catch (error) {
+      // The caller gave up after its write had already run on this thread, so report the write as possibly executed.
+      if (!(error instanceof NotAnswered) || isRead(run)) throw error;
+      throw new NotAnswered(error.message, true, error.ended);
+    }
+  }
+
+  // — the end of the transaction on this thread —
+
+  async #propose(changes: TransactionChanges, run: Run, call: Call): Promise<RunEnd> {
+    const transaction = must(this.#detach());
+    let event: BorrowEvent = 'lost';
+    try {
+      const end = this.#isPlain && this.#isOwn ? 'commit and keep' : 'commit';
+      const { grant, ...done } = await this.#send(changes, end, run, call);
+      event = 'accepted';
+      const { declaration } = run;
+      if (grant !== undefined) this.#keep({ grant, index: done.index, declaration });
+      return { ...done, inTransaction: false, results: NO_RESULTS };
+    } catch (error) {
+      // The transaction can outlive a failed commit, as when the leader's disk is full. The caller decides what to do.
+      const goesOn = error instanceof QuorateError && failureDetails(error)?.inTransaction;
+      if (goesOn && !this.closed) event = 'refused';
+      throw error;
+    } finally {
+      this.#state = nextStep('committing', event).state;
+      if (event === 'refused') this.#transaction = transaction;
+      else transaction.end(event === 'accepted');
+    }
+  }
+
+  async #release(run: Run, call: Call, collected: CollectedChanges | undefined): Promise<RunEnd> {
+    // A connection that outlives the transaction ends it at the leader, which then proves its leadership by itself.
+    if (!this.#isPlain) return this.#move(run, call, collected);
+    try {
+      if (this.#proof === 'owed') await this.#prove(run, call);
+    } finally {
+      this.close();
+    }
+    return this.#end(false, NO_RESULTS);
+  }
+
+  /**
+   * Hands the pages changed on this thread to the leader, which continues the transaction with the request `run`. The
+   * pages and the request are sent back to back, so that no other request comes between them.
+   */
+  async #move(run: Run, call: Call, collected: CollectedChanges | undefined): Promise<RunEnd> {
+    const transaction = must(this.#transaction);
+    const changes = (collected ?? this.#inFork(() => transaction.leave()))?.changes;
+    this.#detach()?.end(false);
+    if (changes === undefined) return this.#stream.run(run, call);
+    const moved = this.#send(changes, 'go on', run, call);
+    const done = this.#stream.run(run, call);
+    done.catch(NOTHING);
+    await moved;
+    return done;
+  }
+
+  /** Sends changes to the leader in place of the statements of `run`. */
+  #send(changes: TransactionChanges, end: ChangesEnd, run: Run, call: Call): Promise<RunEnd> {
+    const work = { action: 'changes', changes, end } as const;
+    return this.#stream.run({ ...run, changes: work, inTransaction: false }, call);
+  }
+
+  /** Takes the transaction off this thread, and returns it. */
+  #detach(): LocalTransaction | undefined {
+    const transaction = this.#transaction;
+    this.#transaction = undefined;
+    this.#keepAlive?.cancel();
+    this.#keepAlive = undefined;
+    return transaction;
+  }
+
+  #keep(loan: Loan): void {
+    const { database, idleMs } = this.#options;
+    this.#isKept = true;
+    this.#borrower.keep(database, { ...loan, idleMs, stream: this.#stream });
+  }
+
+  close(): void {
+    const transaction = this.#detach();
+    transaction?.end(false);
+    const loan = this.#isPlain && this.#isOwn ? this.#loan : undefined;
+    if (loan !== undefined && transaction?.keepTurn()) this.#keep(loan);
+    if (!this.#isKept) this.#stream.close();
+  }
+}
+
+/** Returns the changes of a transaction that has done nothing since the write lock was granted. */
+function noChanges({ turn, epoch, sequence, counters }: Grant): TransactionChanges {
+  return { turn, epoch, sequence, command: undefined, counters };
+}
+
+function hasNoBigint({ rows }: LocalResult): boolean {
+  return firstBigint(rows) === undefined;
+}

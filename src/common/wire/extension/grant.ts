@@ -1,0 +1,97 @@
+import { DecodeError, type NodeId, type Term, term, utf8 } from '../../base/index.ts';
+import type { TransactionChanges } from './changes.ts';
+import { ExtensionRowsWriter } from './rows.ts';
+
+/** The database version on which another thread runs a write transaction, as the SQL thread lends it. */
+export interface LentVersion {
+  /** Number of this loan of the write lock. */
+  readonly turn: number;
+  readonly epoch: number;
+  /** Sequence number that this transaction's log entry gets among those of its database, if it commits. */
+  readonly sequence: number;
+  /** The version's page table, size in pages, change number, schema cookie and log index. */
+  readonly root: number;
+  readonly pages: number;
+  readonly change: number;
+  readonly schema: number;
+  readonly index: number;
+  /** Maximum size of the database in pages. All members must be able to store that much. */
+  readonly databasePages: number;
+  /** Number of pages that fit into one entry of the log. */
+  readonly entryPages: number;
+  /** How long the transaction may be silent while another writer waits, in ms; 0 = an older leader does not say. */
+  readonly idleMs: number;
+  readonly counters: TransactionChanges['counters'];
+}
+
+/** The write lock as the leader grants it to a client, with the leader's term and voters at that moment. */
+export interface Grant extends LentVersion {
+  readonly term: Term;
+  readonly voters: readonly NodeId[];
+}
+
+/** Returns the row that carries a grant to the client (docs/spec/protocol-extension.md). */
+export function encodeGrant(grant: Grant): Uint8Array {
+  const { lastInsertRowid, changes, totalChanges } = grant.counters;
+  const counters = [lastInsertRowid, changes, totalChanges].map(String);
+  const writer = new ExtensionRowsWriter();
+  writer.beginFirst(['answer']);
+  writer.beginRow();
+  writer.text(utf8(JSON.stringify({ ...grant, counters, voters: grant.voters.map(String) })));
+  return writer.end(false);
+}
+
+/** Decodes the text in the row of `encodeGrant`. Throws DecodeError. */
+export function decodeGrant(text: string): Grant {
+  const fields = fieldsOf(text);
+  const counters = bigintsOf(fields.counters);
+  if (counters.length !== 3) throw malformed();
+  const [lastInsertRowid, changes, totalChanges] = counters;
+  return {
+    turn: integerOf(fields.turn),
+    epoch: integerOf(fields.epoch),
+    sequence: integerOf(fields.sequence),
+    root: integerOf(fields.root),
+    pages: integerOf(fields.pages),
+    change: integerOf(fields.change),
+    schema: integerOf(fields.schema),
+    index: integerOf(fields.index),
+    databasePages: integerOf(fields.databasePages),
+    entryPages: integerOf(fields.entryPages),
+    idleMs: numberOf(fields.idleMs ?? 0),
+    counters: { lastInsertRowid, changes, totalChanges },
+    term: term(Math.max(0, integerOf(fields.term))),
+    voters: bigintsOf(fields.voters),
+  };
+}
+
+function fieldsOf(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...JSON.parse(text) };
+  } catch {
+    throw malformed();
+  }
+}
+
+function numberOf(value: unknown): number {
+  if (typeof value !== 'number') throw malformed();
+  return value;
+}
+
+function integerOf(value: unknown): number {
+  if (!Number.isSafeInteger(value)) throw malformed();
+  return numberOf(value);
+}
+
+/** Numbers of 64 bits travel as decimal strings. */
+function bigintsOf(values: unknown): bigint[] {
+  if (!Array.isArray(values)) throw malformed();
+  return values.map((value) => {
+    if (typeof value !== 'string' || !/^-?\d{1,20}$/.test(value)) throw malformed();
+    return BigInt(value);
+  });
+}
+
+function malformed(): DecodeError {
+  return new DecodeError('malformed grant of the write lock');
+}
