@@ -20,7 +20,7 @@ const LONG_TESTS = [
   'src/core/offline/refound.test.ts',
   'src/core/raft/{lease,operator,random-cluster}.test.ts',
 ];
-const SHORT_TESTS = ['src/**/*.test.ts', 'bench/**/*.test.ts', 'test/{doors,fuzz}/*.test.ts'];
+const SHORT_TESTS = ['src/**/*.test.ts', 'bench/**/*.test.ts', 'test/{doors,fuzz,paths}/*.test.ts'];
 
 const V8_FLAGS = [
   // Nearly all that tests allocate is garbage at once. With V8's usual heap, collecting it takes long.

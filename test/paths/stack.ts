@@ -1,0 +1,243 @@
+// A leader and a follower, each with all its threads and an application, on simulated time. A test decides which fast
+// paths are on offer, and where a statement fails.
+import { loadSqlite, sha256 } from '../../proof/sim/platform.ts';
+import { SimulatedDisk } from '../../proof/sim/twins/disk.ts';
+import { CALM_NETWORK, SimulatedNetwork } from '../../proof/sim/twins/network.ts';
+import { ProcessClock, Scheduler } from '../../proof/sim/twins/scheduler.ts';
+import { HostedNode } from '../../src/app/in-process/hosted-node.ts';
+import { NodePages } from '../../src/app/in-process/pages.ts';
+import { SharedFreshness } from '../../src/app/in-process/shared-freshness.ts';
+import { type Client, createClient } from '../../src/client/index.ts';
+import { LIMITS, type Port, SeededRandom, silent } from '../../src/common/base/index.ts';
+import { NodeRecorder } from '../../src/common/metrics/index.ts';
+import type { FastPath } from '../../src/common/paths/index.ts';
+import type { FaultPoint, Faults } from '../../src/core/engine/index.ts';
+import {
+  Forks,
+  type FromMachine,
+  type FromReader,
+  Machine,
+  Reader,
+  ShortReader,
+  type ToMachine,
+  type ToReader,
+} from '../../src/core/machine/index.ts';
+import { FoundDirectory, Node } from '../../src/core/node/index.ts';
+import { SlotArena } from '../../src/core/pages/index.ts';
+import { Server } from '../../src/core/server/index.ts';
+
+export type Thread = 'application' | 'consensus' | 'reader' | 'sql';
+
+/** The comment by which a fault finds its statement. */
+export const TARGET = '/* target */';
+
+/** Ends the target at its n-th step, page read or allocation, counted over all its attempts on all threads. */
+export class Fault {
+  readonly point: FaultPoint;
+  #left: number;
+  /** The thread on which the fault has struck; undefined = the statement did not get that far. */
+  thread: Thread | undefined;
+  /** True once an error has been put down to this fault. */
+  isReported = false;
+
+  constructor(point: FaultPoint, n: number) {
+    this.point = point;
+    this.#left = n;
+  }
+
+  strikes(point: FaultPoint, sql: string, thread: Thread): boolean {
+    if (point !== this.point || !sql.includes(TARGET) || --this.#left !== 0) return false;
+    this.thread = thread;
+    return true;
+  }
+}
+
+const HOP_MS = 1;
+const NETWORK = { ...CALM_NETWORK, latencyMs: 0.1, jitterMs: 0 };
+
+/** Delivers the messages of each millisecond together, as a busy thread finds them, so that writes form groups. */
+class BatchingPort<Out, In> implements Port<Out, In> {
+  readonly #clock: ProcessClock;
+  readonly #inbox: In[] = [];
+  #handler: ((message: In) => void) | undefined;
+  peer: BatchingPort<In, Out> | undefined;
+
+  constructor(clock: ProcessClock) {
+    this.#clock = clock;
+  }
+
+  post(message: Out): void {
+    this.peer?.accept(message);
+  }
+  accept(message: In): void {
+    if (this.#inbox.push(message) === 1) this.#clock.after(HOP_MS, () => this.drain());
+  }
+  onMessage(handler: (message: In) => void): void {
+    this.#handler = handler;
+  }
+  drain(): void {
+    for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) {
+      this.#handler?.(next);
+    }
+  }
+  close(): void {}
+}
+
+function ports<A, B>(clock: ProcessClock): [Port<A, B>, Port<B, A>] {
+  const [one, other] = [new BatchingPort<A, B>(clock), new BatchingPort<B, A>(clock)];
+  one.peer = other;
+  other.peer = one;
+  return [one, other];
+}
+
+const sqlite = loadSqlite();
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+export class Stack {
+  readonly #scheduler = new Scheduler();
+  readonly #random: SeededRandom;
+  readonly #network: SimulatedNetwork;
+  readonly #checkpointBytes: number;
+  readonly #forced: FastPath[] = [];
+  readonly #nodes: Node[] = [];
+  #stopped: string | undefined;
+  /** The clients of the applications on the leader and on the follower. */
+  readonly clients: Client[] = [];
+  fault: Fault | undefined;
+  /** Called with each operation of SQLite: where it runs, and for which statement. */
+  onStep: ((thread: Thread, sql: string) => void) | undefined;
+
+  private constructor(seed: number, hasPageFile: boolean) {
+    this.#random = new SeededRandom(seed);
+    this.#network = new SimulatedNetwork(this.#scheduler, this.#random, NETWORK);
+    this.#checkpointBytes = hasPageFile ? 64 * 1024 : 2 ** 40;
+  }
+
+  /** With `hasPageFile` pages are soon on the disk too, so the consensus thread must expect to miss some. */
+  static async start(seed: number, hasPageFile: boolean): Promise<Stack> {
+    const stack = new Stack(seed, hasPageFile);
+    await stack.run(stack.#startBoth());
+    return stack;
+  }
+
+  /** Offers only these fast paths from now on, on all threads. */
+  force(paths: readonly FastPath[]): void {
+    this.#forced.splice(0, this.#forced.length, ...paths);
+  }
+
+  /** Lets time pass until the work is done. Throws if a node has found a broken invariant. */
+  async run<T>(work: Promise<T>): Promise<T> {
+    let isDone = false;
+    const done = (): void => {
+      isDone = true;
+    };
+    work.then(done, done);
+    for (await nextTurn(); !isDone; await nextTurn()) {
+      if (this.#stopped !== undefined) throw new Error(`a node has stopped: ${this.#stopped}`);
+      this.#scheduler.step(Number.POSITIVE_INFINITY);
+    }
+    return work;
+  }
+
+  async #startBoth(): Promise<void> {
+    const leader = await this.#startNode(1n, 'bootstrap');
+    await this.#startNode(2n, 'wait');
+    while (!leader.isLeader()) await new Promise<void>((go) => this.#scheduler.after(5, go));
+    await leader.add(2n, addressOf(2n));
+    await leader.assign(2n, 'stand-by');
+  }
+
+  #faultsOn(thread: Thread): Faults {
+    return {
+      strikes: (point, sql) => {
+        if (point === 'step') this.onStep?.(thread, sql);
+        return this.fault?.strikes(point, sql, thread) === true;
+      },
+    };
+  }
+
+  async #startNode(id: bigint, start: 'bootstrap' | 'wait'): Promise<Node> {
+    const address = addressOf(id);
+    const clock = new ProcessClock(this.#scheduler);
+    const random = this.#random;
+    const network = this.#network.at(address);
+    const forcedPaths = this.#forced;
+    const [machinePort, machineEnd] = ports<ToMachine, FromMachine>(clock);
+    const [readerPort, readerEnd] = ports<ToReader, FromReader>(clock);
+    const shared = { module: sqlite, clock, random };
+    const arena = new SlotArena({ poison: true });
+    const faults = this.#faultsOn('sql');
+    const { directory } = new Machine({ ...shared, port: machineEnd, arena, forcedPaths, faults });
+    new Reader({ ...shared, port: readerEnd, directory, faults: this.#faultsOn('reader') });
+    const { engineBytes } = LIMITS;
+    const published = { ...shared, module: () => sqlite, directory: () => directory, engineBytes };
+    const forks = Forks.short({ ...published, faults: this.#faultsOn('consensus') });
+    const recorder = new NodeRecorder(clock);
+    const disk = new SimulatedDisk({ random }).mount();
+    const found = await FoundDirectory.read(disk, machinePort, recorder.work);
+    const node = await Node.start(
+      {
+        id,
+        address,
+        disk,
+        network,
+        clock,
+        random,
+        logger: silent,
+        machine: machinePort,
+        readers: [readerPort],
+        shortReader: new ShortReader(forks),
+        forks,
+        forcedPaths,
+        directory,
+        start,
+        snapshot: { checkpointBytes: this.#checkpointBytes },
+        recorder,
+      },
+      found,
+    );
+    node.on((event) => {
+      if (event.kind === 'stopped') this.#stopped = event.reason;
+    });
+    const server = new Server({
+      services: node,
+      hash: sha256,
+      limits: LIMITS,
+      dqliteReads: 'linearizable',
+      logger: silent,
+      clock,
+      acceptRaft: (connection, peer, from, rest) => node.acceptRaft(connection, peer, from, rest),
+    });
+    await network.listen(address, (connection) => server.accept(connection));
+    const application = {
+      ...published,
+      faults: this.#faultsOn('application'),
+      freshness: new SharedFreshness(),
+      forcedPaths,
+      statementMs: 0,
+      ask: node.confirm.bind(node),
+    };
+    const own = this.#network.at(`application-${id}`);
+    const client = createClient({
+      network: own,
+      clock,
+      random,
+      servers: [addressOf(1n)],
+      localServer: { address, dial: () => own.dial(address, 1_000) },
+      localPages: new NodePages(application),
+      inProcess: new HostedNode(id, address, application),
+    });
+    this.clients.push(client);
+    this.#nodes.push(node);
+    return node;
+  }
+
+  async close(): Promise<void> {
+    await this.run(Promise.all(this.clients.map((client) => client.close())));
+    await this.run(Promise.all(this.#nodes.map((node) => node.stop())));
+  }
+}
+
+function addressOf(id: bigint): string {
+  return `10.0.0.${id}:9000`;
+}
