@@ -4,6 +4,7 @@ export * from './copy-readiness.ts';
 export * from './declaration.ts';
 export * from './dry-run-report.ts';
 export * from './manifest.ts';
+export * from './recent-statements.ts';
 export * from './rename-terms.ts';
 export * from './renames.ts';
 export * from './request.ts';

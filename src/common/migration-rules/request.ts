@@ -17,7 +17,7 @@ import {
 } from '../base/index.ts';
 import type { Value } from '../base/public.ts';
 import { MIGRATION_KINDS, Program, TASK_SCOPES } from './manifest.ts';
-import { STATEMENT_MAX } from './sent-statement.ts';
+import { STATEMENT_MAX } from './recent-statements.ts';
 
 const WORD = text(1, 1024);
 const ID = text(1, 128);

@@ -84,6 +84,24 @@ test('a new column reaches all databases at once, and a contract only after the 
   });
 });
 
+test('after a rename each release uses its own name in all databases', async () => {
+  await story(47, async (world) => {
+    const old = await oldService(world);
+    await old.everywhere(INSERT);
+    const body = sqlMigration('0002_body', 'alter table note rename column text to body', {
+      kind: 'expand',
+    });
+    const fresh = new Service(world, 'fresh', defineMigrations({ entries: [NOTE, body] }));
+    await until(world, 'readiness', () => fresh.schema.readiness.state === 'serving');
+    await fresh.everywhere("insert into note (body) values ('mail')");
+    await old.everywhere(INSERT);
+    for (const name of CUSTOMERS) {
+      const seen = await old.client.database(name).query('select text from note order by id');
+      expect(seen.map(({ text }) => text)).toEqual(['call', 'mail', 'call']);
+    }
+  });
+});
+
 test('a statement that only one customer has caused protects all, also from a tool and after an election', async () => {
   await story(42, async (world) => {
     const old = await oldService(world);

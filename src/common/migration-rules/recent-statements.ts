@@ -1,0 +1,48 @@
+/** Longest statement, in characters and without its values, that migrations are checked against. */
+export const STATEMENT_MAX = 1_000_000;
+/** Longest statement that earlier releases of Quorate accept in a request. */
+const SHORT_MAX = 8192;
+/** How much is remembered of one release. */
+const RECENT_MAX = 1000;
+const RECENT_CHARACTERS_MAX = 2 * STATEMENT_MAX;
+
+/** Splits a list of statements for a message. The long ones travel in a field of their own, which older nodes ignore. */
+export function byLength<T extends { readonly sql: string }>(
+  statements: readonly T[],
+): { readonly short: readonly T[]; readonly long: readonly T[] } {
+  return {
+    short: statements.filter(({ sql }) => sql.length <= SHORT_MAX),
+    long: statements.filter(({ sql }) => sql.length > SHORT_MAX),
+  };
+}
+
+/** The most recently used statements of a release, each with a value such as the time of its last use. */
+export class RecentStatements<T> {
+  readonly #statements = new Map<string, T>();
+  #characters = 0;
+
+  /** The total length of the statements. */
+  get characters(): number {
+    return this.#characters;
+  }
+
+  get(sql: string): T | undefined {
+    return this.#statements.get(sql);
+  }
+
+  /** Returns the statements, the least recently used first. */
+  entries(): Iterable<readonly [sql: string, value: T]> {
+    return this.#statements;
+  }
+
+  /** Makes a statement the most recently used one, and forgets the oldest if there are too many. */
+  set(sql: string, value: T): void {
+    if (!this.#statements.delete(sql)) this.#characters += sql.length;
+    this.#statements.set(sql, value);
+    for (const oldest of this.#statements.keys()) {
+      if (this.#statements.size <= RECENT_MAX && this.#characters <= RECENT_CHARACTERS_MAX) break;
+      this.#statements.delete(oldest);
+      this.#characters -= oldest.length;
+    }
+  }
+}
