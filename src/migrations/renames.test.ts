@@ -114,6 +114,16 @@ test('a caller that declares nothing has the old name only while an older releas
   });
 });
 
+test('a running node that is no member stays registered while old names are served (MI9)', async () => {
+  await story(63, async (world) => {
+    await started(world, 'one', list(USER));
+    const two = await started(world, 'two', list(USER, NAME));
+    await new Copy(world, '99', list(USER, NAME), {}, 'node').schema.ready();
+    const [{ participants }] = await two.schema.status();
+    expect(participants.map(({ id }) => id)).toContain('99');
+  });
+});
+
 test.each([
   [
     'create view v as select (select name from user) as r from (select 1 as name)',

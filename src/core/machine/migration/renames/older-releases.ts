@@ -1,3 +1,4 @@
+import { LIMITS } from '../../../../common/base/index.ts';
 import {
   counts,
   knownProgram,
@@ -48,7 +49,9 @@ export function dropGoneReleases(sql: SchemaSql, presence: Presence): boolean {
   for (const ns of olderReleases(sql).keys()) {
     const query = `select ${PARTICIPANT} from __quorate_schema_member where ns = ?1 and state = 'active'`;
     for (const participant of sql.rows(query, ns).map(participantOf)) {
-      if (counts(participant, presence)) continue;
+      // A node that is not a member does not count either, but may still be running (MI9).
+      const isHeard = (presence.silentMs(participant.id) ?? 0) <= LIMITS.schemaLeaseMs;
+      if (isHeard || counts(participant, presence)) continue;
       sql.rows`delete from __quorate_schema_member where id = ${participant.id} and ns = ${ns}`;
       isDropped = true;
     }
