@@ -21,6 +21,7 @@ export const PAGES = {
     'Testing an application': 'docs/testing-applications.md',
     Errors: 'docs/errors.md',
     Migrations: 'docs/migrations.md',
+    'Column types, splits and merges': 'docs/migrations-column-changes.md',
     'Migration files and other tools': 'docs/migrations-from-other-tools.md',
     'Migrations: reference': 'docs/migrations-reference.md',
   },

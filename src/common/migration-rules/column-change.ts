@@ -42,19 +42,21 @@ export function changeObjectName({ table, fresh }: ColumnChange, suffix?: string
 
 /**
  * Returns why a column change may not begin: a member runs an earlier version of Quorate, which could not continue the
- * change if it became the leader. C dqlite is no obstacle, since it applies no migrations.
+ * change if it became the leader, or has not been reached. C dqlite is no obstacle, since it applies no migrations.
  */
 export function whyChangeWaits(migration: string, presence: Presence): string | undefined {
   const { members, unfenced, withoutOldNames } = presence;
   // Exact column changes came with the same version as the old names of renames.
-  const others = new Set(Array.from(unfenced.keys(), (id) => members?.get(id)));
+  const others = new Set(
+    [...unfenced].flatMap(([id, make]) => (make === 'unknown' ? [] : members?.get(id))),
+  );
   const earlier = withoutOldNames.filter((address) => !others.has(address));
   return earlier.length === 0 ? undefined : upgradeFirst(migration, earlier.join(', '));
 }
 
 /** Returns the message for a column change that waits for `members` to be upgraded. */
 export function upgradeFirst(migration: string, members: string): string {
-  return `${migration} waits for ${members}, whose version of Quorate cannot change columns exactly: upgrade Quorate on all members before you deploy this migration`;
+  return `${migration} waits for ${members}, which is not known to run a version of Quorate that changes columns exactly: upgrade or start all members`;
 }
 
 const FORM =

@@ -12,8 +12,9 @@ import {
   stallText,
 } from '../../common/migration-rules/index.ts';
 import { checksumOf, type Migrations } from '../define.ts';
-import { claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
+import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
+import { requestColumnChange } from './column-change.ts';
 import type { Program } from './reconciliation.ts';
 
 export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant' | 'onEvent'> {
@@ -21,6 +22,8 @@ export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant
   /** Pauses between two batches of a backfill (a batched table update). Ends early when the program closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
+  /** Aborted when the program closes and does not wait any longer. */
+  readonly signal: AbortSignal;
 }
 
 interface Applied {
@@ -67,13 +70,25 @@ export async function applyMigration(
   const { participant, random, onEvent } = applier;
   const claim = claimOf(migrations, step.name, participant, runId(random));
   const { namespace, name } = claim;
-  const result = await (step.step === 'code'
-    ? runCode(applier, step, claim)
-    : send(applier, step, claim, migrations.program.entry(name)?.renames));
+  const result = await run(applier, migrations, step, claim);
   if (!result.complete) return false;
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
   return result.outcome !== 'already';
+}
+
+async function run(
+  applier: Applier,
+  migrations: Migrations,
+  step: Step,
+  claim: MigrationClaim,
+): Promise<Applied> {
+  if (step.step === 'code') return await runCode(applier, step, claim);
+  if (step.step === 'batch' || changeLineOf(step) === undefined) {
+    return await send(applier, step, claim, migrations.program.entry(step.name)?.renames);
+  }
+  const call = { ...callFor(step), signal: applier.signal };
+  return appliedIn(await requestColumnChange(applier.client, migrations, step, claim, call));
 }
 
 /** Sends an SQL migration to the leader, or a backfill's batches until it is complete or the program closes. */

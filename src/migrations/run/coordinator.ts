@@ -29,7 +29,7 @@ import { migrationKey, type SchemaPlatform } from './reconciliation.ts';
 /** How a program takes part in migrations. */
 export interface CoordinatorOptions
   extends Pick<SchemaPlatform, 'pauses' | 'onReadiness'>,
-    Omit<Applier, 'sleep' | 'isClosed'> {
+    Omit<Applier, 'sleep' | 'isClosed' | 'signal'> {
   /**
    * The program's migration lists, shared with its other parts. The coordinator updates the array in place with the
    * kinds and checksums that the database stored for applied migrations.
@@ -82,6 +82,7 @@ export class Coordinator {
       },
       sleep: (ms) => this.#sleep(ms),
       isClosed: () => this.#closed,
+      signal: this.#abandon.signal,
     };
   }
 

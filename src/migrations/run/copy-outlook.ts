@@ -7,13 +7,15 @@ import {
 import {
   type DryRunReport,
   keptByOlderCode,
+  nextInLine,
   schemaReadiness,
   type Trial,
+  whyChangeWaits,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { dryRunOf } from '../inspect/plan.ts';
 import { readTables } from '../inspect/status.ts';
-import { claimOf, REASON_MAX } from '../schema-client.ts';
+import { changeLineOf, claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Program } from './reconciliation.ts';
 
 /** A dry run's result is reused for HOLDS_MS, or HOLDS_TIMES times its duration if longer, as the data changes. */
@@ -47,6 +49,10 @@ export class CopyOutlook {
     const parts = migrations.map((list) => {
       const { program, namespace } = list;
       const situation = tables.of(namespace);
+      const next = list.step(nextInLine(program, situation.state)?.name ?? '');
+      const isChange = next !== undefined && changeLineOf(next) !== undefined;
+      const upgrade = isChange ? whyChangeWaits(next.name, presence) : undefined;
+      if (upgrade !== undefined && situation.state.version < program.min) return notReady(upgrade);
       const blocked = keptByOlderCode(program, situation, presence) ?? '';
       const recorded = situation.jobs.get(blocked)?.trials[program.digest];
       const trial = recorded ?? this.#trials.get(program.digest);
