@@ -195,6 +195,8 @@ export class Generator {
       () => ['update item set n = n + 1 where id = ?', this.#id()],
       () => ['insert into audit values (?, 0)', this.#text()],
       () => ['insert or rollback into part values (99, 1, 1), (99, 1, 2)'],
+      () => ['insert or rollback into part values (?, null, 1)', 1 + this.below(3)],
+      () => ['insert or rollback into item (id, n) values (?, 0)', 1 + this.below(3)],
     ];
     const virtual: typeof makers = [];
     if (this.hasSearch) {

@@ -18,6 +18,8 @@ export interface Way {
   run(comparison: Comparison, program: Program): Promise<void>;
 }
 
+const AFTER_ABORT = { sql: "insert into audit values ('aborted', 0)", args: [] };
+
 /** An open transaction, however it was begun. */
 interface Open {
   readonly executor: Executor;
@@ -54,7 +56,8 @@ function inTransaction(begin: (comparison: Comparison) => Promise<Open>): Way['r
       comparison.check(call, outcome);
       if (!oracle.inTransaction) break;
     }
-    if (oracle.inTransaction) {
+    const isAborted = !oracle.inTransaction;
+    if (!isAborted) {
       const end = generator.chance(0.4) ? 'commit' : 'rollback';
       if (end === 'rollback' && generator.chance(0.8)) await comparison.checkDump(open.executor);
       comparison.note(end);
@@ -65,6 +68,8 @@ function inTransaction(begin: (comparison: Comparison) => Promise<Open>): Way['r
       if (oracle.inTransaction) oracle.control('rollback');
     }
     await open.close();
+    // The next transaction may get the same connection, and must see this write.
+    if (isAborted) await comparison.alone(comparison.onLeader, AFTER_ABORT);
   };
 }
 
