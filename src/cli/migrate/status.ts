@@ -37,7 +37,7 @@ export const statusCommand: Command = {
 async function runStatus(input: CommandInput): Promise<number> {
   const where = whereOf(input);
   const namespace = input.text('namespace');
-  if (isPattern(input.required('database'))) return await statusOfEach(input);
+  if (isPattern(input.text('database') ?? '')) return await statusOfEach(input);
   return await withOwnDatabase(input, async (database, servers) => {
     const local: CallOptions = input.has('local')
       ? { consistency: 'local', readFrom: servers[0] }
