@@ -339,6 +339,47 @@ describe('counters of a session on a shared connection (M11)', () => {
     k.end();
   });
 
+  const TRIGGER =
+    'trigger seen before insert on t begin insert into log values(last_insert_rowid()); end';
+  const INSERT = 'insert into t default values';
+
+  test.each([
+    ['is created', ['begin', INSERT, `create ${TRIGGER}`]],
+    ['is temporary', [INSERT, `create temp ${TRIGGER}`]],
+    [
+      'returns by ROLLBACK',
+      [`create ${TRIGGER}`, 'begin', 'drop trigger seen', INSERT, 'rollback'],
+    ],
+    [
+      'returns by ROLLBACK TO',
+      [`create ${TRIGGER}`, 'savepoint s', 'drop trigger seen', INSERT, 'rollback to s'],
+    ],
+  ])('a trigger sees them, if it %s after its statement was cached', (_, steps) => {
+    const k = new EnginePair();
+    const db = k.writer;
+    k.write('create table t(a integer primary key); create table log(rowid_seen)');
+    for (const sql of steps) db.execute(sql);
+    db.counters = { ...freshCounters(), lastInsertRowid: 77n };
+    db.execute(INSERT);
+    expect(rows(db, 'select * from log')).toEqual([[77]]);
+    if (!db.autocommit) db.execute('rollback');
+    k.end();
+  });
+
+  test.each([
+    ['/* child */ insert into t values(last_insert_rowid())', 77n],
+    ['with one as (select 1) update t set a = last_insert_rowid()', 0n],
+  ])('%s has inserted the row %s', (sql, inserted) => {
+    const k = new EnginePair();
+    const db = k.writer;
+    k.write('create table t(a integer primary key); insert into t values(1)');
+    db.counters = { ...freshCounters(), lastInsertRowid: 77n };
+    db.execute(sql);
+    db.count(true);
+    expect(db.counters.inserted).toBe(inserted);
+    k.end();
+  });
+
   test('inside triggers they follow the statement', () => {
     const k = new EnginePair();
     const db = k.writer;

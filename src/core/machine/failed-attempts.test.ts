@@ -85,6 +85,31 @@ describe('a failed attempt leaves nothing behind (M21)', () => {
     expect(stored(world, 'select cents from account')).toEqual([100, 101, 7]);
   });
 
+  it.each(['trigger', 'temp trigger'])('when a %s is newer than the cached statement', (kind) => {
+    const world = ready(...ACCOUNTS, 'create table deposit (cents)');
+    const client = new ForkClient(world, 1, forksOf(world));
+    const deposit = 'insert into deposit values (0.5)';
+    client.run('begin');
+    client.run(deposit);
+    client.run(
+      `create ${kind} paid after insert on deposit begin update account set cents = new.cents; end`,
+    );
+    expect(client.run(deposit)).toBe('SQLITE_CONSTRAINT');
+    client.commit();
+    expect(stored(world, 'select count(*) from deposit')).toEqual([1]);
+  });
+
+  it('in a fork that goes on after the leader has refused its commit', () => {
+    const world = ready(...ACCOUNTS);
+    const client = new ForkClient(world, 1, forksOf(world));
+    client.begin();
+    client.run('insert into account values (3, 7, 1)');
+    client.fork?.leave();
+    expect(client.run('update account set cents = cents + 1')).toEqual({ rows: [], affected: 3 });
+    client.commit();
+    expect(stored(world, 'select cents from account')).toEqual([101, 102, 8]);
+  });
+
   it('in a group commit, when a STRICT table refuses a row', () => {
     const world = ready(...ACCOUNTS);
     const requests = world.together([['insert into account values (3, 7, 1)'], [HALFWAY]]);
