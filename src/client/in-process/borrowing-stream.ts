@@ -366,10 +366,10 @@ export class BorrowingStream implements LinkStream {
     return done;
   }
 
-  /** Sends changes to the leader in place of the statements of `run`. */
+  /** Sends changes in place of the statements of `run`. Drops the row with which an older leader answers 'go on'. */
   #send(changes: TransactionChanges, end: ChangesEnd, run: Run, call: Call): Promise<RunEnd> {
     const work = { action: 'changes', changes, end } as const;
-    return this.#stream.run({ ...run, changes: work, inTransaction: false }, call);
+    return this.#stream.run({ ...run, changes: work, inTransaction: false, rows: undefined }, call);
   }
 
   /** Takes the transaction off this thread, and returns it. */

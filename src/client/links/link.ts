@@ -59,7 +59,7 @@ export interface RunEnd {
   readonly executedBy: ExecutedBy;
   readonly inTransaction: boolean;
   readonly results: readonly StatementResult[];
-  /** Set if the leader has lent the write lock, as a request with `borrows` or `changes` may ask it to. */
+  /** Set if the leader has lent the write lock, as `borrows` and the end 'commit and keep' ask it to. */
   readonly grant?: Grant | undefined;
 }
 
