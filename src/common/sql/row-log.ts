@@ -25,6 +25,8 @@ export const TOMBSTONES_VALID = Number.MIN_SAFE_INTEGER;
 /** A summary of all rows of a table: their number, and a checksum for each stored column, by its name in lower case. */
 export interface TableDigest {
   readonly rows: number;
+  /** The columns that tell rows apart: the primary key, or else all that are not generated. Each checksum covers them. */
+  readonly key: readonly string[];
   readonly columns: readonly (readonly [name: string, checksum: number])[];
 }
 

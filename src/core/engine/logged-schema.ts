@@ -12,7 +12,7 @@ import { loggedNames } from './logged-tables.ts';
 import { NestedQuery, type RawConnection } from './nested-query.ts';
 import { RowEntries } from './row-entries.ts';
 import { triggersOf } from './row-triggers.ts';
-import { digestOf, haveSameRows } from './table-digest.ts';
+import { digestOf, hasRowsOf } from './table-digest.ts';
 
 const EXISTS = `select 1 from main.sqlite_schema where name = '${ROW_LOG}'`;
 const TRIGGERS = `select name from main.sqlite_schema where type = 'trigger' and name glob '${ROW_LOG}_*'`;
@@ -103,7 +103,7 @@ export class LoggedSchemaChange {
     if (marker === undefined) return;
     const [number, end] = JSON.parse(marker) as [string, TableEnd | null];
     if (end === null || !('dropped' in end)) return;
-    if (haveSameRows(end.dropped, digestOf(this.#execution, table))) this.#run(CANCEL_END, number);
+    if (hasRowsOf(this.#execution, table, end.dropped)) this.#run(CANCEL_END, number);
   }
 
   #mark(table: string, end?: TableEnd): void {

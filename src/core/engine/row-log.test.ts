@@ -308,6 +308,15 @@ test('a temporary table with the name of a logged one is not logged', () => {
   expect([logged(pair), ends(pair)]).toEqual([['item:  -> 3'], []]);
 });
 
+test.each(['table item(a, b)', 'view item as select 1 as a'])(
+  'a temporary %s does not disturb the log when the schema changes',
+  (object) => {
+    const pair = logging('create table item(v unique)');
+    pair.write(`create temp ${object}; create table other(v); insert into main.item values (3)`);
+    expect(logged(pair)).toEqual(['item:  -> 3']);
+  },
+);
+
 test('DROP TABLE logs the rows that it changes in other tables, but not its own', () => {
   const pair = logging(`create table parent(id integer primary key); insert into parent values (1);
     create table item(id references parent on delete cascade); insert into item values (1)`);
@@ -318,14 +327,29 @@ test('DROP TABLE logs the rows that it changes in other tables, but not its own'
 test.each([
   ['the same rows', 'select b, a from item order by a desc', []],
   ['a new column', 'select a, b, 1 as c from item', []],
-  ['integers as floats', 'select a * 1.0 as a from item', []],
+  ['integers as floats', 'select a * 1.0 as a, b from item', []],
   ['fewer rows', 'select a, b from item where a = 1', ['item dropped']],
   ['other values', 'select a, upper(b) as b from item', ['item dropped']],
   ['other types', 'select cast(a as text) as a, b from item', ['item dropped']],
+  ['the same values in other rows', 'select 3 - a as a, b from item', ['item dropped']],
+  ['only other columns', 'select 7 as c from item', ['item dropped']],
 ])('a table that is rebuilt with %s', (_, select, expected) => {
   const pair = logging("create table item(a, b); insert into item values (1, 'x'), (2, 'y')");
   pair.write(`create table other as ${select}; drop table item; alter table other rename to item`);
   expect([ends(pair), logged(pair)]).toEqual([expected, []]);
+});
+
+test.each([
+  ['without a column', 'select id, a from item', []],
+  ['with a renamed column', 'select b as c, a, id from item order by id desc', []],
+  ['with renumbered rows', 'select 3 - id as id, a, b from item', ['item dropped']],
+  ['with one column in other rows', 'select id, 3 - a as a, b from item', ['item dropped']],
+  ['without its key', 'select a, b from item', ['item dropped']],
+])('a table with a primary key that is rebuilt %s', (_, select, expected) => {
+  const pair = logging(`create table item(a, ID integer primary key, b);
+    insert into item values (1, 1, 'x'), (2, 2, 'y')`);
+  pair.write(`create table other as ${select}; drop table item; alter table other rename to item`);
+  expect(ends(pair)).toEqual(expected);
 });
 
 test('a drop is noticed although the same statement had nothing to drop before', () => {

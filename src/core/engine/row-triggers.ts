@@ -18,14 +18,14 @@ const FORGOTTEN_AT_ONCE = 8;
 /** Maximum number of arguments of an SQL function. */
 const ARGUMENTS_MAX = 100;
 
-const COLUMNS = 'select name from pragma_table_xinfo(?) where hidden <> 1 order by cid';
+const COLUMNS = "select name from pragma_table_xinfo(?, 'main') where hidden <> 1 order by cid";
 /** Query for a table's unique keys, each as a JSON list of columns in SQL. The primary key comes first. */
 const KEYS = `
-  select json_group_array(printf('"%w"', name)) from pragma_table_xinfo(?1)
-  where pk and not exists (select 1 from pragma_index_list(?1) where origin = 'pk') having count(*) > 0
+  select json_group_array(printf('"%w"', name)) from pragma_table_xinfo(?1, 'main')
+  where pk and not exists (select 1 from pragma_index_list(?1, 'main') where origin = 'pk') having count(*) > 0
   union all select columns from (
     select json_group_array(printf('"%w" collate %s', x.name, x.coll)) as columns, l.origin = 'pk' as first
-    from pragma_index_list(?1) as l join pragma_index_xinfo(l.name) as x
+    from pragma_index_list(?1, 'main') as l join pragma_index_xinfo(l.name, 'main') as x
     where l."unique" and x.key group by l.name having count(x.name) = count(*) order by 2 desc)`;
 
 /**
@@ -47,8 +47,9 @@ export function isTriggerWork({ action, first, second, source }: AuthorizerQuest
 export function triggersOf(connection: RawConnection, table: string): string[] {
   const columns = NestedQuery.texts(connection, COLUMNS, table);
   const keys = NestedQuery.texts(connection, KEYS, table).map((key) => JSON.parse(key) as string[]);
+  // Without `main`, a temporary table of the same name would get the trigger. SQLite does not store this prefix.
   const trigger = (when: string, event: string, body: string): string =>
-    `create trigger ${quoteIdentifier(`${ROW_LOG}_${when}_${event}_${table}`)} ${when} ${event}
+    `create trigger main.${quoteIdentifier(`${ROW_LOG}_${when}_${event}_${table}`)} ${when} ${event}
      on ${quoteIdentifier(table)} begin ${body} end`;
   const facts = `${quoteText(table)}, ${quoteText(JSON.stringify(columns))}`;
   const entry = (old: string, fresh: string): string => `

@@ -1,5 +1,5 @@
 import { COLUMN_TYPE } from '../../common/base/index.ts';
-import { quoteIdentifier, type TableDigest } from '../../common/sql/index.ts';
+import { quoteIdentifier, sameName, type TableDigest } from '../../common/sql/index.ts';
 import { columnsOf } from './logged-tables.ts';
 import { NestedQuery, type RawConnection } from './nested-query.ts';
 import type { Pointer } from './sqlite-exports.ts';
@@ -8,12 +8,44 @@ import type { SqliteLibrary } from './sqlite-library.ts';
 /** The parameters of the 32-bit FNV-1a hash. */
 const FNV_BASIS = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
+/** 2^32 divided by the golden ratio, the usual factor of multiplicative hashing. */
+const MIXING_FACTOR = 0x9e3779b1;
+
+const PRIMARY_KEY = "select name from pragma_table_xinfo(?, 'main') where pk > 0";
 
 /** Reads a whole table. The result does not depend on the order of its rows. Throws SqlError. */
 export function digestOf(connection: RawConnection, table: string): TableDigest {
-  const names = columnsOf(connection, table)
+  const primaryKey = NestedQuery.texts(connection, PRIMARY_KEY, table);
+  const plain = columnsOf(connection, table).filter(({ kind }) => kind === 'plain');
+  const key = primaryKey.length > 0 ? primaryKey : plain.map(({ name }) => name);
+  return digestByKey(connection, table, key);
+}
+
+/** Whether a table has the key and the rows of `digest`, with the same values in the columns that both have. */
+export function hasRowsOf(connection: RawConnection, table: string, digest: TableDigest): boolean {
+  const names = storedNames(connection, table);
+  if (!digest.key.every((column) => names.some((name) => sameName(name, column)))) return false;
+  const { rows, columns } = digestByKey(connection, table, digest.key);
+  const sums = new Map(columns);
+  return (
+    rows === digest.rows && digest.columns.every(([name, sum]) => (sums.get(name) ?? sum) === sum)
+  );
+}
+
+function storedNames(connection: RawConnection, table: string): string[] {
+  return columnsOf(connection, table)
     .filter(({ kind }) => kind !== 'virtual')
     .map(({ name }) => name);
+}
+
+/** Each value counts together with the key of its row, so that a checksum changes if values move between rows. */
+function digestByKey(
+  connection: RawConnection,
+  table: string,
+  key: readonly string[],
+): TableDigest {
+  const names = storedNames(connection, table);
+  const keyPositions = key.map((column) => names.findIndex((name) => sameName(name, column)));
   const sql = `select ${names.map(quoteIdentifier).join(', ')} from main.${quoteIdentifier(table)}`;
   const sums = new Uint32Array(names.length);
   let rows = 0;
@@ -21,20 +53,18 @@ export function digestOf(connection: RawConnection, table: string): TableDigest 
   try {
     query.run(() => {
       rows++;
-      for (let i = 0; i < sums.length; i++) sums[i] += hashOf(connection.library, query.value(i));
+      const hashes = names.map((_, i) => hashOf(connection.library, query.value(i)));
+      const keyHash = keyPositions.reduce((hash, i) => combined(hash, hashes[i]), FNV_BASIS);
+      for (let i = 0; i < sums.length; i++) sums[i] += combined(keyHash, hashes[i]);
     });
   } finally {
     query.end();
   }
-  return { rows, columns: names.map((name, i) => [name.toLowerCase(), sums[i]]) };
+  return { rows, key, columns: names.map((name, i) => [name.toLowerCase(), sums[i]]) };
 }
 
-/** Whether two tables have as many rows, and the same values in the columns that both have. */
-export function haveSameRows(one: TableDigest, other: TableDigest): boolean {
-  const sums = new Map(other.columns);
-  return (
-    one.rows === other.rows && one.columns.every(([name, sum]) => (sums.get(name) ?? sum) === sum)
-  );
+function combined(first: number, second: number): number {
+  return mixed(mixed(first) + second);
 }
 
 function hashOf(library: SqliteLibrary, value: Pointer): number {
@@ -57,7 +87,12 @@ function hashOf(library: SqliteLibrary, value: Pointer): number {
 function hashOfBytes(type: number, bytes: Uint8Array, at: Pointer, length: number): number {
   let hash = Math.imul(FNV_BASIS ^ type, FNV_PRIME);
   for (let i = at; i < at + length; i++) hash = Math.imul(hash ^ bytes[i], FNV_PRIME);
-  // Mix once more, or the sums for 'a' and 'd' and for 'b' and 'c' could be equal: FNV is almost linear in the last byte.
-  hash = Math.imul(hash ^ (hash >>> 15), FNV_PRIME);
-  return hash ^ (hash >>> 13);
+  return hash;
+}
+
+/** Spreads each bit over the whole hash. FNV alone is almost linear, so sums of different values could be equal. */
+function mixed(hash: number): number {
+  const once = Math.imul(hash ^ (hash >>> 16), MIXING_FACTOR);
+  const twice = Math.imul(once ^ (once >>> 15), MIXING_FACTOR);
+  return twice ^ (twice >>> 16);
 }
