@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { LOGGED, ROW_LOG, ROW_LOG_TABLES } from '../../../common/sql/index.ts';
 import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
 
 let world: ShellWorld;
@@ -255,6 +256,26 @@ SELECT text FROM note; SELECT count(*) FROM sqlite_schema;`;
   } finally {
     told.mockRestore();
   }
+});
+
+describe('the log of changed rows is left out of the dump of a saved database', () => {
+  const ITEM = 'CREATE TABLE item (id INTEGER PRIMARY KEY);';
+  const LOG = `${ROW_LOG_TABLES.join(';')}; INSERT INTO ${ROW_LOG} VALUES(1,0,'','[]',NULL,NULL);
+    CREATE VIEW ${LOGGED}item as select 1;`;
+  const TRIGGER = `CREATE TRIGGER "${ROW_LOG}_after_delete_item" after delete on "item" begin select 1; end;`;
+
+  test('when all of it is loaded', async () => {
+    const dump = `PRAGMA foreign_keys=OFF; BEGIN; ${ITEM} ${LOG} ${TRIGGER} COMMIT;`;
+    const printed = await world.run('logged', `${dump} SELECT name FROM sqlite_schema;`);
+    expect(printed).toEqual({ text: 'item\n', error: '' });
+  });
+
+  test('when one table replaces a logged one, which stays logged', async () => {
+    const replace = `PRAGMA foreign_keys=OFF; BEGIN; DROP TABLE item; ${ITEM} ${TRIGGER} COMMIT;`;
+    const write = `INSERT INTO item VALUES(7); DELETE FROM item; SELECT old, new FROM ${ROW_LOG} WHERE name = 'item';`;
+    const printed = await world.run('relogged', ITEM + LOG + replace + write);
+    expect(printed).toEqual({ text: '|["7"]\n["7"]|\n', error: '' });
+  });
 });
 
 test.each<[string, string, RegExp]>([

@@ -1,5 +1,11 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { classify, type FoundStatement, insertValues, nameIn } from '../../../common/sql/index.ts';
+import {
+  classify,
+  type FoundStatement,
+  insertValues,
+  nameIn,
+  ROW_LOG,
+} from '../../../common/sql/index.ts';
 import { causeOf } from '../errors.ts';
 import type { ShellSession } from '../session.ts';
 import { KeptCounters } from './kept-counters.ts';
@@ -44,7 +50,9 @@ export class ScriptLoader {
   /** Runs the statement, or buffers it until `flush` at the latest. May throw a buffered statement's error. */
   async add(statement: FoundStatement): Promise<void> {
     const { sql } = statement;
-    if ((this.#hasJustBegun || this.#isDump) && isOfMigrations(sql)) {
+    const mayBeDump = this.#hasJustBegun || this.#isDump;
+    if (mayBeDump && isOfRowLog(sql)) return;
+    if (mayBeDump && isOfMigrations(sql)) {
       this.#applied = furthestApplied(this.#applied, sql);
       return;
     }
@@ -137,6 +145,15 @@ function beginsDump(sql: string): boolean {
   return (
     (kind === 'create' || kind === 'drop') && target?.type === 'table' && target.schema !== 'temp'
   );
+}
+
+/**
+ * Whether a statement creates or fills a part of the log of changed rows. The leader creates the log's triggers itself,
+ * and the entries describe another database, so a listener must not continue with them.
+ */
+function isOfRowLog(sql: string): boolean {
+  const { kind, target } = classify(sql);
+  return (kind === 'create' || kind === 'insert') && target?.name.startsWith(ROW_LOG) === true;
 }
 
 /** Whether a statement must wait for the INSERTs that were postponed for a foreign key. */
