@@ -66,6 +66,9 @@ describe('fast paths', () => {
     expect(chosen(statement('select ?'.padEnd(sqlLength + 1)))).toBe('session');
     expect(chosen(statement('select ?', `${longest}x`))).toBe('session');
     expect(chosen(statement('select ?', ...Array(5).fill(longest)))).toBe('session');
+    const values = Array.from({ length: 257 }, (_, i): [string, Value] => [`p${i}`, i]);
+    const parameters = { kind: 'named', values } as const;
+    expect(chosen({ action: 'statement', sql: 'select :p0', parameters })).toBe('session');
   });
 
   it('are not offered again at once for a declined statement, unless they are forced', () => {

@@ -19,6 +19,8 @@ export const FAST_PATHS = {
 
 /** The most that all parameters of one statement on a fast path may have together, in characters or bytes. */
 const PARAMETERS_LENGTH = 256 * 1024;
+/** SQLite finds a named parameter by a linear search, so the time for a statement grows with the square of this. */
+const NAMED_PARAMETERS = 256;
 
 /** A path that only saves time. It may decline any statement, at any point, and a general path then runs it (M22). */
 export type FastPath = keyof typeof FAST_PATHS;
@@ -111,6 +113,7 @@ export function takesWriteLock({ control }: Classification): boolean {
 }
 
 function fits(parameters: ExtensionParameters | undefined, valueLength: number): boolean {
+  if (parameters?.kind === 'named' && parameters.values.length > NAMED_PARAMETERS) return false;
   let total = 0;
   for (const each of parameters?.values ?? []) {
     const length = lengthOf(Array.isArray(each) ? each[1] : each);

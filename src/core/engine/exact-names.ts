@@ -1,4 +1,5 @@
 import { fromUtf8, utf8 } from '../../common/base/index.ts';
+import { classify } from '../../common/sql/index.ts';
 
 /**
  * How a word in double quotes is read: always as a name ('names'), or, as in plain SQLite, as a string if nothing has
@@ -66,7 +67,8 @@ export function quotedNames(sql: Uint8Array): 'names' | 'none' | 'definition' {
 function isDefinition(sql: Uint8Array, start: number): boolean {
   const letter = sql[start] | LOWER_CASE;
   if (letter !== LETTER_A && letter !== LETTER_C) return false;
-  return /^(?:create|alter)\b/i.test(fromUtf8(sql.subarray(start, start + 7)));
+  const { kind } = classify(fromUtf8(sql.subarray(start, start + 'create '.length)));
+  return kind === 'create' || kind === 'alter';
 }
 
 /** Returns where the first statement begins, after white space, comments and empty statements. */

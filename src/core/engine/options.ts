@@ -43,10 +43,10 @@ export interface ConnectionOptions {
    */
   readonly shared?: boolean;
   /**
-   * The only SQL functions that statements may use, in lower case. Others are refused when a statement is compiled
-   * (SQLITE_AUTH). Default all.
+   * Says which SQL functions statements may use, by their names in lower case. Others are refused when a statement is
+   * compiled. Default all.
    */
-  readonly functions?: ReadonlySet<string>;
+  readonly functions?: Pick<ReadonlySet<string>, 'has'>;
   /**
    * Refuses pragmas (SQLITE_AUTH), also behind table-valued functions and virtual tables, unless they describe a table.
    * For connections with lowered limits, whose errors an integrity check would report as damage (M22). Default false.

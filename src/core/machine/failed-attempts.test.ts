@@ -163,6 +163,16 @@ describe('a limit of a fast path is never visible (M22)', () => {
     expect(stored(world, "select count(*) from __quorate_row where name = 'item'")).toEqual([2]);
   });
 
+  it.each([
+    `select json_patch('{"a":1}', '{"b":2}') ->> 'b'`,
+    `select 2 where 'a' not like '${'%b'.repeat(40)}'`,
+  ])('an operation that could hold the thread of the application: %s', (sql) => {
+    const world = ready(...ACCOUNTS);
+    const client = new ForkClient(world, 1, applicationForks(world));
+    client.begin();
+    expect([client.run(sql), client.here]).toEqual([{ rows: [[2]], affected: 0 }, 0]);
+  });
+
   it('a check that runs out of pages in a fork', () => {
     const world = ready(...ACCOUNTS);
     const forks = forksOf(world, { budget: { progress: 1e9, pages: 0 } });
