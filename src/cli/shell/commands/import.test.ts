@@ -450,6 +450,17 @@ test('the encoding can be given with the file, and applies only to that file', a
   );
 });
 
+test.each([
+  ["x'0000803f'", 'dimensions are different: 1 != 2'],
+  ['', "must start with '['"],
+])('an error names the column of the wrong vector %j', async (cell, message) => {
+  const table = `create table item(id, near F32_BLOB(2), other BLOB);
+    create index item_near on item(libsql_vector_idx(near));`;
+  const { error } = await load(`id,near,other\n1,"[1,2]",\n2,${cell},\n`, '', table);
+  expect(error).toContain(`${path} line 3: `);
+  expect(error).toContain(`${message}: the table has vectors in the column near`);
+});
+
 const KEYS = `create table kind(id integer primary key); insert into kind values (1);
 create table item(id integer primary key, name unique on conflict fail, maker references kind, kind references kind,
   owner integer references kind deferrable initially deferred, code unique on conflict rollback);`;

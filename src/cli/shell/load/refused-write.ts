@@ -3,8 +3,8 @@ import { QuorateError } from '../../../common/base/index.ts';
 import { brokenKeys, describeKey, isMissingReference } from './missing-references.ts';
 
 /*
- * SQLite does not say which row of an INSERT it has refused, and names no column for a datatype mismatch or a foreign
- * key. This file finds out by running parts of the statement again, in a savepoint that is always rolled back.
+ * SQLite does not say which row of an INSERT it has refused, and names no column for a datatype mismatch, a foreign
+ * key or a vector. This file finds out by running parts of the statement again, in a savepoint that is rolled back.
  */
 
 /** A statement that writes to a table. Its SQL is `head`, followed by the `rows` if it has a list of constant ones. */
@@ -116,6 +116,7 @@ async function columnAtFault(
     );
     return key && `the column ${key.name} is an INTEGER PRIMARY KEY, which takes only integers`;
   }
+  if (error.message.startsWith('vector')) return await vectorColumns(connection, table);
   if (!isMissingReference(error)) return undefined;
   const before = await brokenKeys(connection, table);
   await connection.execute('PRAGMA defer_foreign_keys = ON');
@@ -124,4 +125,17 @@ async function columnAtFault(
     ({ id, rows }) => rows > (before.find((key) => key.id === id)?.rows ?? 0),
   );
   return broken && describeKey(broken);
+}
+
+async function vectorColumns(
+  connection: DatabaseConnection,
+  table: string,
+): Promise<string | undefined> {
+  const columns = await connection.query<{ name: string }>(
+    "SELECT name FROM pragma_table_xinfo(?) WHERE type LIKE 'F32_BLOB%' OR type LIKE 'FLOAT32%'",
+    [table],
+  );
+  if (columns.length === 0) return undefined;
+  const names = columns.map(({ name }) => name).join(', ');
+  return `the table has vectors in the ${columns.length === 1 ? 'column' : 'columns'} ${names}`;
 }
