@@ -227,6 +227,40 @@ test('a later migration that takes the old name waits only for the release that 
   });
 });
 
+test.each([
+  ['table', 'rename to page', 'page (libsql_vector_idx(v))'],
+  ['column', 'rename column v to w', 'doc (libsql_vector_idx(w))'],
+])(
+  'a vector index on a renamed %s waits for the release that lacks the name',
+  async (_, rename, on) => {
+    await story(56, async (world) => {
+      const doc = expand('0001_doc', 'create table doc (v F32_BLOB(2))');
+      const renamed = expand('0002_rename', `alter table doc ${rename}`);
+      const index = expand('0003_index', `create index near on ${on}`);
+      const one = await started(world, 'one', list(doc));
+      const [two, why] = await blocked(world, list(doc, renamed, index));
+      expect(why).toMatch(/before 0002_rename: the vector index near uses a new name/);
+      await one.database.close();
+      await two.schema.ready();
+    });
+  },
+);
+
+test('a vector index that uses no new name also checks the writes of the older release', async () => {
+  await story(56, async (world) => {
+    const doc = expand('0001_doc', 'create table doc (title, v F32_BLOB(2))');
+    const renamed = expand('0002_rename', 'alter table doc rename column title to name');
+    const index = expand('0003_index', 'create index near on doc (libsql_vector_idx(v))');
+    const { database } = await started(world, 'one', list(doc));
+    await started(world, 'two', list(doc, renamed, index));
+    const insert = 'insert into doc (title, v) values (1, vector32(?))';
+    await expect(database.execute(insert, ['[1]'])).rejects.toThrow('dimensions are different');
+    await database.execute(insert, ['[1, 2]']);
+    const search = "select id from vector_top_k('near', '[1, 2]', 5)";
+    expect(await database.query(search, [], PLAIN)).toEqual([{ id: 1 }]);
+  });
+});
+
 test('the statements of an older release are checked with its names', async () => {
   await story(57, async (world) => {
     const one = await started(world, 'one', list(USER));

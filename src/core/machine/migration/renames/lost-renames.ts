@@ -3,7 +3,13 @@ import type { Rename } from '../../../../common/sql/index.ts';
 import { isSqlError } from '../../../engine/index.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { AppliedRenames } from './applied-renames.ts';
-import { programWords, redoRenames, tentatively, undoRenames } from './schema-names.ts';
+import {
+  programWords,
+  redoRenames,
+  tentatively,
+  undoRenames,
+  vectorIndexWords,
+} from './schema-names.ts';
 
 /** Earlier renames that cannot be undone any more, the newest first, and why. */
 export interface LostRenames {
@@ -13,7 +19,8 @@ export interface LostRenames {
 
 /**
  * Checks after a migration's statements whether the renames of earlier migrations can still be undone; undefined = they
- * can. They cannot if it has reused an old name or dropped a new one. `own` are the renames of the migration itself.
+ * can. They cannot if it has reused an old name or dropped a new one, or put a new one into a vector index. `own`
+ * are the renames of the migration itself.
  */
 export function lostRenames(
   sql: SchemaSql,
@@ -38,15 +45,26 @@ export function lostRenames(
 /** Undoes renames and repeats them. A view or trigger comes back changed if an old name means something else in it. */
 function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undefined {
   const before = programWords(sql);
+  const indexes = vectorIndexWords(sql);
   try {
     return tentatively(sql, () => {
       undoRenames(sql, undone);
+      // Vectors are checked and searched by the stored definition, whose new names older code does not have.
+      const index = firstChanged(indexes, vectorIndexWords(sql));
+      if (index !== undefined) return `the vector index ${index} uses a new name`;
       redoRenames(sql, undone);
-      const [object] = [...programWords(sql)].find(([key, now]) => before.get(key) !== now) ?? [];
+      const object = firstChanged(before, programWords(sql));
       return object && `${object} uses an old name for something else`;
     });
   } catch (error) {
     if (!isSqlError(error)) throw error;
     return error.message;
   }
+}
+
+function firstChanged(
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): string | undefined {
+  return [...after].find(([key, words]) => before.get(key) !== words)?.[0];
 }

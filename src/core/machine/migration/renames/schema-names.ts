@@ -1,4 +1,5 @@
 import {
+  isVectorDefinition,
   quoteIdentifier,
   type Rename,
   sameName,
@@ -62,9 +63,18 @@ export function isReused({ table, from, to }: Rename, tables: readonly NamedTabl
 export function programWords(sql: SchemaSql): Map<string, string> {
   const all = sql.texts`select type || ' ' || name, sql from main.sqlite_schema
     where type in ('view', 'trigger') and name not glob '__quorate_*'`;
-  const words = (text: string): string =>
-    JSON.stringify(wordsOf(text).map(({ written }) => written.toLowerCase()));
-  return new Map(all.map(([object, text]) => [object, words(text)]));
+  return new Map(all.map(([object, text]) => [object, plainWords(text)]));
+}
+
+/** Returns the words of each vector index, by its name. */
+export function vectorIndexWords(sql: SchemaSql): Map<string, string> {
+  const all = sql.texts`select name, sql from main.sqlite_schema where type = 'index' and sql is not null`;
+  const found = all.filter(([, text]) => isVectorDefinition(text));
+  return new Map(found.map(([name, text]) => [name, plainWords(text)]));
+}
+
+function plainWords(text: string): string {
+  return JSON.stringify(wordsOf(text).map(({ written }) => written.toLowerCase()));
 }
 
 /** Returns the columns of each view and virtual table; undefined for one that cannot be read. */
