@@ -42,7 +42,9 @@ async function startLogging(database: Listened, given: readonly string[]): Promi
     // Request logging by creating a dummy view named after the table. The leader then adds the table's triggers.
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
-    await createTables(database, [...ROW_LOG_TABLES, FIRST_ENTRY, ...begin]);
+    // Two transactions, since a release that lacks a rename may be unable to write to a table that it has just created.
+    await createTables(database, ROW_LOG_TABLES);
+    await createTables(database, [FIRST_ENTRY, ...begin]);
     if (!(await isLogged())) {
       const text =
         'the leader does not log changed rows: it runs an earlier release, or is a C node';

@@ -89,6 +89,20 @@ describe('a release that lacks a rename (E10, M24)', () => {
     expect(rows(pair.writer, 'select sql from sqlite_schema')).toEqual(before);
   });
 
+  it('is refused a write that would skip its temporary trigger', () => {
+    const sql = `${USER}; alter table pet rename to animal`;
+    const { old } = renamed(sql, [{ from: 'pet', to: 'animal' }]);
+    rows(old, 'create temp table seen (a)');
+    rows(old, 'create temp trigger t after update on pet begin insert into seen values (1); end');
+    rows(old, 'begin immediate');
+    rows(old, 'create table other (a)');
+    expect(one(old, 'select name from pet')).toBe('Rex');
+    expect(answer(old, 'update pet set owner = 2')).toMatch(/^RENAMED: .*temporary trigger on pet/);
+    rows(old, 'commit');
+    rows(old, 'update pet set owner = 2');
+    expect(one(old, 'select count(*) from seen')).toBe(1);
+  });
+
   it('does not get the cached pages of the schema that its connection had before', () => {
     const { old } = renamed(`${USER}; alter table pet rename to animal`, COLUMN);
     old.names.use(oldNames([{ from: 'pet', to: 'animal' }]));
@@ -158,6 +172,13 @@ describe('a caller of an unknown release', () => {
     const { either } = renamed(USER, COLUMN);
     expect(answer(either, 'select 1 from user join pet using (full_name)')).toMatch(/^RENAMED: /);
     expect(answer(either, 'select typo from user')).toBe('SQLITE_ERROR: no such column: typo');
+  });
+
+  it('gets an error for a NATURAL JOIN only if the rename has changed what it compares', () => {
+    const { either } = renamed(`create table score (id, points); ${USER}`, COLUMN);
+    pair.write('insert into score values (1, 7), (2, 8)');
+    expect(answer(either, 'select owner from user natural join pet')).toMatch(/^RENAMED: /);
+    expect(rows(either, 'select points from user natural join score')).toEqual([[7]]);
   });
 });
 

@@ -11,6 +11,8 @@ import { NO_DEFINITION, type Translation, Translator } from './translator.ts';
 
 /** Statements that are no definitions, but copy the schema or store names. */
 const MAINTENANCE: ReadonlySet<string> = new Set(['VACUUM', 'ANALYZE']);
+/** The tables that have temporary triggers. */
+const TRIGGERED = "select tbl_name from temp.sqlite_schema where type = 'trigger'";
 
 /** A release that does not know some renames. */
 interface OlderRelease {
@@ -101,7 +103,9 @@ export class CallerNames {
     if (statement.changesObjects && !changesSchema(this.#connection, sql, quotes)) {
       return this.#standIn(NO_DEFINITION, written, quotes);
     }
-    if (dependsOnNames(older, sql, written.columnNames)) throw cannotDefine();
+    if (!definesOwnObject(statement) && dependsOnNames(older, sql, written.columnNames)) {
+      throw cannotDefine();
+    }
     older.schema.unload();
     return compile(this.#connection, quotes);
   }
@@ -115,6 +119,7 @@ export class CallerNames {
     const asIs = orSqlError(() => compile(this.#connection, quotes));
     if (asIs === undefined) return undefined;
     const isValid = !(asIs instanceof QuorateError);
+    if (isValid && definesOwnObject(asIs)) return asIs;
     if (isValid && !dependsOnNames(older, asIs.sql, asIs.columns.names)) return asIs;
     if (isValid) asIs.release();
     const found = older.translator.translate(compile, quotes);
@@ -122,7 +127,7 @@ export class CallerNames {
     if (found === undefined || found instanceof QuorateError) throw namesLost(found);
     const sql = this.#trusted(found);
     if (sql === undefined) throw found.isDefinition ? cannotDefine() : namesLost(undefined);
-    return this.#standIn(sql, found.written, found.quotes);
+    return this.#translated(older.translator, sql, found);
   }
 
   /** Serves a caller of an unknown release. A statement with an old name is read as an older release would mean it. */
@@ -133,13 +138,13 @@ export class CallerNames {
     let isKept = false;
     try {
       for (const translator of this.#alternatives?.translators ?? []) {
-        if (statement !== undefined && !translator.words.hasOldName(statement.sql)) continue;
+        if (statement !== undefined && !mayUseOldName(translator, statement.sql)) continue;
         const found = translator.translate(compile, quotes);
         if (found === undefined || found instanceof QuorateError) continue;
         const sql = this.#trusted(found);
         if (sql === found.written.sql || (sql === undefined && found.isDefinition)) break;
         if (sql === undefined) throw ambiguous();
-        return this.#standIn(sql, found.written, found.quotes);
+        return this.#translated(translator, sql, found);
       }
       if (statement === undefined) throw asIs;
       isKept = true;
@@ -155,6 +160,21 @@ export class CallerNames {
     const connection = this.#connection;
     const [cookie] = NestedQuery.texts(connection, 'pragma main.schema_version');
     return Number(cookie) === (connection.file.visible.schema | 0) ? sql : undefined;
+  }
+
+  /**
+   * Compiles the translation of a statement. Under the stored names, SQLite silently ignores a temporary trigger on a
+   * table's old name, so a write is refused if there may be one.
+   */
+  #translated({ words }: Translator, sql: string, { written, quotes }: Translation): Statement {
+    const triggered = NestedQuery.texts(this.#connection, TRIGGERED);
+    const table = triggered.find((each) => words.isOldTable(each));
+    const statement = this.#standIn(sql, written, quotes);
+    if (table === undefined || statement.readonly) return statement;
+    statement.release();
+    throw renamed(
+      `this connection has a temporary trigger on ${table}, which a migration has renamed, and the trigger would not run: drop it, or deploy the newer release`,
+    );
   }
 
   /** Compiles `sql` in place of the statement that the caller has written. */
@@ -175,6 +195,11 @@ function writesSchema(statement: Statement): boolean {
   return statement.changesObjects || MAINTENANCE.has(firstKeyword(statement.sql));
 }
 
+/** Whether a statement defines a table of locks, jobs, keys or changed rows. It refers to nothing of the application. */
+function definesOwnObject({ changesObjects, definesSchema }: Statement): boolean {
+  return changesObjects && !definesSchema;
+}
+
 function release(statement: Statement): WrittenAs {
   const written = {
     sql: statement.sql,
@@ -188,11 +213,15 @@ function release(statement: Statement): WrittenAs {
 /** Whether a statement with these result columns may mean something else with the stored names than with the old. */
 function dependsOnNames(older: OlderRelease, sql: string, columns: readonly string[]): boolean {
   const { words } = older.translator;
-  if (words.hasOldName(sql) || words.hasNewName(sql)) return true;
+  if (mayUseOldName(older.translator, sql) || words.hasNewName(sql)) return true;
   if (columns.some((name) => words.isNewName(name))) return true;
-  // These two use the names of columns without spelling them.
-  if (find(wordsOf(sql), ['natural']) >= 0) return true;
+  // CREATE TABLE … AS SELECT copies the names of columns without spelling them.
   return createsFromQuery(sql) && words.hasTableOfRenamedColumn(sql);
+}
+
+/** Whether a statement spells an old name, or has a NATURAL JOIN, which compares names without spelling them. */
+function mayUseOldName({ words }: Translator, sql: string): boolean {
+  return words.hasOldName(sql) || find(wordsOf(sql), ['natural']) >= 0;
 }
 
 function cannotDefine(): QuorateError {
@@ -210,7 +239,7 @@ function namesLost(cause: QuorateError | undefined): QuorateError {
 
 function ambiguous(): QuorateError {
   return renamed(
-    'this statement has a name that a migration has renamed, and cannot be rewritten safely: use the new name, or open the database with its migrations (option schema)',
+    'this statement depends on a name that a migration has renamed, and cannot be rewritten safely: write the new name, or open the database with its migrations (option schema)',
   );
 }
 

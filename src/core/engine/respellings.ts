@@ -13,6 +13,7 @@ export class RenamedWords {
   readonly #fresh = new Set<string>();
   /** Tables in which a column was renamed. */
   readonly #tables = new Set<string>();
+  readonly #oldTables = new Set<string>();
 
   /** `undone` has the newest rename first. */
   constructor(undone: readonly Rename[]) {
@@ -22,7 +23,8 @@ export class RenamedWords {
       const known = this.#successors.get(old) ?? [];
       this.#successors.set(old, [...new Set([...known, ...later, to])]);
       this.#fresh.add(fresh);
-      if (table !== undefined) this.#tables.add(table.toLowerCase());
+      if (table === undefined) this.#oldTables.add(old);
+      else this.#tables.add(table.toLowerCase());
     }
   }
 
@@ -36,6 +38,10 @@ export class RenamedWords {
 
   isNewName(name: string): boolean {
     return this.#fresh.has(name.toLowerCase());
+  }
+
+  isOldTable(name: string): boolean {
+    return this.#oldTables.has(name.toLowerCase());
   }
 
   hasTableOfRenamedColumn(sql: string): boolean {
