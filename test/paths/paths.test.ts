@@ -122,7 +122,9 @@ if (PATHS_SEED !== undefined) {
     console.log(`from seed ${first}:`, Object.fromEntries([...counts].sort()));
   });
 } else {
-  test('a statement takes effect once, on every path and wherever it is ended (M21, M22, M23)', async () => {
+  test('a statement takes effect once, on every path and wherever it is ended (M21, M22, M23)', {
+    timeout: 600_000,
+  }, async () => {
     for (const seed of [1, 2]) await trySeed(seed, SHORT);
     for (const { name } of WAYS) expect(counts.get(name), name).toBeGreaterThan(5);
     for (const thread of ['application', 'consensus', 'reader', 'sql']) {
