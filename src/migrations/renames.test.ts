@@ -261,6 +261,44 @@ test('a vector index that uses no new name also checks the writes of the older r
   });
 });
 
+test('a later rename to the old name waits too, and feeds keep the two columns apart', async () => {
+  await story(65, async (world) => {
+    const one = await started(world, 'one', list(USER));
+    const feed = one.database.changes({ rows: ['user'], after: 0 });
+    const { index: after } = (await feed.next()).value;
+    await feed.return?.();
+    await one.database.execute("update user set nick = 'b'");
+    const two = await started(world, 'two', list(USER, NAME));
+    const reuse = expand('0003_reuse', 'alter table user rename nick to full_name');
+    const [three, why] = await blocked(world, list(USER, NAME, reuse));
+    expect(why).toMatch(/before 0002_name: the name full_name now means something else/);
+    await one.database.close();
+    await three.schema.ready();
+    await three.database.execute("update user set full_name = 'c'");
+    for (const [{ database }, column] of [
+      [two, 'nick'],
+      [three, 'full_name'],
+    ] as const) {
+      const rows = database.changes({ rows: ['user'], after });
+      // This row was logged under names that are no longer served, and keeps them.
+      expect((await rows.next()).value.new).toEqual({ id: 1, full_name: 'Ada', nick: 'b' });
+      expect((await rows.next()).value.new).toEqual({ id: 1, name: 'Ada', [column]: 'c' });
+      await rows.return?.();
+    }
+  });
+});
+
+test('a rename that is taken back waits for nobody', async () => {
+  await story(66, async (world) => {
+    const one = await started(world, 'one', list(USER));
+    const two = await started(world, 'two', list(USER, NAME));
+    const back = expand('0003_back', 'alter table user rename name to full_name');
+    await started(world, 'three', list(USER, NAME, back));
+    expect(await users(one)).toEqual([{ id: 1, full_name: 'Ada', nick: 'a' }]);
+    expect(await users(two)).toEqual([{ id: 1, name: 'Ada', nick: 'a' }]);
+  });
+});
+
 test('the statements of an older release are checked with its names', async () => {
   await story(57, async (world) => {
     const one = await started(world, 'one', list(USER));

@@ -98,8 +98,11 @@ export class FeedNames {
 
   /** Returns a row of a stored table with the listener's names. The row may have been logged under earlier ones. */
   row(stored: string, row: PlainRow | null): PlainRow | null {
-    const columns = this.#table(stored)?.columns ?? [];
-    if (row === null || columns.length === 0) return row;
+    const renamed = this.#table(stored)?.columns ?? [];
+    if (row === null || renamed.length === 0) return row;
+    // A row with two names of one column was logged while one of them belonged to another column.
+    const keys = Object.keys(row);
+    const columns = renamed.filter(({ all }) => keys.filter((key) => all.includes(key)).length < 2);
     const entries = Object.entries(row).flatMap(([column, value]) => {
       const names = columns.find(({ all }) => all.includes(column))?.used ?? [column];
       return names.map((name) => [name, value] as const);

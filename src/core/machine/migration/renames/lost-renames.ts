@@ -4,8 +4,11 @@ import { isSqlError } from '../../../engine/index.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { AppliedRenames } from './applied-renames.ts';
 import {
+  isReused,
+  namedTables,
   programWords,
   redoRenames,
+  renamesBetween,
   tentatively,
   undoRenames,
   vectorIndexWords,
@@ -46,9 +49,14 @@ export function lostRenames(
 function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undefined {
   const before = programWords(sql);
   const indexes = vectorIndexWords(sql);
+  const tables = namedTables(sql);
   try {
     return tentatively(sql, () => {
       undoRenames(sql, undone);
+      // A later rename may have taken an old name. Feeds and callers that declare nothing cannot tell which is meant.
+      const renames = renamesBetween(namedTables(sql), tables);
+      const reused = renames?.find((each) => isReused(each, [...tables.values()]));
+      if (reused !== undefined) return `the name ${reused.from} now means something else`;
       // Vectors are checked and searched by the stored definition, whose new names older code does not have.
       const index = firstChanged(indexes, vectorIndexWords(sql));
       if (index !== undefined) return `the vector index ${index} uses a new name`;
