@@ -19,7 +19,7 @@ export const IDLE_TRIGGERS = [
 /** The first two values of an entry are the columns `id` and `n`. A text has a "t" before it. */
 function rowOf(entry: unknown): string {
   const [id, n]: string[] = JSON.parse(String(entry));
-  return `${id}:${n.replace(/^t/, '')}`;
+  return `${id}:${n === 'NULL' ? null : n.startsWith('t') ? n.slice(1) : Number(n)}`;
 }
 
 export class LogMirror {
@@ -45,10 +45,12 @@ export class LogMirror {
       if (fresh !== null) this.#rows.add(rowOf(fresh));
     }
     await database.execute("delete from __quorate_row where name = 'item' and number > 0");
-    const rows = await database.query("select id || ':' || ifnull(n, 'NULL') as row from item");
-    const [stored, mirrored] = [rows.map(({ row }) => row), [...this.#rows]].map((each) =>
-      each.sort().join(),
-    );
+    const rows = await database.query('select id, n from item');
+    const stored = rows
+      .map(({ id, n }) => `${id}:${n}`)
+      .sort()
+      .join();
+    const mirrored = [...this.#rows].sort().join();
     return stored === mirrored
       ? undefined
       : `the table has ${stored}, but its log says ${mirrored}`;
