@@ -174,11 +174,13 @@ describe('a limit of a fast path is never visible (M22)', () => {
   });
 
   it('a check that runs out of pages in a fork', () => {
-    const world = ready(...ACCOUNTS);
-    const forks = forksOf(world, { budget: { progress: 1e9, pages: 0 } });
-    const client = new ForkClient(world, 1, forks);
-    client.begin();
-    expect(client.run(CHECKS[1])).toEqual({ rows: [['ok']], affected: 0 });
+    const tables = Array.from({ length: 6 }, (_, i) => `create table t${i} (a unique)`);
+    for (let pages = 0; pages < 16; pages++) {
+      const world = ready(...tables);
+      const client = new ForkClient(world, 1, forksOf(world, { budget: { progress: 1e9, pages } }));
+      client.begin();
+      expect(client.run(CHECKS[1])).toEqual({ rows: [['ok']], affected: 0 });
+    }
   });
 });
 
