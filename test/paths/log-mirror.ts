@@ -19,7 +19,10 @@ export const IDLE_TRIGGERS = [
 /** The first two values of an entry are the columns `id` and `n`. A text has a "t" before it. */
 function rowOf(entry: unknown): string {
   const [id, n]: string[] = JSON.parse(String(entry));
-  return `${id}:${n === 'NULL' ? null : n.startsWith('t') ? n.slice(1) : Number(n)}`;
+  if (n.startsWith('t')) return `${id}:${n.slice(1)}`;
+  // SQLite and JavaScript print floats differently, and an integer may be too large for a number.
+  const isFloat = n.includes('.');
+  return `${id}:${isFloat ? Number(n) : n.toLowerCase()}`;
 }
 
 export class LogMirror {
