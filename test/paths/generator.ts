@@ -251,7 +251,9 @@ export class Generator {
   /** A query for the counters of the connection. Virtual tables add to total_changes() when they see fit. */
   counters(): Call {
     const total = this.hasSearch || this.hasPlaces ? '' : ', total_changes()';
-    return { sql: `select changes(), last_insert_rowid()${total}`, args: [] };
+    // FTS5 can set the last row id when it writes its buffer, and the oracle's savepoints change when it does that.
+    const rowid = this.hasSearch ? '' : ', last_insert_rowid()';
+    return { sql: `select changes()${rowid}${total}`, args: [] };
   }
 }
 
