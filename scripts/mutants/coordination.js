@@ -13,7 +13,7 @@ export const coordination = [
         'when false',
       ],
     ],
-    fallback: ['client/coordination/lock.test.ts', 'a process that stood still'],
+    fallback: ['client/coordination/lock.long.test.ts', 'a process that stood still'],
   },
   {
     name: 'job-runs-twice',

@@ -202,7 +202,7 @@ export const node = [
   {
     name: 'cut-off-leader-answers-sessions',
     rule: 'RYW',
-    directed: ['core/node/sql-cluster.test.ts', 'does not answer a session that has written'],
+    directed: ['core/node/sql-cluster.long.test.ts', 'does not answer a session that has written'],
     patches: [
       [
         'core/node/requests/routing.ts',

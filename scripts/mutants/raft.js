@@ -96,7 +96,7 @@ export const raft = [
       ],
     ],
     directed: [
-      'core/raft/lease.test.ts',
+      'core/raft/lease.long.test.ts',
       'begins with the start of the confirmed round, not with its answers',
     ],
   },
@@ -104,7 +104,7 @@ export const raft = [
     name: 'lease-while-a-timeout-now-is-on-its-way',
     rule: 'M7',
     patches: [['core/raft/raft.ts', 'if (leadership.timeoutNow.size > 0) return undefined;', '']],
-    directed: ['core/raft/lease.test.ts', 'an order to start an election may be in transit'],
+    directed: ['core/raft/lease.long.test.ts', 'an order to start an election may be in transit'],
   },
   {
     name: 'lease-remembers-the-newest-timeout-now-only',
@@ -116,13 +116,13 @@ export const raft = [
         'leadership.timeoutNow.clear(); leadership.timeoutNow.set(transfer.target, lastIndex);',
       ],
     ],
-    directed: ['core/raft/lease.test.ts', 'that is not the newest'],
+    directed: ['core/raft/lease.long.test.ts', 'that is not the newest'],
   },
   {
     name: 'lease-of-a-leader-that-is-no-voter',
     rule: 'M7',
     patches: [['core/raft/raft.ts', 'if (!this.isVoter) return undefined;', '']],
-    directed: ['core/raft/lease.test.ts', 'never belongs to a leader that is not a voter'],
+    directed: ['core/raft/lease.long.test.ts', 'never belongs to a leader that is not a voter'],
   },
   {
     name: 'vote-at-once-after-a-late-higher-term',
@@ -135,7 +135,7 @@ export const raft = [
       ],
     ],
     directed: [
-      'core/raft/lease.test.ts',
+      'core/raft/lease.long.test.ts',
       'a follower learns late of a higher term without a leader',
     ],
   },
@@ -149,7 +149,7 @@ export const raft = [
         'raft.leaderCountsMs = 0;',
       ],
     ],
-    directed: ['core/raft/lease.test.ts', 'or consider it gone'],
+    directed: ['core/raft/lease.long.test.ts', 'or consider it gone'],
   },
   {
     name: 'lease-of-another-configuration',
@@ -161,13 +161,13 @@ export const raft = [
         '',
       ],
     ],
-    directed: ['core/raft/lease.test.ts', 'does not outlast a change of the configuration'],
+    directed: ['core/raft/lease.long.test.ts', 'does not outlast a change of the configuration'],
   },
   {
     name: 'lease-with-a-c-node',
     rule: 'M7',
     patches: [['core/node/read-index.ts', 'if (!otherMembers.allQuorate) return undefined;', '']],
-    directed: ['core/node/cluster.test.ts', 'no member may be a C node'],
+    directed: ['core/node/cluster.long.test.ts', 'no member may be a C node'],
   },
   {
     name: 'memory-lets-go-of-what-is-not-durable',
@@ -180,7 +180,7 @@ export const raft = [
         'const index = this.commit;',
       ],
     ],
-    fallback: ['core/raft/random-cluster.test.ts', 'no invariant breaks'],
+    fallback: ['core/raft/random-cluster.long.test.ts', 'no invariant breaks'],
   },
   {
     name: 'fetched-entries-for-a-connection-that-broke',
@@ -425,7 +425,7 @@ export const raft = [
       ],
     ],
     directed: [
-      'proof/sim/quarantine.test.ts',
+      'proof/sim/quarantine.long.test.ts',
       'a voter that lost a part of its log neither votes nor acknowledges',
     ],
   },

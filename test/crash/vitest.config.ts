@@ -4,9 +4,9 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     include: [
-      'src/core/log/crash.test.ts',
-      'src/core/log/damage.test.ts',
-      'src/core/node/disk-faults.test.ts',
+      'src/core/log/crash.long.test.ts',
+      'src/core/log/damage.long.test.ts',
+      'src/core/node/disk-faults.long.test.ts',
     ],
     testTimeout: 3_600_000,
     maxWorkers: 1,

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { migrationsFromFolder, type QuorateNode } from '../../dist/index.js';
 import { startThreeNodes } from './three-nodes.ts';
 
-/* The long history of src/migrations/long-history.test.ts on three real nodes: in one go, and with a stop in the middle. */
+/* The long history of src/migrations/long-history.long.test.ts on three real nodes: in one go, and with a stop in the middle. */
 
 const DIRECTORY = fileURLToPath(new URL('../history/migrations', import.meta.url));
 const MIDDLE = '0041_nodes_state';

@@ -90,7 +90,7 @@ const TESTS: Readonly<Record<keyof typeof LIMITS, readonly [file: string, test: 
     'app/check-options.test.ts',
     'an election timeout that is too short for leases is refused',
   ],
-  leaseMs: ['core/raft/lease.test.ts', 'has ended before another node can be elected'],
+  leaseMs: ['core/raft/lease.long.test.ts', 'has ended before another node can be elected'],
   handshakeMs: [SERVER, 'many unfinished connections delay nobody else'],
   messageMs: [SERVER, 'for a message that arrives very slowly'],
   logTailBytes: [TAKER, SNAPSHOT],
