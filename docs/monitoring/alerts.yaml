@@ -53,7 +53,11 @@ groups:
         annotations: { summary: 'a long statement keeps writers waiting', see: 'operating.md#long-statements' }
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_expiry_time_seconds - time() < 30 * 86400
-        annotations: { summary: 'exchange the certificate of {{ $labels.instance }}', see: 'operating.md#certificates' }
+        annotations: { summary: 'rotate the certificate of {{ $labels.instance }}', see: 'operating.md#certificates' }
+      - alert: QuoratePartlyEncrypted
+        expr: quorate_encrypted == 0 and on (job) (max by (job) (quorate_encrypted) == 1)
+        for: 15m
+        annotations: { summary: '{{ $labels.instance }} stores its data unencrypted, unlike other members', see: 'security.md#encryption-at-rest' }
       - alert: QuorateDatabaseLarge
         expr: quorate_database_bytes > 224 * 1024 ^ 3
         annotations: { summary: '{{ $labels.database }} nears its limit of 256 GiB', see: 'limits.md' }

@@ -9,10 +9,12 @@ import {
   SharedQuestion,
   type WorkProgress,
 } from '../common/metrics/index.ts';
-import { Credentials, systemClock } from '../common/platform/index.ts';
+import { Credentials, parseFileKeys, systemClock } from '../common/platform/index.ts';
 import type { NodeEvent } from '../core/node/index.ts';
+import { wantedRoles } from './members/wanted-roles.ts';
 import type { NodeServerHandle } from './node-server/node-server-handle.ts';
 import type { StartOptions } from './options.ts';
+import { startFlagsOf } from './start-flags.ts';
 import { VERSION } from './version.ts';
 
 /** If the node takes longer than this to return its measurements, its state is reported as 'busy'. In ms. */
@@ -41,12 +43,16 @@ export class Measurements {
 
   constructor(options: StartOptions) {
     const certificate = options.tls && new Credentials(options.tls);
+    const { encryptionKey, roles } = options;
     this.#address = options.address;
     this.profile = {
       version: VERSION,
       startedAt: Date.now(),
       certificateBeginsAt: certificate?.validFrom,
       certificateEndsAt: certificate?.validTo,
+      encryptionKeyId: encryptionKey === undefined ? '' : parseFileKeys(encryptionKey)[0].id,
+      startFlags: startFlagsOf(options),
+      wantedRoles: wantedRoles(roles),
       dashboard: dashboardOf(options),
     };
   }
@@ -94,6 +100,7 @@ export class Measurements {
       state: this.#state(isCurrent),
       work: this.#work,
       certificateEndsAt: this.profile.certificateEndsAt,
+      encryptionKeyId: this.profile.encryptionKeyId,
       events: this.#events.list(),
       logged: this.#events.counts,
       requests: { ...report.requests, reads },

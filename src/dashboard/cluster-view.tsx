@@ -13,7 +13,7 @@ import type { ViewProps } from './view.ts';
 /** The overview page: the cluster's health at a glance, then its members and charts of its load. */
 export function ClusterView({ live, cluster }: ViewProps) {
   const [chosen, setChosen] = useState<string>();
-  const { members, ok, summary, canWrite, node, backup } = cluster;
+  const { members, ok, summary, canWrite, node, backup, warnings = [] } = cluster;
   const isOld = live.failure !== undefined;
   const member = members.find(({ address }) => address === chosen);
   const troubles = members.filter(({ problem }) => problem !== undefined);
@@ -34,6 +34,11 @@ export function ClusterView({ live, cluster }: ViewProps) {
       {troubles.map(({ address, problem }) => (
         <p key={address} class="notice bad">
           <b>{address}</b> {problem}
+        </p>
+      ))}
+      {warnings.map((warning) => (
+        <p key={warning} class="notice">
+          {warning}
         </p>
       ))}
       {node.work.map((work) => (
@@ -174,18 +179,20 @@ function memberColumns(own: string): readonly Column<MemberReport>[] {
     ['Free disk', ({ profile }) => bytesText(profile?.freeBytes), 'number'],
     ['Data in memory', ({ profile }) => profile && memoryText(profile), 'number'],
     ['Version', ({ profile }) => profile?.version],
-    [
-      'Runs for',
-      ({ profile }) => profile && durationText(profile.at - profile.startedAt),
-      'number',
-    ],
-    ['Certificate ends', ({ profile }) => profile && certificateText(profile)],
+    ['Uptime', ({ profile }) => profile && durationText(profile.at - profile.startedAt), 'number'],
+    ['Encryption', ({ profile }) => profile && encryptionText(profile)],
+    ['Certificate expires', ({ profile }) => profile && certificateText(profile)],
     ['Clock', ({ profile, clockMs }) => profile && clockText(clockMs), 'number'],
   ];
 }
 
 function memoryText({ dataBytes, dataBytesInMemory }: ProfileReport): string {
   return `${bytesText(dataBytesInMemory)} of ${bytesText(dataBytes)}`;
+}
+
+function encryptionText({ encryptionKeyId }: ProfileReport): string {
+  if (encryptionKeyId === undefined) return '';
+  return encryptionKeyId === '' ? 'none' : `key ${encryptionKeyId}`;
 }
 
 function certificateText({ certificateEndsAt }: ProfileReport): string {

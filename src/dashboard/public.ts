@@ -37,6 +37,8 @@ export interface ClusterReport {
   readonly canWrite: boolean;
   readonly ok: boolean;
   readonly summary: string;
+  /** Findings that do not make the cluster unhealthy, such as a member that alone is unencrypted. */
+  readonly warnings?: readonly string[] | undefined;
   readonly members: readonly MemberReport[];
   readonly databases: readonly string[];
   /** The newest scheduled backup, and the time up to which later writes are saved; missing if none are made. */

@@ -18,7 +18,8 @@ describe('a cluster of three', () => {
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), answering(3n)]));
     expect(health).toMatchObject({
       ok: true,
-      summary: 'reads and writes work; 3 of 3 voters do their part, and 1 of them may fail',
+      summary:
+        'reads and writes work; 3 of 3 voters are healthy. The cluster can survive 1 failure',
     });
     expect(health.members.map(({ leader, lag }) => [leader, lag])).toEqual([
       [true, 0],
@@ -84,7 +85,8 @@ describe('a cluster of three', () => {
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), silent(3n)]));
     expect(health).toMatchObject({
       ok: false,
-      summary: 'reads and writes work; 2 of 3 voters do their part, and NONE of them may fail',
+      summary:
+        'reads and writes work; 2 of 3 voters are healthy. The cluster CANNOT survive another failure',
     });
     expect(health.members[2]).toMatchObject({
       answers: false,
@@ -101,7 +103,7 @@ describe('a cluster of three', () => {
     expect(health.summary).toMatch(
       /^NO MAJORITY: 1 of 3 voters answer, 2 are needed.*quorate recover/,
     );
-    expect(health.members[0]?.problem).toContain('cannot take its place before');
+    expect(health.members[0]?.problem).toContain('cannot replace it until');
   });
 
   test('does not suggest a recovery while other members start', () => {
@@ -121,7 +123,7 @@ describe('a cluster of three', () => {
     expect(health.members.map(({ problem }) => problem?.split(':')[0])).toEqual([
       undefined,
       'may have lost data, so it has no vote',
-      'gets a snapshot from the leader',
+      'is receiving a snapshot from the leader',
     ]);
   });
 
@@ -135,7 +137,7 @@ describe('a cluster of three', () => {
     const full = answering(3n, { diskFull: true });
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), full]));
     expect(health.ok).toBe(false);
-    expect(health.members[2]?.problem).toMatch(/full disk.*make room outside/);
+    expect(health.members[2]?.problem).toMatch(/full disk.*free some space outside/);
   });
 
   test('cannot write with two full disks, although all members answer and reads work', () => {
@@ -153,7 +155,7 @@ describe('a cluster of three', () => {
         new Map([answering(1n, { followers }), answering(2n), answering(3n)]),
       );
       expect(health).toMatchObject({ ok: false, writes: true });
-      expect(health.summary).toContain('NONE of them may fail');
+      expect(health.summary).toContain('CANNOT survive another failure');
     }
   });
 
@@ -208,7 +210,7 @@ describe('a cluster of three', () => {
       summary: expect.stringMatching(/^NO MAJORITY: 0 of 1 voters answer/),
     });
     expect(health.members[0]).toMatchObject({ answers: false, leader: false });
-    expect(health.members[0]?.problem).toContain('node 77, which uses another directory');
+    expect(health.members[0]?.problem).toContain('node 77 answers at its address');
   });
 
   test('finds members that have exchanged their addresses', () => {
@@ -226,7 +228,7 @@ describe('a cluster of three', () => {
     const stranger = answering(4n, { members: [], memberRole: undefined, leader: undefined });
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), answering(3n), stranger]));
     expect(health.ok).toBe(false);
-    expect(health.members[3]?.problem).toMatch(/^is no member of a cluster yet: its log says/);
+    expect(health.members[3]?.problem).toMatch(/^is not a member of a cluster yet: its log says/);
   });
 
   test('says how members left out of a recovery return', () => {
@@ -235,7 +237,7 @@ describe('a cluster of three', () => {
     const health = judge(only, new Map([silent(1n), recovered, answering(3n)]));
     expect(health).toMatchObject({ ok: false, writes: true });
     expect(health.summary).toMatch(/one voter.*--join 127.0.0.1:9002$/);
-    const cure = 'is no member of this cluster: to make it one, rename its directory, and start it';
+    const cure = 'is not a member of this cluster: to add it, rename its directory, and start it';
     expect(health.members.slice(1).map(({ problem }) => problem)).toEqual([
       `does not answer (ECONNREFUSED), and ${cure} with --join 127.0.0.1:9002`,
       `${cure} with --join 127.0.0.1:9002`,
@@ -248,7 +250,7 @@ describe('a cluster of three', () => {
     const first = answering(1n, { profile, backup: { last: '', problem: '' } });
     const { members } = judge(MEMBERS, new Map([first, answering(2n), silent(3n)]));
     expect(members[2]?.problem).toMatch(
-      / --join \S+ --cert FILE --key FILE --backup-every TIME --backup-to PLACE$/,
+      / --join \S+ --cert FILE --key FILE --backup-every TIME --backup-to DESTINATION$/,
     );
   });
 
@@ -262,7 +264,7 @@ describe('a cluster of three', () => {
     );
     expect(health).toMatchObject({ ok: false, writes: true });
     expect(health.members[1]?.problem).toMatch(
-      /little room left.*\. It has a certificate that ends/,
+      /little room left.*\. It has a certificate that expires/,
     );
   });
 });

@@ -8,14 +8,19 @@ import {
   type MemberAnswer,
   statesOf,
 } from './answer.ts';
-import { hindranceOf, joinAnew, type Look, refusal } from './hindrance.ts';
+import { encryptionWarnings } from './encryption.ts';
 import { outlookOf } from './outlook.ts';
+import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
+import { replacementFlags } from './replacement.ts';
+import { joinAnew, type Look, refusal, replicationProblem } from './replication-problem.ts';
 import { type MemberHealth, type Verdict, verdictOf } from './verdict.ts';
 
 export interface ClusterHealth extends Verdict {
   readonly members: readonly MemberHealth[];
   /** The newest scheduled backup, and the time up to which later writes are saved; undefined if none is reported. */
   readonly backup: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;
+  /** Findings that the operator should know, but that do not make the cluster unhealthy. */
+  readonly warnings: readonly string[];
 }
 
 /** A member that lags by more entries is reported. A smaller lag is caught up in moments, even under load. */
@@ -33,7 +38,8 @@ export function judge({ members, answers }: Asked): ClusterHealth {
     leader,
     isServed: hasMajority(members, answers),
     hasHeard: leader?.state !== undefined && hasHeardMajority(leader.state),
-    options: shownOptions(states),
+    options: replacementFlags(states),
+    wantedRoles: wantedRolesOf(leader?.state, states),
     lastBackup: backup?.last ?? '',
   };
   const known = members
@@ -46,19 +52,7 @@ export function judge({ members, answers }: Asked): ClusterHealth {
   const refused = [...answers.values()].filter(({ kind }) => kind === 'refused').length;
   const verdict = verdictOf(known, look, refused);
   const ok = verdict.ok && all.every(({ problem }) => problem === undefined);
-  return { ...verdict, ok, members: all, backup };
-}
-
-/**
- * Returns the command-line options that a new member needs to match the others, as far as their status shows them.
- * Words in capitals are placeholders for values that may be secret or differ between members.
- */
-function shownOptions(states: readonly NodeStatusReport[]): string {
-  return [
-    states.some(({ profile }) => profile?.certificateEndsAt) ? ' --cert FILE --key FILE' : '',
-    states.some(({ backup }) => backup) ? ' --backup-every TIME --backup-to PLACE' : '',
-    states.some(({ profile }) => profile?.dashboard) ? ' --http HOST:PORT' : '',
-  ].join('');
+  return { ...verdict, ok, members: all, backup, warnings: encryptionWarnings(known) };
 }
 
 /**
@@ -98,16 +92,19 @@ function memberHealth(member: Member, answer: MemberAnswer, look: Look): MemberH
   const state = answer.kind === 'state' ? answer.state : undefined;
   const follower = leader?.state?.followers.find((each) => each.id === id);
   const lag = id === leader?.state?.id ? 0 : follower?.lag;
-  const hindrance = hindranceOf(member, answer, look);
+  const notStoring = replicationProblem(member, answer, look);
   return {
     ...told,
     id,
     address,
     role,
-    stores: hindrance === undefined,
+    stores: notStoring === undefined,
     leader: id === leader?.id,
     lag: role === 'spare' || !told.answers ? undefined : lag,
-    problem: hindrance ?? (state && complaintOf(state, role === 'spare' ? 0 : (lag ?? 0), look)),
+    problem:
+      notStoring ??
+      pendingRoleProblem(member, look.members, look.wantedRoles) ??
+      (state && complaintOf(state, role === 'spare' ? 0 : (lag ?? 0), look)),
   };
 }
 
@@ -121,6 +118,7 @@ function toldBy(answer: MemberAnswer) {
     freeBytes: state?.profile?.freeBytes,
     dataBytes: state?.profile?.dataBytes,
     dataBytesInMemory: state?.profile?.dataBytesInMemory,
+    encryptionKeyId: state?.profile?.encryptionKeyId,
     work: answer.kind === 'starting' ? answer.work : (state?.work ?? []),
   };
 }
@@ -174,7 +172,7 @@ function strangerProblem(answer: Answer, members: readonly Member[]): string {
   const silent = answer.kind === 'none' ? `does not answer (${answer.reason})` : '';
   if (silent !== '' && members.length === 0) return silent;
   const isNew = answer.kind === 'state' && answer.state.members.length === 0;
-  if (isNew) return 'is no member of a cluster yet: its log says what it waits for';
-  const cure = `to make it one, ${joinAnew(members.map(({ address }) => address))}`;
-  return `${silent === '' ? 'is' : `${silent}, and is`} no member of this cluster: ${cure}`;
+  if (isNew) return 'is not a member of a cluster yet: its log says what it is waiting for';
+  const cure = `to add it, ${joinAnew(members.map(({ address }) => address))}`;
+  return `${silent === '' ? 'is' : `${silent}, and is`} not a member of this cluster: ${cure}`;
 }

@@ -25,12 +25,16 @@ test.each([
 
 test.each([
   [-10, 31, undefined],
-  [-335, 29, 'warn has a certificate that ends at 1970-01-30T00:00Z: exchange it'],
+  [-335, 29, 'warn has a certificate that expires at 1970-01-30T00:00Z: rotate it'],
   // A certificate that is valid for a week.
   [-4, 3, undefined],
-  [-5, 2, 'warn has a certificate that ends at 1970-01-03T00:00Z'],
-  [-365, 0, 'error has a certificate that ended at 1970-01-01T00:00Z, so no new connection'],
-  [1, 365, 'error has a certificate that holds from 1970-01-02T00:00Z on, and its clock says 1970'],
+  [-5, 2, 'warn has a certificate that expires at 1970-01-03T00:00Z'],
+  [-365, 0, 'error has a certificate that expired at 1970-01-01T00:00Z, so no new connection'],
+  [
+    1,
+    365,
+    'error has a certificate that is valid only from 1970-01-02T00:00Z, and its clock says 1970',
+  ],
 ])('a certificate from day %i to %i: %s', (from, to, text) => {
   const said = outlook({ certificateBeginsAt: from * DAY_MS, certificateEndsAt: to * DAY_MS });
   expect(said).toEqual(text === undefined ? [] : [expect.stringContaining(text)]);

@@ -40,16 +40,16 @@ function certificateOutlook({
   const minute = (time: number): string => `${new Date(time).toISOString().slice(0, 16)}Z`;
   const end = 'so no new connection is accepted';
   if (at < certificateBeginsAt) {
-    const text = `has a certificate that holds from ${minute(certificateBeginsAt)} on, and its clock says ${minute(at)}, ${end}`;
+    const text = `has a certificate that is valid only from ${minute(certificateBeginsAt)}, and its clock says ${minute(at)}, ${end}`;
     return [{ level: 'error', text }];
   }
   if (at >= certificateEndsAt) {
-    const cure = 'make a new one, and start all nodes with it. No data is lost';
-    const text = `has a certificate that ended at ${minute(certificateEndsAt)}, ${end}: ${cure}`;
+    const cure = 'install a new one on all nodes. No data is lost';
+    const text = `has a certificate that expired at ${minute(certificateEndsAt)}, ${end}: ${cure}`;
     return [{ level: 'error', text }];
   }
   const aheadMs = Math.min(AHEAD_MS, (certificateEndsAt - certificateBeginsAt) / 3);
   if (at < certificateEndsAt - aheadMs) return [];
-  const text = `has a certificate that ends at ${minute(certificateEndsAt)}: exchange it before that`;
+  const text = `has a certificate that expires at ${minute(certificateEndsAt)}: rotate it before then`;
   return [{ level: 'warn', text }];
 }

@@ -88,6 +88,6 @@ test('a wiped voter that waits to join counts as missing', () => {
   const answers = new Map([answering(1n, { ...wiped, leader: undefined })]);
   const own = stateOf(3n, { members, memberRole: 'stand-by' });
   expect(standingOf(own, { members: [], answers }).why).toMatch(
-    /NO MAJORITY.*127.0.0.1:9001 is not there: node 77/,
+    /NO MAJORITY.*127.0.0.1:9001 is missing: node 77/,
   );
 });

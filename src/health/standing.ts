@@ -2,7 +2,7 @@ import type { NodeStatusReport } from '../client/index.ts';
 import { type Member, sameAddress } from '../common/base/index.ts';
 import { type Asked, leaderOf } from './answer.ts';
 import { judge } from './health.ts';
-import { joinAnew, refusal } from './hindrance.ts';
+import { joinAnew, refusal } from './replication-problem.ts';
 
 /** What a node without leader contact has found out by asking the other nodes. */
 export interface Standing {

@@ -1,6 +1,6 @@
 import type { NodeId, Role } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
-import type { Look } from './hindrance.ts';
+import type { Look } from './replication-problem.ts';
 
 export interface MemberHealth {
   /** The node's id; undefined if the node is not a known member and has not reported an id itself. */
@@ -19,6 +19,8 @@ export interface MemberHealth {
   /** Total size of the member's databases, and how much of that is in memory. */
   readonly dataBytes: number | undefined;
   readonly dataBytesInMemory: number | undefined;
+  /** Id of the key that encrypts the data directory; '' = not encrypted; undefined = unknown. */
+  readonly encryptionKeyId: string | undefined;
   readonly work: readonly WorkProgress[];
   /** What is wrong, and what to do; undefined = nothing. */
   readonly problem: string | undefined;
@@ -29,7 +31,7 @@ export interface Verdict {
   /** Whether the cluster answers reads that see every acknowledged write. */
   readonly reads: boolean;
   readonly writes: boolean;
-  /** One sentence about the cluster: whether reads and writes work, and how many more voter failures it tolerates. */
+  /** Says whether reads and writes work, and how many more voter failures it tolerates. */
   readonly summary: string;
 }
 
@@ -65,14 +67,19 @@ export function verdictOf(members: readonly MemberHealth[], look: Look, refused:
   }
   const works = { reads: true, writes: true, ok: storing === voters.length };
   if (voters.length === 1) {
-    const summary = 'reads and writes work; there is one voter, so no copy could take over';
+    const summary = 'reads and writes work; there is one voter, so no other node can take over';
     const [only, another] = members;
-    const cure = `. Nodes with new directories become copies: quorate start … --join ${only?.address}`;
-    return { ...works, summary: another === undefined ? summary + cure : summary };
+    const remedy = `. To add replicas, start nodes with empty directories: quorate start … --join ${only?.address}`;
+    return { ...works, summary: another === undefined ? summary + remedy : summary };
   }
-  const spare = storing - majority;
-  const summary = `reads and writes work; ${storing} of ${voters.length} voters do their part, and ${spare || 'NONE'} of them may fail`;
-  return { ...works, summary };
+  const healthy = `${storing} of ${voters.length} voters are healthy`;
+  const tolerance = toleranceText(storing - majority, storing < voters.length);
+  return { ...works, summary: `reads and writes work; ${healthy}. The cluster ${tolerance}` };
+}
+
+function toleranceText(failures: number, isDegraded: boolean): string {
+  if (failures === 0) return `CANNOT survive ${isDegraded ? 'another' : 'a'} failure`;
+  return `can survive ${failures} ${isDegraded ? 'more ' : ''}${failures === 1 ? 'failure' : 'failures'}`;
 }
 
 function nothingWorks(summary: string): Verdict {

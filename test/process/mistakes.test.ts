@@ -108,7 +108,7 @@ test('the only voter lost its disk and waits to join again: the stand-by says wh
   rmSync(directoryOf(voter), { recursive: true });
   const usual = ['--dir', directoryOf(voter), '--address', voter, '--join', all];
   const wiped = Program.quorate(['start', ...usual, '--start', 'bootstrap']);
-  await programs.get(standBy)?.says(`${voter} is not there: node`);
+  await programs.get(standBy)?.says(`${voter} is missing: node`);
   expect(programs.get(standBy)?.stderr).toContain('quorate recover');
   const status = await quorateInProcess(['status', '-s', all]);
   expect(status.code).toBe(1);

@@ -59,9 +59,9 @@ async function count(address: string): Promise<number> {
 /** Waits until the cluster has three voters, and `quorate status` finds that all of them work. */
 async function threeVoters(): Promise<void> {
   await votersAmong(addresses[0], 3);
-  await eventually('3 of 3 voters to do their part', async () => {
+  await eventually('3 of 3 voters to be healthy', async () => {
     const { stdout } = await quorateInProcess(['status', '-s', addresses[0]]);
-    expect(stdout).toContain('3 of 3 voters do their part');
+    expect(stdout).toContain('3 of 3 voters are healthy');
     return true;
   });
 }

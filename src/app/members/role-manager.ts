@@ -22,6 +22,7 @@ import { depart, type Grace, isPairOfVoters } from './departure.ts';
 import { LeaderNotice } from './leader-notice.ts';
 import { PresenceNotice } from './presence-notice.ts';
 import { probeMembers } from './probe.ts';
+import { wantedRoles } from './wanted-roles.ts';
 
 const ROUND_MS = 1_000;
 /** A member keeps its role this long while it is offline, so that a restart does not count as a loss. */
@@ -83,9 +84,8 @@ export class RoleManager {
         node.isSpare = isSpare;
       },
     });
-    if (roles !== 'manual') {
-      this.#targets = { voters: roles?.voters ?? 3, standBys: roles?.standbys ?? 3 };
-    }
+    const wanted = wantedRoles(roles);
+    this.#targets = wanted && { voters: wanted.voters, standBys: wanted.standbys };
   }
 
   start(): void {

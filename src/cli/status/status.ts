@@ -34,6 +34,7 @@ const COLUMNS: Readonly<Record<string, (member: MemberHealth) => string>> = {
   databases: ({ databases }) => databases?.toString() ?? '',
   data: ({ dataBytes }) => sizeText(dataBytes),
   'in memory': shareText,
+  encryption: ({ encryptionKeyId: id }) => (id === '' ? 'none' : id && `key ${id}`) ?? '',
 };
 /** `quorate status` lists the application's locks (`Database.lock`) for at most this many databases. */
 const DATABASES_MAX = 100;
@@ -104,7 +105,7 @@ function plain({ members, ...health }: Status): object {
   return { ...health, members: members.map((each) => ({ ...each, id: each.id?.toString() })) };
 }
 
-function textOf({ ok, summary, members, backup, locks }: Status): string {
+function textOf({ ok, summary, members, backup, locks, warnings }: Status): string {
   const rows = members.map((member) => Object.values(COLUMNS).map((cell) => cell(member)));
   const table = formatTable(Object.keys(COLUMNS), rows, { mode: 'column' });
   const work = members.flatMap((each) =>
@@ -115,7 +116,8 @@ function textOf({ ok, summary, members, backup, locks }: Status): string {
   const underWay = work.length > 0 ? ['', ...work] : [];
   const backups = backup === undefined ? [] : ['', backupLine(backup)];
   const held = locks.length > 0 ? ['', ...locks.map(lockLine)] : [];
-  return [heading, '', table.trimEnd(), ...backups, ...held, ...underWay, ...problems].join('\n');
+  const findings = [...problems, ...warnings.flatMap((warning) => ['', `Warning: ${warning}`])];
+  return [heading, '', table.trimEnd(), ...backups, ...held, ...underWay, ...findings].join('\n');
 }
 
 function sizeText(bytes: number | undefined): string {

@@ -25,6 +25,7 @@ function seconds(ms: number | undefined): number | undefined {
 
 function ofNode(measured: NodeMeasurements): Metrics {
   const { version, address, state, startedAt, certificateEndsAt, logged, memory } = measured;
+  const { encryptionKeyId = '' } = measured;
   return {
     quorate_info: [
       'Version and address of the node.',
@@ -38,6 +39,10 @@ function ofNode(measured: NodeMeasurements): Metrics {
     quorate_certificate_expiry_time_seconds: [
       'End of the certificate of the node, in seconds since 1970.',
       seconds(certificateEndsAt),
+    ],
+    quorate_encrypted: [
+      '1 if the data directory is encrypted. The label key_id identifies the key.',
+      [{ labels: { key_id: encryptionKeyId }, value: encryptionKeyId === '' ? 0 : 1 }],
     ],
     quorate_log_messages_total: [
       'Messages in the log of the node, by level.',

@@ -12,6 +12,8 @@ export interface NodeMeasurements {
   readonly state: 'starting' | 'running' | 'busy' | 'stopped';
   /** Expiry time of the node's certificate, if it has one. */
   readonly certificateEndsAt?: number | undefined;
+  /** Id of the key that encrypts the node's data directory; '' = not encrypted. */
+  readonly encryptionKeyId?: string | undefined;
   /** Progress of running long tasks, such as loading the databases. */
   readonly work: readonly WorkProgress[];
   /** State of the consensus protocol; missing while the node starts. */
@@ -41,6 +43,12 @@ export interface NodeProfile {
   /** Times between which the node's certificate is valid, if it has one. */
   readonly certificateBeginsAt?: number | undefined;
   readonly certificateEndsAt?: number | undefined;
+  /** Id of the key that encrypts the data directory; '' = not encrypted. Earlier releases do not report it. */
+  readonly encryptionKeyId?: string | undefined;
+  /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
+  readonly startFlags?: readonly string[] | undefined;
+  /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */
+  readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;
   /** URL of the node's dashboard, if it has one. */
   readonly dashboard?: string | undefined;
   /** Free bytes on the disk of the node's data directory, and the size of that disk. */

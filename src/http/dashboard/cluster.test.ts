@@ -45,7 +45,7 @@ test.each(['busy', 'stopped'])(
   async (state) => {
     const { ok, summary, members } = await report({ state, raft: RAFT });
     expect(ok).toBe(false);
-    expect(summary).toContain('2 of 3 voters do their part');
+    expect(summary).toContain('2 of 3 voters are healthy');
     expect(members.map(({ answers, leader }) => [answers, leader])).toEqual([
       [false, false],
       [true, true],

@@ -56,7 +56,7 @@ async function lookAtCluster(context: HttpContext): Promise<SharedReport> {
     },
   };
   const asked = await askMembers(timed, places, startingWork);
-  const { ok, summary, members: judged, backup } = judge(asked);
+  const { ok, summary, members: judged, backup, warnings } = judge(asked);
   const states = statesOf(asked.answers.values());
   const databases = new Set(states.flatMap((state) => state.databases));
   const reports = judged.map((member): MemberReport => {
@@ -72,7 +72,15 @@ async function lookAtCluster(context: HttpContext): Promise<SharedReport> {
       clockMs: clocks.get(member.address),
     };
   });
-  return { ...shared, ok, summary, members: reports, databases: inOrder(databases), backup };
+  return {
+    ...shared,
+    ok,
+    summary,
+    warnings,
+    members: reports,
+    databases: inOrder(databases),
+    backup,
+  };
 }
 
 /** Sorts database names. Internal ones, such as that for backups, come last, since users rarely need them. */

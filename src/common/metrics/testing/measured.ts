@@ -14,6 +14,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
     address: 'n1:9001',
     state: 'running',
     certificateEndsAt: 3,
+    encryptionKeyId: '0123456789abcdef',
     work: [
       { task: 'taking a snapshot', unit: 'bytes', done: 1, total: 4, startedAt: 1, remainingMs: 9 },
     ],

@@ -1,5 +1,6 @@
 import type { Member } from '../common/base/index.ts';
 import type { Leader, MemberAnswer } from './answer.ts';
+import type { WantedRoles } from './pending-role.ts';
 
 /** What is known of the cluster when a member is judged, besides the member's own answer. */
 export interface Look {
@@ -11,6 +12,7 @@ export interface Look {
   readonly hasHeard: boolean;
   /** Command-line options, such as `--cert`, to include when advising the operator how to start a replacement node. */
   readonly options: string;
+  readonly wantedRoles: WantedRoles | undefined;
   /** Name of the newest scheduled backup; '' = none. */
   readonly lastBackup: string;
 }
@@ -21,19 +23,25 @@ export function joinAnew(others: readonly string[]): string {
 }
 
 /** Returns why a member is not storing the leader's log entries, and the remedy; undefined if nothing prevents it. */
-export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): string | undefined {
+export function replicationProblem(
+  member: Member,
+  answer: MemberAnswer,
+  look: Look,
+): string | undefined {
   const { members, leader, isServed, hasHeard, options } = look;
   const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
   switch (answer.kind) {
     case 'none': {
       const join = others.length === 0 ? '' : ` --join ${others.join(',')}`;
-      const ifLost = `if its disk or computer is lost, this takes its place there, or on a new computer that has its address: quorate start --dir NEW-DIRECTORY --address ${member.address}${join}${options}`;
-      return `does not answer (${answer.reason}): start it again; ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
+      const command = `quorate start --dir NEW-DIRECTORY --address ${member.address}${join}${options}`;
+      const ifLost = `If its disk or host is lost, start a replacement at the same address: ${command}`;
+      return `does not answer (${answer.reason}): start it again. ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
     }
     case 'other': {
-      const start = 'If that of the member still exists, start it on that; else';
-      const takesOver = 'where that was started with --join, it takes its place within seconds';
-      return `is not there: node ${answer.id}, which uses another directory, has its address. ${start} ${isServed ? takesOver : WAIT_FOR_MAJORITY}`;
+      const restart =
+        "If the member's original data directory still exists, restart the node with it.";
+      const replaces = `Otherwise node ${answer.id} replaces the member within seconds, provided it was started with --peers or --join`;
+      return `is missing: node ${answer.id} answers at its address with another data directory. ${restart} ${isServed ? replaces : WAIT_FOR_MAJORITY}`;
     }
     case 'starting':
       return 'is starting: wait';
@@ -44,15 +52,20 @@ export function hindranceOf(member: Member, answer: MemberAnswer, look: Look): s
         return `may have lost data, so it has no vote: ${leader ? `stop it, ${joinAnew(others)}` : RECOVER}`;
       }
       if (answer.state.diskFull) {
-        return 'has a full disk and stores no writes: make room outside its data directory, or enlarge its volume; it goes on by itself';
+        return 'has a full disk and stores no writes: free some space outside its data directory, or enlarge its volume. The node then continues by itself';
       }
   }
   // The leader sends no log entries to spares, so it is normal that it gets no responses from them.
-  if (member.role === 'spare' || !hasHeard) return undefined;
+  if (member.role === 'spare') return undefined;
+  // A member's own log lists it only once it has received everything that was written before it joined.
+  if (answer.kind === 'state' && !answer.state.members.some(({ id }) => id === member.id)) {
+    return 'is still copying the data from the leader. Wait before you stop another node';
+  }
+  if (!hasHeard) return undefined;
   const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
-  if (replication === 'snapshot') return 'gets a snapshot from the leader: wait';
+  if (replication === 'snapshot') return 'is receiving a snapshot from the leader: wait';
   if (replication !== 'silent') return undefined;
-  return 'is not heard by the leader, though it answers here: look at the network between the two';
+  return 'answers here, but the leader cannot reach it: check the network between the two';
 }
 
 /**
@@ -74,6 +87,6 @@ export function refusal(
 }
 
 const WAIT_FOR_MAJORITY =
-  'a node with a new directory cannot take its place before there is a majority again';
+  'A node with an empty directory cannot replace it until the cluster has a majority again';
 const RECOVER =
-  'start all other members; if no leader comes of that, or there are no others, stop it and run: quorate recover DIRECTORY';
+  'start all other members. If they elect no leader, or there are none, stop this node and run: quorate recover DIRECTORY';

@@ -1,0 +1,40 @@
+import type { NodeStatusReport } from '../client/index.ts';
+import type { Member, Role } from '../common/base/index.ts';
+import type { NodeProfile } from '../common/metrics/index.ts';
+
+export type WantedRoles = NonNullable<NodeProfile['wantedRoles']>;
+
+/** Returns the numbers of voters and stand-bys that the leader maintains; undefined = none, or unknown. */
+export function wantedRolesOf(
+  leader: NodeStatusReport | undefined,
+  states: readonly NodeStatusReport[],
+): WantedRoles | undefined {
+  if (leader === undefined) return undefined;
+  // A leader of an earlier release does not report its options. All nodes should have the same, so ask another one.
+  const reporting = [leader, ...states].find(({ profile }) => profile?.startFlags !== undefined);
+  return reporting?.profile?.wantedRoles;
+}
+
+/**
+ * Describes a role change that the leader has yet to make (see `adjustRoles`); undefined = none. Until then the cluster
+ * has less redundancy than it is about to have, and stopping the next member may cost it the majority.
+ */
+export function pendingRoleProblem(
+  { role }: Member,
+  members: readonly Member[],
+  wanted: WantedRoles | undefined,
+): string | undefined {
+  if (wanted === undefined) return undefined;
+  const count = (each: Role): number => members.filter((member) => member.role === each).length;
+  const wait = 'Wait before you stop another node';
+  if (members.length >= 3 && role !== 'voter' && count('voter') < wanted.voters) {
+    return `is not a voter yet: it gets its vote when it has copied all data. ${wait}`;
+  }
+  if (role === 'spare' && (members.length < 3 || count('stand-by') < wanted.standbys)) {
+    return `has no data yet: it is about to become a stand-by. ${wait}`;
+  }
+  if (members.length === 2 && count('voter') === 2) {
+    return `is one of only two voters, so both must run. Either a third node joins, or one of them becomes a stand-by within seconds. ${wait}`;
+  }
+  return undefined;
+}
