@@ -2,11 +2,12 @@ import process from 'node:process';
 import { rateOf } from './load/figures.ts';
 import { type BenchOptions, benchOptions } from './options.ts';
 import { probed, type Sample } from './probes/probe.ts';
+import { callsTable, publish } from './publish.ts';
 import { type Collected, save } from './save.ts';
 import { contest, type Run } from './table/contest.ts';
 import type { Outcome } from './table/report.ts';
 import { short } from './table/report.ts';
-import type { Row } from './table/rows.ts';
+import { CALL_ROWS, type Row } from './table/rows.ts';
 import { Stage } from './table/stage.ts';
 
 function told(text: string): void {
@@ -90,6 +91,10 @@ async function main(): Promise<void> {
     process.stdout.write(save(options, collected));
     await stage.close();
   }
+  if (options.rows.some((row) => CALL_ROWS.includes(row))) {
+    process.stdout.write(`\n${callsTable(collected)}\n`);
+  }
+  if (options.publish) publish(collected);
 }
 
 main().then(

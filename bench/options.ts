@@ -2,27 +2,53 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import type { Probe, Scale } from './probes/probe.ts';
 import { ALL_PROBES } from './probes/probes.ts';
+import { PUBLISHED_ROWS } from './publish.ts';
 import { givenOf, PEERS, peersOf } from './servers/peer-name.ts';
-import { ALL_ROWS, type Row } from './table/rows.ts';
+import { ALL_ROWS, CALL_ROWS, type Row } from './table/rows.ts';
 import type { StageOptions } from './table/stage.ts';
 
 const IDS = [...ALL_ROWS, ...ALL_PROBES].map(({ id }) => id);
-const QUICK = [...ALL_ROWS, ...ALL_PROBES].filter(({ quick }) => quick).map(({ id }) => id);
+const CALLS = CALL_ROWS.map(({ id }) => id);
 
-/** Rows that compare the product with all of its peers. */
-const PEER_ROWS =
-  `insert-1 insert-8 insert-64 batch-1000 select-8-lease select-64-lease select-local
-  select-linearizable-1 select-linearizable-8 select-linearizable-64 select-local-1 select-local-8 select-local-64
-  failover first-second memory restart-100`.split(/\s+/);
+/** Rows that finish within seconds. */
+const QUICK =
+  `call-page insert-1 insert-8 insert-64 insert-64-follower insert-64-protocol select-1 select-8 select-64
+  select-local select-linearizable select-lease batch-1000 statements-1000 reading-8 control-plane flat-connections failover
+  handover`.split(/\s+/);
+
+/** Names for several rows. */
+const SETS = new Map<string, readonly string[]>([
+  ['calls', CALLS],
+  [
+    'peers',
+    `insert-1 insert-8 insert-64 batch-1000 select-8-lease select-64-lease select-local
+    select-linearizable-1 select-linearizable-8 select-linearizable-64 select-local-1 select-local-8 select-local-64
+    failover first-second memory restart-100`.split(/\s+/),
+  ],
+]);
+
+/** What the options are unless they are given. */
+const DEFAULTS = {
+  full: { rows: IDS, compare: PEERS.join(','), rounds: 5, seconds: 3, warmUp: 20 },
+  quick: { rows: QUICK, compare: PEERS.join(','), rounds: 1, seconds: 0.4, warmUp: 1 },
+  publish: {
+    rows: PUBLISHED_ROWS,
+    compare: 'postgresql,c-dqlite',
+    rounds: 5,
+    seconds: 0.6,
+    warmUp: 16,
+  },
+} as const;
 
 const USAGE = `usage: npm run bench -- [options]
 
 Measures a cluster of three nodes as processes on this machine beside its peers, in turn, and prints tables of medians: rates, then
 what is no rate, then how each contestant was set up.
-  --rows ID,ID      only these rows; peers: those that compare with all peers. Of:
+  --rows ID,ID      only these rows; calls: the single awaited calls; peers: those that compare with all peers. Of:
                     ${inLines(IDS)}
   --compare P,P     peers that may take part (default ${PEERS.join(',')}; none for none)
   --with NAME=PATH  who takes part too; may be given several times:
+                    release=REV   a commit or tag of this repository, which is built first
                     quorate=DIR   another build of Quorate: a checkout after "npm run build", or an installed package
                     c-dqlite=DIR  the directory of another libdqlite.so than Debian's
                     hiqlite=FILE  what "cargo build --release" makes of bench/peers/hiqlite
@@ -33,14 +59,17 @@ what is no rate, then how each contestant was set up.
   --megabytes N     size of the largest database (default 1000)
   --query S         length of the long query (default 10)
   --limit S         ends the bench, with what it has, when a row takes longer (default 3600)
-  --quick           does it all work? 1 round of 0.4 s, too short for figures, put in bench/results/quick, of the rows
+  --quick           does it all work? 1 round of 0.4 s, too short for figures, of the rows
                     ${inLines(QUICK)}
+  --publish         measures the rows of the manual beside PostgreSQL and C dqlite, in 5 rounds of 0.6 s, and writes the figures
+                    into README.md, docs/performance.md and bench/results
   --dir DIRECTORY   where data is put; on a real disk (default bench/data)
-  --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results)
+  --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results/latest)
 
-Peers: C dqlite (needs gcc, libdqlite-dev and libsqlite3-dev of Debian), better-sqlite3 and libsql (from npm, unreplicated). Rows that
+Peers: PostgreSQL (Debian's postgresql), C dqlite (gcc, libdqlite-dev and libsqlite3-dev of Debian),
+better-sqlite3 and libsql (from npm, unreplicated). Rows that
 end in -go need golang-go and golang-github-canonical-go-dqlite-dev. What cannot be had or fails is left out, and every row that misses
-it says so and why. No result makes the command fail.
+it says so and why. Only --publish fails for that reason, and then leaves the manual as it is.
 
 Single operations, such as a checksum or a statement in SQLite alone: npm run bench:micro -- --help
 `;
@@ -50,6 +79,8 @@ export interface BenchOptions extends StageOptions {
   readonly probes: readonly Probe[];
   /** True for runs so short that their figures mean nothing. */
   readonly quick: boolean;
+  /** True if the figures are written into the manual. */
+  readonly publish: boolean;
   readonly rounds: number;
   readonly scale: Scale;
   readonly limitSeconds: number;
@@ -70,7 +101,8 @@ export function benchOptions(): BenchOptions | undefined {
       query: text,
       limit: text,
       quick: { type: 'boolean', default: false },
-      compare: { type: 'string', default: PEERS.join(',') },
+      publish: { type: 'boolean', default: false },
+      compare: text,
       dir: { type: 'string', default: 'bench/data' },
       out: { type: 'string' },
       help: { type: 'boolean', short: 'h', default: false },
@@ -80,30 +112,34 @@ export function benchOptions(): BenchOptions | undefined {
     process.stdout.write(USAGE);
     return undefined;
   }
-  const quick = values.quick;
-  const wanted = values.rows?.split(',').flatMap((id) => (id === 'peers' ? PEER_ROWS : [id]));
-  const unknown = wanted?.find((id) => !IDS.includes(id));
+  const { quick, publish } = values;
+  if (publish && (quick || values.rows !== undefined)) {
+    throw new Error('--publish measures its own rows; leave out --quick and --rows');
+  }
+  const defaults = DEFAULTS[publish ? 'publish' : quick ? 'quick' : 'full'];
+  const wanted = values.rows?.split(',').flatMap((id) => SETS.get(id) ?? [id]) ?? defaults.rows;
+  const unknown = wanted.find((id) => !IDS.includes(id));
   if (unknown !== undefined) throw new Error(`no row is called ${unknown}; see --help`);
-  const chosen = (row: { readonly id: string; readonly quick: boolean }): boolean =>
-    wanted === undefined ? !quick || row.quick : wanted.includes(row.id);
+  const chosen = (row: { readonly id: string }): boolean => wanted.includes(row.id);
   return {
     rows: ALL_ROWS.filter(chosen),
     probes: ALL_PROBES.filter(chosen),
     given: givenOf(values.with),
-    peers: peersOf(values.compare === 'none' ? '' : values.compare),
+    peers: peersOf(values.compare === 'none' ? '' : (values.compare ?? defaults.compare)),
     quick,
-    rounds: positive(values.rounds, quick ? 1 : 5, '--rounds'),
+    publish,
+    rounds: positive(values.rounds, defaults.rounds, '--rounds'),
     scale: {
-      seconds: positive(values.seconds, quick ? 0.4 : 3, '--seconds'),
+      seconds: positive(values.seconds, defaults.seconds, '--seconds'),
       megabytes: positive(values.megabytes, quick ? 20 : 1_000, '--megabytes'),
       querySeconds: positive(values.query, quick ? 1 : 10, '--query'),
     },
     // Short runs measure code that is still being compiled in any case.
-    warmUpSeconds: positive(values['warm-up'], quick ? 1 : 20, '--warm-up') / 2,
+    warmUpSeconds: positive(values['warm-up'], defaults.warmUp, '--warm-up') / 2,
     limitSeconds: positive(values.limit, 3_600, '--limit'),
     directory: values.dir,
-    // The directory bench/results is only for real figures.
-    output: values.out ?? (quick ? 'bench/results/quick' : 'bench/results'),
+    // The directory bench/results itself has only the published run.
+    output: values.out ?? (publish ? 'bench/results' : 'bench/results/latest'),
   };
 }
 

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release } from 'node:os';
 import process from 'node:process';
-import type { BenchOptions } from './options.ts';
-import { type Finding, findingsTable } from './probes/probe.ts';
+
+import { type Finding, findingsTable, type Scale } from './probes/probe.ts';
 import { type LatencyLine, latencyChart } from './table/latency-chart.ts';
 import { chartOf, type Outcome, settingsTable, tableOf } from './table/report.ts';
 import type { Settings } from './table/settings.ts';
@@ -14,16 +14,23 @@ export interface Collected {
   readonly settings: Settings[];
 }
 
+interface SaveOptions {
+  readonly output: string;
+  readonly quick: boolean;
+  readonly rounds: number;
+  readonly scale: Scale;
+}
+
 const QUICK =
-  'A quick run shows that everything works. Its code is not compiled yet, which costs Quorate more than its peers: rates, ratios and goals of this run say nothing.';
+  'A quick run shows that everything works. Its code is not compiled yet, which costs Quorate more than its peers: rates and ratios of this run say nothing.';
 
 /**
  * Writes the results, and returns them as Markdown. Called after every row, so that an interrupted run keeps its
  * results.
  */
-export function save(options: BenchOptions, { outcomes, findings, settings }: Collected): string {
+export function save(options: SaveOptions, { outcomes, findings, settings }: Collected): string {
   const { output, quick, rounds, scale } = options;
-  const machine = `${cpus().length} × ${cpus()[0]?.model ?? ''}, ${process.platform} ${release()} ${arch()}, Node ${process.version}`;
+  const machine = machineName();
   const command = `npm run bench -- ${process.argv.slice(2).join(' ')}`.trim();
   const tables = [
     `${machine}\n${command}\n${rounds} rounds of ${scale.seconds} s`,
@@ -32,21 +39,12 @@ export function save(options: BenchOptions, { outcomes, findings, settings }: Co
     ...(findings.length > 0 ? [findingsTable(findings)] : []),
     ...(settings.length > 0 ? [settingsTable(settings)] : []),
   ];
-  const rows = outcomes.map(({ row: { id, title, goals, rate }, results, absent }) => ({
-    id,
-    title,
-    goals,
-    rate,
-    results,
-    absent,
-  }));
-  const probes = findings.map(({ probe: { id, title, unit, goal }, results, absent }) => ({
+  const rows = outcomes.map(({ row: { id, title }, ...outcome }) => ({ id, title, ...outcome }));
+  const probes = findings.map(({ probe: { id, title, unit }, ...found }) => ({
     id,
     title,
     unit,
-    goal,
-    results,
-    absent,
+    ...found,
   }));
   const json = { machine, command, rounds, scale, settings, rows, probes };
   const text = `${tables.join('\n\n')}\n`;
@@ -69,4 +67,8 @@ function latencyPanels(
     });
     return [row.title, lines] as const;
   });
+}
+
+export function machineName(): string {
+  return `${cpus().length} × ${cpus()[0]?.model ?? ''}, ${process.platform} ${release()} ${arch()}, Node ${process.version}`;
 }

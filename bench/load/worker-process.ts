@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Figures } from './figures.ts';
 import type { Answer, Order, Usage } from './order.ts';
@@ -21,8 +22,18 @@ export class WorkerProcess {
 
   /** Starts `program`, a file of this directory, and waits until it accepts orders. */
   static async start(program: string, ...args: readonly string[]): Promise<WorkerProcess> {
+    return await WorkerProcess.startWith({}, program, ...args);
+  }
+
+  /** The same, with further environment variables. */
+  static async startWith(
+    variables: Readonly<Record<string, string>>,
+    program: string,
+    ...args: readonly string[]
+  ): Promise<WorkerProcess> {
+    const env = { ...process.env, ...variables };
     const file = fileURLToPath(new URL(program, import.meta.url));
-    const child = fork(file, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    const child = fork(file, args, { env, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     const worker = new WorkerProcess(program, child);
     await worker.#next();
     return worker;

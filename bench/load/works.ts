@@ -2,6 +2,7 @@ import { type ConnectOptions, connect, type Database } from 'quorate';
 
 /** Tables of every load, on every server. */
 export const TABLES = [
+  'create table if not exists visit(id integer primary key, owner integer not null, body text not null)',
   'create table if not exists item(id integer primary key, owner integer not null, body text not null)',
   'create table if not exists scattered(id integer primary key, owner integer not null, body text not null)',
   'create index if not exists scattered_owner on scattered(owner)',
@@ -18,6 +19,19 @@ export const INSERT = 'INSERT INTO item(owner, body) VALUES (?, ?)';
 export const INSERT_SCATTERED = 'INSERT INTO scattered(id, owner, body) VALUES (?, ?, ?)';
 export const UPDATE = 'UPDATE item SET owner = owner + 1 WHERE id = ?';
 export const SELECT = 'SELECT owner, body FROM item WHERE id = ?';
+export const INSERT_VISIT = 'INSERT INTO visit(owner, body) VALUES (?, ?)';
+
+/** Returns the work of a request for a web page: five reads by key, and in one request of ten a write to another table. */
+export function pageOf(
+  read: () => Promise<unknown>,
+  write: () => Promise<unknown>,
+): () => Promise<void> {
+  let pages = 0;
+  return async () => {
+    for (let i = 0; i < 5; i++) await read();
+    if (++pages % 10 === 0) await write();
+  };
+}
 
 /** Queries over the whole of `big`, by the name of their work. */
 export const SCANS = {
@@ -77,6 +91,7 @@ export type WorkName =
   | 'insert-scattered'
   | 'update'
   | 'select'
+  | 'page'
   | 'select-local'
   | 'batch-1000'
   | keyof typeof TRANSACTIONS
@@ -110,6 +125,11 @@ export function workOn(database: Database, work: WorkName): () => Promise<void> 
       return async () => {
         await database.query(SELECT, [key()]);
       };
+    case 'page':
+      return pageOf(
+        () => database.query(SELECT, [key()]),
+        () => database.execute(INSERT_VISIT, [++sequence, BODY]),
+      );
     case 'select-local':
       return async () => {
         database.local?.all(SELECT, [key()]);

@@ -92,8 +92,6 @@ export const FAILOVER_PROBES: readonly Probe[] = [
     id: 'failover',
     title: 'kill -9 of the leader to the next acknowledged write',
     unit: 'ms',
-    goal: { atMost: 700 },
-    quick: true,
     who: WHO_REPLICATES,
     subjects: async (stage) => subjects(await replicating(stage, 'failover'), killed),
   },
@@ -101,8 +99,6 @@ export const FAILOVER_PROBES: readonly Probe[] = [
     id: 'handover',
     title: 'planned handover: longest time without an acknowledged write',
     unit: 'ms',
-    goal: { atMost: 50 },
-    quick: true,
     who: ['quorate', 'C dqlite'],
     subjects: async (stage) => {
       const start: Start = (_, build) => stage.quorateFor('failover', {}, build);

@@ -34,13 +34,7 @@ async function idle({ pids }: BenchCluster, seconds: number): Promise<Idle> {
   };
 }
 
-function probe(
-  id: string,
-  title: string,
-  unit: string,
-  atMost: number,
-  value: (use: Idle) => number,
-): Probe {
+function probe(id: string, title: string, unit: string, value: (use: Idle) => number): Probe {
   const measure = async (cluster: BenchCluster, scale: Scale): Promise<Sample> => ({
     value: value(await idle(cluster, scale.seconds)),
   });
@@ -48,8 +42,6 @@ function probe(
     id,
     title,
     unit,
-    goal: { atMost },
-    quick: false,
     who: ['quorate', 'C dqlite'],
     subjects: async (stage: Stage, scale) => {
       const clusters = [...(await allBuilds(stage, shared)), await stage.c()];
@@ -63,8 +55,8 @@ function probe(
 }
 
 export const IDLE_PROBES: readonly Probe[] = [
-  probe('idle-cpu', 'idle: processor of the busiest node', '% of a core', 1, (u) => u.cores * 100),
-  probe('idle-writes', 'idle: written by the busiest node', 'bytes each s', 0, (use) => {
+  probe('idle-cpu', 'idle: processor of the busiest node', '% of a core', (u) => u.cores * 100),
+  probe('idle-writes', 'idle: written by the busiest node', 'bytes each s', (use) => {
     return use.bytesPerSecond;
   }),
 ];

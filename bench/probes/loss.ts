@@ -86,8 +86,6 @@ export const LOSS_PROBES: readonly Probe[] = [
     id: 'dead-follower',
     title: 'resident memory in the second half of a long load with a dead follower / in the first',
     unit: '×',
-    goal: { atMost: 1.1 },
-    quick: false,
     once: true,
     who: WHO,
     subjects: async (stage: Stage, scale) => {
@@ -99,8 +97,6 @@ export const LOSS_PROBES: readonly Probe[] = [
     id: 'rebuild',
     title: 'p99 of inserts while a replica is rebuilt / before, all data',
     unit: '×',
-    goal: { atMost: 2 },
-    quick: false,
     once: true,
     who: WHO,
     subjects: async (stage: Stage, scale) => {

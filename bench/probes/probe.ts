@@ -29,9 +29,6 @@ export interface Probe {
   readonly id: string;
   readonly title: string;
   readonly unit: string;
-  /** Maximum value; with `of`, as a multiple of that peer's value. */
-  readonly goal?: { readonly atMost: number; readonly of?: string };
-  readonly quick: boolean;
   /** True if it takes too long, or has lasting effects, so that it is not repeated. */
   readonly once?: boolean;
   readonly who: readonly string[];
@@ -84,7 +81,7 @@ export async function probed(
 
 /** Returns medians and spread of the probes as Markdown. */
 export function findingsTable(findings: readonly Finding[]): string {
-  const head = ['what', 'who', 'median', 'spread', 'of', 'unit', 'goal', 'note of the last'];
+  const head = ['what', 'who', 'median', 'spread', 'of', 'unit', 'note of the last'];
   const lines = findings.flatMap(({ probe, results, absent }) => {
     const ran = results.map(({ name, samples }, i) => {
       const values = samples.map(({ value }) => value);
@@ -95,7 +92,6 @@ export function findingsTable(findings: readonly Finding[]): string {
         `${short(Math.min(...values))}–${short(Math.max(...values))}`,
         String(values.length),
         probe.unit,
-        i === 0 ? verdict(probe, results) : '',
         samples.at(-1)?.note ?? '',
       ];
     });
@@ -105,15 +101,4 @@ export function findingsTable(findings: readonly Finding[]): string {
     ];
   });
   return markdown(head, lines);
-}
-
-function verdict({ goal }: Probe, results: Finding['results']): string {
-  if (goal === undefined) return '';
-  const valueAt = (name: string): number =>
-    median(results.find((result) => result.name === name)?.samples.map(({ value }) => value) ?? []);
-  const bound = goal.of === undefined ? goal.atMost : goal.atMost * valueAt(goal.of);
-  const own = valueAt('quorate');
-  if (Number.isNaN(bound) || Number.isNaN(own)) return '';
-  const text = goal.of === undefined ? `≤ ${goal.atMost}` : `≤ ${goal.atMost}× ${goal.of}`;
-  return `${own <= bound ? 'met' : 'missed'} (${text})`;
 }

@@ -90,7 +90,6 @@ export const START_PROBES: readonly Probe[] = [
     id: 'first-second',
     title: 'an INSERT in the first second after a start, 1 client: mean time',
     unit: 'ms',
-    quick: false,
     who: WHO_REPLICATES,
     subjects: firstSecondSubjects,
   },
@@ -98,8 +97,6 @@ export const START_PROBES: readonly Probe[] = [
     id: 'memory',
     title: 'resident memory of a node with 100 MB of data',
     unit: 'MB',
-    goal: { atMost: 200 },
-    quick: false,
     once: true,
     who: WHO_REPLICATES,
     subjects: async (stage) => {
@@ -119,8 +116,6 @@ export const START_PROBES: readonly Probe[] = [
     id: 'restart-100',
     title: 'all nodes killed and started with 100 MB to an acknowledged write',
     unit: 'ms',
-    goal: { atMost: 1_500 },
-    quick: false,
     who: WHO_REPLICATES,
     subjects: async (stage) => {
       const clusters = await replicating(stage, '100-mb');

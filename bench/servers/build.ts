@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** A build of Quorate that takes part in the table. */
@@ -8,6 +9,8 @@ export interface Build {
   /** Module that its nodes import. */
   readonly module: string;
   readonly directory: string;
+  /** Set if the directory is not a checkout. */
+  readonly commit?: string;
 }
 
 /** The build of this tree, with which the others are compared. */
@@ -25,4 +28,22 @@ export function buildIn(directory: string): Build {
   } catch (error) {
     throw new Error(`no build of Quorate in ${directory}; run "npm run build" there: ${error}`);
   }
+}
+
+/** Builds a commit or tag of this repository under build/, with the packages that this checkout has installed. */
+export function buildOf(revision: string): Build {
+  const git = (...args: string[]): Buffer => execFileSync('git', args, { maxBuffer: 2 ** 30 });
+  const commit = String(
+    git('rev-parse', '--verify', '--short', '--end-of-options', `${revision}^{commit}`),
+  ).trim();
+  const directory = resolve('build', 'releases', commit);
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const tests = ['test', 'testdata', '*.test.ts'].map((path) => `:!${path}`);
+  execFileSync('tar', ['-x', '-C', directory], {
+    input: git('archive', commit, '--', '.', ...tests),
+  });
+  symlinkSync(resolve('node_modules'), join(directory, 'node_modules'));
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory });
+  return { ...buildIn(directory), name: `release ${revision}`, commit: `commit ${commit}` };
 }

@@ -93,6 +93,8 @@ function operationOn(native: Native, work: WorkName): () => void {
       const select = native.prepare(SELECT);
       return () => select.get(key());
     }
+    case 'page':
+      throw new Error('only replicated servers are measured with web pages');
     case 'batch-1000': {
       const insert = native.prepare(INSERT);
       return () => {

@@ -1,9 +1,16 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { type Build, buildIn } from './build.ts';
+import { type Build, buildIn, buildOf } from './build.ts';
 
 /** Names of peers for `--compare`. */
-export const PEERS = ['c-dqlite', 'hiqlite', 'rqlite', 'better-sqlite3', 'libsql'] as const;
+export const PEERS = [
+  'postgresql',
+  'c-dqlite',
+  'hiqlite',
+  'rqlite',
+  'better-sqlite3',
+  'libsql',
+] as const;
 export type PeerName = (typeof PEERS)[number];
 
 /** Reads a list from the command line. Throws for an unknown name. */
@@ -32,9 +39,15 @@ export function givenOf(texts: readonly string[]): Given {
   const programs = new Map<PeerName, string>();
   for (const text of texts) {
     const [name, path] = text.split(/=(.*)/s);
+    if (name === 'release' && path) {
+      builds.push(buildOf(path));
+      continue;
+    }
     const peer = PROGRAMS.find((known) => known === name);
     if (path === undefined || path === '' || (name !== 'quorate' && peer === undefined)) {
-      throw new Error(`--with takes NAME=PATH of quorate, ${PROGRAMS.join(', ')}; not ${text}`);
+      throw new Error(
+        `--with takes NAME=PATH of release, quorate, ${PROGRAMS.join(', ')}; not ${text}`,
+      );
     }
     if (peer === undefined) builds.push(buildIn(path));
     else if (existsSync(path)) programs.set(peer, resolve(path));

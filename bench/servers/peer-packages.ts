@@ -7,7 +7,7 @@ import { WorkerProcess } from '../load/worker-process.ts';
 
 const run = promisify(execFile);
 
-/** Unreplicated engines from npm, in the versions of the figures in bench/results/README.md. */
+/** Unreplicated engines from npm. */
 const PACKAGES = { 'better-sqlite3': '12.11.1', libsql: '0.5.29' } as const;
 export type PackageName = keyof typeof PACKAGES;
 const INSTALL_MS = 600_000;
@@ -22,7 +22,8 @@ export async function startPackage(name: PackageName, directory: string): Promis
   return WorkerProcess.start('../servers/native-node.js', argument);
 }
 
-async function install(name: string, version: string): Promise<string> {
+/** Installs a package from npm beside the project, unless it is there already, and returns the directory. */
+export async function install(name: string, version: string): Promise<string> {
   const directory = join(tmpdir(), `quorate-bench-${name}-${version}`);
   if (existsSync(join(directory, 'node_modules', name))) return directory;
   mkdirSync(directory, { recursive: true });

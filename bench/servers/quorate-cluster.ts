@@ -60,6 +60,10 @@ export class QuorateCluster implements BenchCluster {
     for (const clients of [64, 1]) {
       await leader.load({ work: 'insert', clients, seconds });
     }
+    // A follower runs other code for its own application than for replication.
+    for (const node of [await this.follower(), leader]) {
+      await node.load({ work: 'page', clients: 1, seconds: seconds / 4 });
+    }
   }
 
   get name(): string {

@@ -2,16 +2,30 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
+export interface ServerOptions {
+  /** The signal that ends the server at once; by default SIGKILL. */
+  readonly signal?: NodeJS.Signals;
+  /** Arguments of `setpriv` that choose the server's user. */
+  readonly user?: readonly string[];
+}
+
 /** A server of another project in its own process, which ends with the bench. */
 export class ServerProcess {
   readonly #child: ChildProcess;
   readonly #lines: AsyncIterator<string>;
   readonly #name: string;
+  readonly #signal: NodeJS.Signals;
 
-  constructor(name: string, program: string, args: readonly string[]) {
+  constructor(
+    name: string,
+    program: string,
+    args: readonly string[],
+    { signal = 'SIGKILL', user = [] }: ServerOptions = {},
+  ) {
+    this.#signal = signal;
     this.#name = name;
     // The server also ends if the bench itself is killed.
-    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', program, ...args], {
+    this.#child = spawn('setpriv', [...user, '--pdeathsig', signal, program, ...args], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     const { stdin, stdout } = this.#child;
@@ -39,11 +53,11 @@ export class ServerProcess {
     this.#child.stdin?.write(`${line}\n`);
   }
 
-  /** Sends SIGKILL and waits for the end. */
+  /** Sends the signal and waits for the end. */
   async kill(): Promise<void> {
     if (!this.alive) return;
     const ended = once(this.#child, 'exit');
-    this.#child.kill('SIGKILL');
+    this.#child.kill(this.#signal);
     await ended;
   }
 }

@@ -1,10 +1,12 @@
 import type { Figures } from '../load/figures.ts';
 import type { Order } from '../load/order.ts';
+import { isPostgresWork } from '../load/postgres-works.ts';
 import type { ClientLoad } from '../load/programs.ts';
 import { type PeerWork, ROWS, type WorkName } from '../load/works.ts';
 import type { Build } from '../servers/build.ts';
 import type { CCluster } from '../servers/c-cluster.ts';
 import type { PackageName } from '../servers/peer-packages.ts';
+import { POSTGRES } from '../servers/postgres-cluster.ts';
 import type { QuorateCluster } from '../servers/quorate-cluster.ts';
 import type { Contestant } from './contest.ts';
 import type { Stage } from './stage.ts';
@@ -86,6 +88,23 @@ export async function others(
     const run = (seconds: number): Promise<Figures> => cluster.load(work, clients, seconds);
     return [{ name: cluster.name, pids: cluster.pids, directories: [], run }];
   });
+}
+
+/** PostgreSQL, asked over loopback by a Node process with one connection for each client. */
+export async function postgres(stage: Stage, { work, clients }: InProcess): Promise<Contestant[]> {
+  const cluster = isPostgresWork(work) ? await stage.postgres() : undefined;
+  if (cluster === undefined) return [];
+  return [
+    {
+      name: POSTGRES,
+      // Each connection has a server process, which the warm-up starts.
+      get pids(): number[] {
+        return cluster.pids();
+      },
+      directories: [],
+      run: (seconds) => cluster.client.load({ work, clients, seconds }),
+    },
+  ];
 }
 
 export const NATIVES = ['better-sqlite3', 'libsql'] as const;

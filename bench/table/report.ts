@@ -19,11 +19,10 @@ const USED = ['log bytes', 'disk bytes', 'disk writes', 'cpu us'];
  * time are per operation, for all nodes together.
  */
 export function tableOf(outcomes: readonly Outcome[]): string {
-  const head = [...COLUMNS, ...USED, 'ratio', 'goal'];
+  const head = [...COLUMNS, ...USED, 'ratio'];
   const lines = outcomes.flatMap(({ row, results, absent }) => {
     const [own] = results;
     const ran = results.map((result, i) => {
-      const goal = row.goals.find(({ against }) => against === result.name)?.ratio;
       const ratio = own === undefined ? Number.NaN : medianRate(own) / medianRate(result);
       const rates = result.runs.map(({ figures }) => rateOf(figures));
       return [
@@ -36,20 +35,11 @@ export function tableOf(outcomes: readonly Outcome[]): string {
         ),
         ...used(result),
         i === 0 ? '' : `${ratio.toPrecision(3)}×`,
-        i === 0 ? rateGoal(row.rate, medianRate(result)) : ratioGoal(goal, ratio),
       ];
     });
     return [...ran, ...absent.map((reason, i) => [ran.length + i === 0 ? row.title : '', reason])];
   });
   return markdown(head, lines);
-}
-
-function ratioGoal(goal: number | undefined, ratio: number): string {
-  return goal === undefined ? '' : `${ratio >= goal ? 'met' : 'missed'} (${goal}×)`;
-}
-
-function rateGoal(goal: number | undefined, rate: number): string {
-  return goal === undefined ? '' : `${rate >= goal ? 'met' : 'missed'} (${short(goal)} each s)`;
 }
 
 /** Returns a Markdown table; short lines are filled with empty cells. */
@@ -95,7 +85,7 @@ export function time(us: number): string {
   return us >= 1_000 ? `${short(us / 1_000)} ms` : `${Math.round(us)} µs`;
 }
 
-/** Draws the ratios to all peers as bars on a logarithmic scale, with the goal as a line through its bar. */
+/** Draws the ratios to all peers as bars on a logarithmic scale. */
 export function chartOf(outcomes: readonly Outcome[]): string {
   const bars = outcomes.flatMap(({ row, results }) => {
     const [own, ...others] = results;
@@ -103,7 +93,6 @@ export function chartOf(outcomes: readonly Outcome[]): string {
     return others.map((other) => ({
       text: `${row.title} / ${other.name}`,
       ratio: medianRate(own) / medianRate(other),
-      goal: row.goals.find(({ against }) => against === other.name)?.ratio ?? 0,
     }));
   });
   const height = 24;
@@ -111,21 +100,17 @@ export function chartOf(outcomes: readonly Outcome[]): string {
   const longest = 400;
   const scale = (ratio: number): number =>
     Math.max(0, Math.min(longest, (Math.log10(Math.max(ratio, 0.01)) + 2) * 80));
-  const lines = bars.map(({ text, ratio, goal }, i) => {
+  const lines = bars.map(({ text, ratio }, i) => {
     const y = 30 + i * height;
-    const mark =
-      goal > 0
-        ? `<line x1="${left + scale(goal)}" y1="${y - 4}" x2="${left + scale(goal)}" y2="${y + 14}" stroke="#c33"/>`
-        : '';
     return `<text x="${left - 8}" y="${y + 10}" text-anchor="end">${escaped(text)}</text>
 <rect x="${left}" y="${y}" width="${scale(ratio).toFixed(1)}" height="12" fill="#47a"/>
-<text x="${left + longest + 8}" y="${y + 10}">${ratio.toPrecision(3)}×</text>${mark}`;
+<text x="${left + longest + 8}" y="${y + 10}">${ratio.toPrecision(3)}×</text>`;
   });
   const one = left + scale(1);
   const bottom = 40 + bars.length * height;
   return `<svg xmlns="http://www.w3.org/2000/svg" width="900" height="${bottom}" font-family="sans-serif" font-size="11">
 <title>Rates of Quorate beside its peers</title>
-<text x="${left}" y="16">rate of Quorate / rate of the peer, logarithmic; red: the goal</text>
+<text x="${left}" y="16">rate of Quorate / rate of the peer, logarithmic</text>
 <line x1="${one}" y1="22" x2="${one}" y2="${bottom - 8}" stroke="#999"/>
 ${lines.join('\n')}
 </svg>

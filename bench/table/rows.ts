@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { calm } from '../load/calm.ts';
+import { isPostgresWork } from '../load/postgres-works.ts';
 import type { ClientLoad } from '../load/programs.ts';
 import {
   BALLAST,
@@ -13,6 +14,7 @@ import {
 import { OWN_BUILD } from '../servers/build.ts';
 import type { ClusterOptions } from '../servers/cluster.ts';
 import type { PackageName } from '../servers/peer-packages.ts';
+import { POSTGRES } from '../servers/postgres-cluster.ts';
 import type { QuorateCluster } from '../servers/quorate-cluster.ts';
 import type { Contestant } from './contest.ts';
 import {
@@ -25,29 +27,16 @@ import {
   type OtherName,
   others,
   overProtocol,
+  postgres,
   type Start,
   shared,
 } from './contestants.ts';
 import type { Stage } from './stage.ts';
 
-/** A goal for the product: the minimum ratio of its rate to that of a peer. */
-export interface Goal {
-  readonly against: string;
-  readonly ratio: number;
-}
-
 /** One row of the table. */
 export interface Row {
   readonly id: string;
   readonly title: string;
-  readonly goals: readonly Goal[];
-  /** Minimum rate of the product itself, per second. */
-  readonly rate?: number;
-  /**
-   * True for rows of `npm run bench:quick`, which finish within seconds and have a goal. Building the Go driver alone
-   * takes most of a minute.
-   */
-  readonly quick: boolean;
   /** All intended contestants. Those that do not take part are reported as missing. */
   readonly who: readonly string[];
   contestants(stage: Stage): Promise<Contestant[]>;
@@ -64,16 +53,13 @@ const C = 'C dqlite';
 function insertRow(
   id: string,
   title: string,
-  goals: readonly Goal[],
   how: InProcess,
-  besides: readonly (PackageName | OtherName)[] = [],
+  besides: readonly (PackageName | OtherName | typeof POSTGRES)[] = [],
   start = shared,
 ): Row {
   return {
     id,
     title,
-    goals,
-    quick: goals.length > 0,
     who: [QUORATE, C, ...besides],
     contestants: async (stage) => [
       ...(await allBuilds(stage, start)).map((cluster) => inProcess(cluster, how)),
@@ -81,6 +67,7 @@ function insertRow(
         work: how.work === 'insert-scattered' ? 'random' : 'insert',
         connections: how.clients,
       })),
+      ...(besides.includes(POSTGRES) ? await postgres(stage, how) : []),
       ...(await others(
         stage,
         'insert',
@@ -118,8 +105,6 @@ function tlsRow(clients: number): Row {
   return {
     id: `insert-${clients}-tls`,
     title: `INSERT, ${clients} ${clients === 1 ? 'client' : 'clients'} in process, TLS between nodes`,
-    goals: [],
-    quick: false,
     who: [QUORATE, PLAIN],
     contestants: async (stage) => {
       const load = { work: 'insert', clients } as const;
@@ -142,15 +127,12 @@ function testCertificate(): ClusterOptions['tls'] {
 function protocolRow(
   id: string,
   title: string,
-  goals: readonly Goal[],
   load: Pick<ClientLoad, 'work' | 'connections' | 'perSecond'>,
   kind: 'light' | 'go' = 'light',
 ): Row {
   return {
     id,
     title,
-    goals,
-    quick: goals.length > 0 && kind === 'light',
     who: [QUORATE, C],
     contestants: async (stage) => {
       const clusters = [...(await allBuilds(stage, shared)), await stage.c()];
@@ -160,12 +142,10 @@ function protocolRow(
 }
 
 /** Measures the same with a lease for C's clients. */
-function leaseRow(connections: number, ratio: number): Row {
+function leaseRow(connections: number): Row {
   return {
     id: `select-${connections}-lease`,
     title: `SELECT by key over the protocol, lease, ${connections} ${connections === 1 ? 'connection' : 'connections'}`,
-    goals: against(ratio),
-    quick: false,
     who: [QUORATE, C],
     contestants: async (stage) => {
       const clusters = [...(await allBuilds(stage, leaseCluster)), await stage.c()];
@@ -175,19 +155,17 @@ function leaseRow(connections: number, ratio: number): Row {
   };
 }
 
-function nativeRow(id: string, title: string, ratio: number | undefined, how: InProcess): Row {
-  const goals = ratio === undefined ? [] : [{ against: 'better-sqlite3', ratio }];
+function nativeRow(id: string, title: string, how: InProcess): Row {
   return {
     id,
     title,
-    goals,
-    quick: !isScan(how.work),
-    who: [QUORATE, ...NATIVES],
+    who: [QUORATE, ...(isPostgresWork(how.work) ? [POSTGRES] : []), ...NATIVES],
     contestants: async (stage) => {
       if (isScan(how.work)) await stage.once('a million rows', () => fillBig(stage));
       const clusters = await allBuilds(stage, shared);
       return [
         ...clusters.map((cluster) => inProcess(cluster, how)),
+        ...(await postgres(stage, how)),
         ...(await natives(stage, how.work)),
       ];
     },
@@ -221,8 +199,6 @@ function encryptedRow(id: string, title: string, load: InProcess): Row {
   return {
     id,
     title,
-    goals: [],
-    quick: false,
     who: [QUORATE, PLAIN_FILES],
     contestants: async (stage) => {
       const contestants: Contestant[] = [];
@@ -246,8 +222,6 @@ function largeRow(work: keyof typeof LARGE, title: string): Row {
   return {
     id: work,
     title,
-    goals: [],
-    quick: false,
     who: [QUORATE, ...ONE_NATIVE],
     contestants: async (stage) => {
       const clusters = await allBuilds(stage, largeCluster);
@@ -273,16 +247,10 @@ function isScan(work: WorkName): boolean {
 }
 
 /** Compares with the same kind of read of the other replicating servers. */
-function readRow(
-  clients: number,
-  consistency: 'linearizable' | 'local',
-  goals: readonly Goal[] = [],
-): Row {
+function readRow(clients: number, consistency: 'linearizable' | 'local'): Row {
   return {
     id: `select-${consistency}-${clients}`,
     title: `SELECT by key in process, ${consistency}, ${clients} ${clients === 1 ? 'client' : 'clients'}`,
-    goals,
-    quick: false,
     who: [QUORATE, ...OTHERS],
     contestants: async (stage) => {
       const how = { work: 'select', clients, consistency } as const;
@@ -295,11 +263,47 @@ function readRow(
   };
 }
 
+/** Name of a build's contestant when the application runs in a follower's process. */
+export function onFollower(name: string): string {
+  return `${name}, follower`;
+}
+
+/**
+ * One awaited call after another, in the process of the leader and in that of a follower. PostgreSQL runs once: wherever
+ * the application is, it has to ask the primary for a read that sees every acknowledged write.
+ */
+function callRow(id: string, title: string, call: Pick<InProcess, 'work' | 'consistency'>): Row {
+  const how = { ...call, clients: 1 };
+  return {
+    id,
+    title,
+    who: [QUORATE, onFollower(QUORATE), POSTGRES],
+    contestants: async (stage) => [
+      ...(await allBuilds(stage, shared)).flatMap((cluster) => [
+        inProcess(cluster, how),
+        inProcess(cluster, { ...how, on: 'follower' }, onFollower(cluster.name)),
+      ]),
+      ...(await postgres(stage, how)),
+    ],
+  };
+}
+
+export const CALL_ROWS: readonly Row[] = [
+  callRow('call-select', 'SELECT by key', { work: 'select' }),
+  callRow('call-select-lease', 'SELECT by key with `lease`', {
+    work: 'select',
+    consistency: 'lease',
+  }),
+  callRow('call-insert', 'INSERT', { work: 'insert' }),
+  callRow('call-page', 'web page', { work: 'page' }),
+  callRow('call-page-lease', 'web page with `lease`', { work: 'page', consistency: 'lease' }),
+];
+
 const nearCluster = ownCluster('near', { roundTripMs: 0.5 });
 
 function transactionRow(name: 'inserts' | 'selects' | 'orm', title: string): Row {
   const how = { work: `transaction-${name}`, clients: 1 } as const;
-  return { ...nativeRow(how.work, title, undefined, how), quick: false };
+  return nativeRow(how.work, title, how);
 }
 
 /** Time between any two nodes and back; clients are near the leader. */
@@ -312,8 +316,6 @@ function distanceRows(roundTripMs: number): Row[] {
   return [1, 64].map((connections) => ({
     id: `${purpose}-${connections}`,
     title: `INSERT over the protocol, ${connections === 1 ? '1 connection' : `${connections} connections`}, ${roundTripMs} ms between nodes and back`,
-    goals: [],
-    quick: false,
     who: [QUORATE, C],
     contestants: async (stage) => {
       const clusters = [...(await allBuilds(stage, start)), await stage.cFor(purpose, options)];
@@ -323,130 +325,106 @@ function distanceRows(roundTripMs: number): Row[] {
   }));
 }
 
-const against = (ratio: number): Goal[] => [{ against: C, ratio }];
-
-/** Goals for 64 clients that insert on the leader. */
-const SHARED_INSERTS: readonly Goal[] = [
-  ...against(80),
-  { against: 'hiqlite', ratio: 7 },
-  { against: 'better-sqlite3', ratio: 4 },
-];
-
 /** The rows of the table, in order. */
 export const ALL_ROWS: readonly Row[] = [
-  insertRow(
-    'insert-1',
-    'single-row INSERT, 1 client in process',
-    [{ against: 'hiqlite', ratio: 1.5 }],
-    { work: 'insert', clients: 1 },
-    [...OTHERS, 'better-sqlite3'],
-  ),
+  ...CALL_ROWS,
+  insertRow('insert-1', 'single-row INSERT, 1 client in process', { work: 'insert', clients: 1 }, [
+    ...OTHERS,
+    'better-sqlite3',
+  ]),
   insertRow(
     'insert-8',
     'INSERT, 8 clients in process on the leader',
-    [{ against: 'hiqlite', ratio: 4 }],
     { work: 'insert', clients: 8 },
     OTHERS,
   ),
   insertRow(
     'insert-64',
     'INSERT, 64 clients in process on the leader',
-    SHARED_INSERTS,
     { work: 'insert', clients: 64 },
-    [...OTHERS, ...NATIVES],
+    [POSTGRES, ...OTHERS, ...NATIVES],
   ),
   {
     ...insertRow(
       'insert-1-inline',
       'single-row INSERT, 1 client in process, threads: false',
-      against(2),
       { work: 'insert', clients: 1 },
       [],
       inlineCluster,
     ),
-    quick: false,
     purposes: ['inline'],
   },
   {
     ...insertRow(
       'insert-64-inline',
       'INSERT, 64 clients in process on the leader, threads: false',
-      SHARED_INSERTS,
       { work: 'insert', clients: 64 },
       NATIVES,
       inlineCluster,
     ),
-    quick: false,
     purposes: ['inline'],
   },
-  insertRow('insert-64-follower', 'INSERT, 64 clients in process on a follower', against(40), {
+  insertRow('insert-64-follower', 'INSERT, 64 clients in process on a follower', {
     work: 'insert',
     clients: 64,
     on: 'follower',
   }),
-  insertRow('insert-64-scattered', 'INSERT, 64 clients, random keys, two indexes', [], {
+  insertRow('insert-64-scattered', 'INSERT, 64 clients, random keys, two indexes', {
     work: 'insert-scattered',
     clients: 64,
   }),
   tlsRow(1),
   tlsRow(64),
-  protocolRow('insert-1-protocol', 'INSERT over the protocol, 1 connection', [], {
+  protocolRow('insert-1-protocol', 'INSERT over the protocol, 1 connection', {
     work: 'insert',
     connections: 1,
   }),
-  protocolRow('insert-64-protocol', 'INSERT over the protocol, 64 connections', against(40), {
+  protocolRow('insert-64-protocol', 'INSERT over the protocol, 64 connections', {
     work: 'insert',
     connections: 64,
   }),
   protocolRow(
     'insert-64-go',
     'INSERT with the go-dqlite driver, 64 connections',
-    against(40),
     { work: 'insert', connections: 64 },
     'go',
   ),
   protocolRow(
     'select-64-go',
     'SELECT by key with the go-dqlite driver, 64 connections',
-    [],
     { work: 'select', connections: 64 },
     'go',
   ),
-  protocolRow('select-1', 'SELECT by key over the protocol, 1 connection', against(0.6), {
+  protocolRow('select-1', 'SELECT by key over the protocol, 1 connection', {
     work: 'select',
     connections: 1,
   }),
-  protocolRow('select-8', 'SELECT by key over the protocol, 8 connections', against(1), {
+  protocolRow('select-8', 'SELECT by key over the protocol, 8 connections', {
     work: 'select',
     connections: 8,
   }),
-  protocolRow('select-64', 'SELECT by key over the protocol, 64 connections', against(1.3), {
+  protocolRow('select-64', 'SELECT by key over the protocol, 64 connections', {
     work: 'select',
     connections: 64,
   }),
-  leaseRow(1, 0.5),
-  leaseRow(8, 1.5),
-  leaseRow(64, 1.5),
-  nativeRow('select-local', 'SELECT by key in process, local, synchronous', 2.5, {
+  leaseRow(1),
+  leaseRow(8),
+  leaseRow(64),
+  nativeRow('select-local', 'SELECT by key in process, local, synchronous', {
     work: 'select-local',
     clients: 1,
   }),
-  readRow(1, 'linearizable', [{ against: 'rqlite', ratio: 3 }]),
+  readRow(1, 'linearizable'),
   readRow(8, 'linearizable'),
   readRow(64, 'linearizable'),
   readRow(1, 'local'),
   readRow(8, 'local'),
   readRow(64, 'local'),
-  {
-    ...nativeRow(
-      'select-linearizable',
-      'SELECT by key in process, linearizable, 64 waiting',
-      undefined,
-      { work: 'select', clients: 64 },
-    ),
-    rate: 100_000,
-  },
-  nativeRow('select-lease', 'SELECT by key in process, lease, 64 waiting', undefined, {
+  nativeRow('select-linearizable', 'SELECT by key in process, linearizable, 64 waiting', {
+    work: 'select',
+    clients: 64,
+  }),
+  nativeRow('select-lease', 'SELECT by key in process, lease, 64 waiting', {
     work: 'select',
     clients: 64,
     consistency: 'lease',
@@ -454,8 +432,6 @@ export const ALL_ROWS: readonly Row[] = [
   {
     id: 'batch-1000',
     title: '1,000 rows as one batch (C: by one statement)',
-    quick: true,
-    goals: [...against(2), { against: 'better-sqlite3', ratio: 0.6 }],
     who: [QUORATE, C, ...OTHERS, ...NATIVES],
     contestants: async (stage) => {
       const one = { work: 'batch-1000', clients: 1 } as const;
@@ -474,8 +450,6 @@ export const ALL_ROWS: readonly Row[] = [
   {
     id: 'transaction-orm-follower',
     title: 'the same on a follower, 0.5 ms between nodes and back',
-    goals: [],
-    quick: false,
     who: [QUORATE],
     contestants: async (stage) => {
       const how = { work: 'transaction-orm', clients: 1, on: 'follower' } as const;
@@ -483,42 +457,40 @@ export const ALL_ROWS: readonly Row[] = [
     },
     purposes: ['near'],
   },
-  protocolRow('rows-1000', '1,000 rows by one statement over the protocol', [], {
+  protocolRow('rows-1000', '1,000 rows by one statement over the protocol', {
     work: 'rows',
     connections: 1,
   }),
-  protocolRow('statements-1000', 'statements of transactions of 1,000, 1 connection', against(1), {
+  protocolRow('statements-1000', 'statements of transactions of 1,000, 1 connection', {
     work: 'begin',
     connections: 1,
   }),
   protocolRow(
     'reading-8',
     'statements of transactions that read two rows, over the protocol, 8 connections',
-    against(1),
     { work: 'look', connections: 8 },
   ),
   protocolRow(
     'control-plane',
     'what a Kubernetes control plane asks, over the protocol, 50 connections',
-    against(1),
     { work: 'control-plane', connections: 50 },
   ),
-  nativeRow('aggregate', 'aggregate over 1,000,000 rows', 0.5, {
+  nativeRow('aggregate', 'aggregate over 1,000,000 rows', {
     work: 'aggregate',
     clients: 1,
   }),
-  nativeRow('aggregate-2', 'aggregate over 1,000,000 rows, two at once beside one alone', 1, {
+  nativeRow('aggregate-2', 'aggregate over 1,000,000 rows, two at once beside one alone', {
     work: 'aggregate',
     clients: 2,
   }),
-  nativeRow('group', 'GROUP BY over 1,000,000 rows', 0.5, { work: 'group', clients: 1 }),
-  nativeRow('order', 'ORDER BY over 1,000,000 rows', 0.5, { work: 'order', clients: 1 }),
-  protocolRow('open-100', 'open loop, 100 INSERTs due each second, 64 connections', [], {
+  nativeRow('group', 'GROUP BY over 1,000,000 rows', { work: 'group', clients: 1 }),
+  nativeRow('order', 'ORDER BY over 1,000,000 rows', { work: 'order', clients: 1 }),
+  protocolRow('open-100', 'open loop, 100 INSERTs due each second, 64 connections', {
     work: 'insert',
     connections: 64,
     perSecond: 100,
   }),
-  protocolRow('open-select', 'open loop, 500 SELECTs due each second, 64 connections', [], {
+  protocolRow('open-select', 'open loop, 500 SELECTs due each second, 64 connections', {
     work: 'select',
     connections: 64,
     perSecond: 500,
@@ -527,8 +499,6 @@ export const ALL_ROWS: readonly Row[] = [
     id: 'open-1000',
     title: 'open loop, 1,000 INSERTs due each second, 64 connections',
     // This rate is higher than disk and network allow with one transaction at a time.
-    goals: [],
-    quick: false,
     who: [QUORATE],
     contestants: async (stage) => {
       const load = { work: 'insert', connections: 64, perSecond: 1_000 } as const;

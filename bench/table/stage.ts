@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildCNode, buildSockets, cVersion, LoadProgram } from '../load/programs.ts';
 import type { WorkerProcess } from '../load/worker-process.ts';
@@ -9,6 +9,7 @@ import type { ClusterOptions } from '../servers/cluster.ts';
 import { HiqliteCluster } from '../servers/hiqlite-cluster.ts';
 import type { Given, PeerName } from '../servers/peer-name.ts';
 import { type PackageName, startPackage } from '../servers/peer-packages.ts';
+import { POSTGRES, PostgresCluster } from '../servers/postgres-cluster.ts';
 import { QuorateCluster } from '../servers/quorate-cluster.ts';
 import { RqliteCluster } from '../servers/rqlite-cluster.ts';
 import { commitOf, noDelayOf, type Settings, segmentFlags } from './settings.ts';
@@ -83,7 +84,7 @@ export class Stage {
       const cluster = await QuorateCluster.start(this.#place('quorate', build), {}, build);
       this.atEnd(() => cluster.stop());
       await cluster.warmUp(this.warmUpSeconds);
-      const version = await commitOf(build.directory);
+      const version = build.commit ?? (await commitOf(build.directory));
       this.#settings.set(build.name, () =>
         this.#clusterSettings(cluster, {
           version,
@@ -174,6 +175,27 @@ export class Stage {
       this.#settings.set('rqlite', () =>
         this.#othersSettings(cluster, 'defaults: the log is synced before the acknowledgement'),
       );
+      return cluster;
+    });
+  }
+
+  postgres(): Promise<PostgresCluster | undefined> {
+    return this.optional(POSTGRES, async () => {
+      this.demand('postgresql');
+      // PostgreSQL may run as another user, who has to reach its directory.
+      chmodSync(this.directory, 0o711);
+      const cluster = new PostgresCluster(`${this.directory}/postgresql`);
+      this.atEnd(() => cluster.stop());
+      await cluster.start();
+      await cluster.client.load({ work: 'page', clients: 1, seconds: this.warmUpSeconds / 4 });
+      const version = await cluster.client.version();
+      this.#settings.set(POSTGRES, async () => ({
+        name: POSTGRES,
+        version,
+        tcpNoDelay: await this.#noDelay(cluster.pids()),
+        busy: 'writers of different rows run concurrently',
+        synchronous: 'defaults: fdatasync on the primary, then on either of two standbys',
+      }));
       return cluster;
     });
   }

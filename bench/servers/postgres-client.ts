@@ -1,0 +1,85 @@
+import { createRequire } from 'node:module';
+import process from 'node:process';
+import { answerOrders, ownUsage } from '../load/answering.ts';
+import { closedLoop } from '../load/closed-loop.ts';
+import type { Answer, Order } from '../load/order.ts';
+import { postgresWork, type Query } from '../load/postgres-works.ts';
+
+/** The parts of the package `pg` that are used here. It is not a dependency, and is installed only for the bench. */
+interface Client {
+  connect(): Promise<void>;
+  query(
+    statement: Prepared & { values?: readonly unknown[] },
+  ): Promise<{ rows: Record<string, unknown>[] }>;
+}
+
+interface Prepared {
+  readonly name?: string;
+  readonly text: string;
+}
+
+const prepared = new Map<string, Prepared>();
+
+/** Gives a statement a name, so that each connection prepares it once, as Quorate does. */
+function prepare(sql: string): Prepared {
+  let statement = prepared.get(sql);
+  if (statement === undefined) {
+    let count = 0;
+    statement = { name: `s${prepared.size}`, text: sql.replaceAll('?', () => `$${++count}`) };
+    prepared.set(sql, statement);
+  }
+  return statement;
+}
+
+function queryOn(client: Client): Query {
+  return (sql, values) =>
+    client.query(values === undefined ? { text: sql } : { ...prepare(sql), values });
+}
+
+/** An application of PostgreSQL in its own process. `installed` has the package; the server is named by PG* variables. */
+function main(installed: string): void {
+  const require = createRequire(`${installed}/package.json`);
+  const pg: { Client: new () => Client } = require('pg');
+  const clients: Client[] = [];
+  const connection = async (index: number): Promise<Client> => {
+    const known = clients[index];
+    if (known !== undefined) return known;
+    const client = new pg.Client();
+    await client.connect();
+    clients[index] = client;
+    return client;
+  };
+  const load = async (order: Order & { readonly order: 'load' }): Promise<Answer> => {
+    const operations: (() => Promise<unknown>)[] = [];
+    for (let i = 0; i < order.clients; i++) {
+      const operation = postgresWork(order.work, queryOn(await connection(i)));
+      if (operation === undefined) throw new Error(`PostgreSQL is not measured with ${order.work}`);
+      operations.push(operation);
+    }
+    const figures = await closedLoop(order, async (client) => {
+      await operations[client]?.();
+    });
+    return { answer: 'figures', figures };
+  };
+  process.on('disconnect', () => process.exit(0));
+  answerOrders(async (order) => {
+    switch (order.order) {
+      case 'load':
+        return await load(order);
+      case 'run':
+        for (const text of order.sql) await (await connection(0)).query({ text });
+        return { answer: 'done' };
+      case 'usage':
+        return ownUsage();
+      case 'leads':
+        return { answer: 'leads', leads: true };
+      case 'version': {
+        const { rows } = await (await connection(0)).query({ text: 'show server_version' });
+        const version = `${rows[0]?.server_version}, client pg ${require('pg/package.json').version}`;
+        return { answer: 'version', version };
+      }
+    }
+  });
+}
+
+main(process.argv[2] ?? '.');

@@ -1,0 +1,166 @@
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { POSTGRES_SCHEMA } from '../load/postgres-works.ts';
+import { WorkerProcess } from '../load/worker-process.ts';
+import { NODES } from './cluster.ts';
+import { install } from './peer-packages.ts';
+import { freeAddresses } from './ports.ts';
+import { ServerProcess } from './server-process.ts';
+
+export const POSTGRES = 'PostgreSQL';
+
+const run = promisify(execFile);
+const DEBIAN = '/usr/lib/postgresql';
+const CLIENT_VERSION = '8.23.1';
+const START_MS = 60_000;
+/** PostgreSQL refuses to run as root. */
+const IS_ROOT = process.getuid?.() === 0;
+const USER = IS_ROOT ? ['--reuid=nobody', '--regid=nogroup', '--clear-groups'] : [];
+
+/**
+ * A primary and two standbys on loopback, with default settings. A commit waits until one standby has synced it, so it
+ * is on two of three disks, as in a cluster of Quorate.
+ */
+export class PostgresCluster {
+  readonly #directory: string;
+  readonly #servers: ServerProcess[] = [];
+  #client: WorkerProcess | undefined;
+
+  constructor(directory: string) {
+    this.#directory = resolve(directory);
+  }
+
+  /** Starts the servers and the client, and fills the tables. Call `stop` also if this throws. */
+  async start(): Promise<void> {
+    const programs = programDirectory();
+    const installed = await install('pg', CLIENT_VERSION);
+    const ports = (await freeAddresses(NODES)).map((address) => address.replace(/.*:/, ''));
+    const password = randomUUID();
+    const env = {
+      PGHOST: '127.0.0.1',
+      PGPORT: ports[0] ?? '',
+      PGUSER: 'bench',
+      PGPASSWORD: password,
+      PGDATABASE: 'postgres',
+    };
+    const tool = async (name: string, ...args: string[]): Promise<string> => {
+      const options = { cwd: '/', env: { PATH: process.env.PATH, ...env } };
+      return (
+        await run('setpriv', [...USER, join(programs, name), ...args], options)
+      ).stdout.trim();
+    };
+    await this.#createDirectory(password);
+    const passwordFile = `--pwfile=${this.#directory}/password`;
+    for (const [i, port] of ports.entries()) {
+      const data = join(this.#directory, String(i));
+      if (i === 0)
+        await tool(
+          'initdb',
+          '-D',
+          data,
+          '-U',
+          'bench',
+          '-A',
+          'scram-sha-256',
+          '-E',
+          'UTF8',
+          passwordFile,
+        );
+      else await tool('pg_basebackup', '-D', data, '--write-recovery-conf', '--checkpoint=fast');
+      const args = ['-D', data, ...settingsOf(i, port).flatMap((setting) => ['-c', setting])];
+      // After SIGQUIT the server ends its own processes and frees its shared memory.
+      this.#servers.push(
+        new ServerProcess(POSTGRES, join(programs, 'postgres'), args, {
+          signal: 'SIGQUIT',
+          user: USER,
+        }),
+      );
+      await this.#until(async () => (await tool('pg_isready', '-p', port)) !== '');
+    }
+    const standbys =
+      "select count(*) from pg_stat_replication where sync_state = 'quorum' and state = 'streaming'";
+    await this.#until(async () => (await tool('psql', '-XAtc', standbys)) === String(NODES - 1));
+    this.#client = await WorkerProcess.startWith(env, '../servers/postgres-client.js', installed);
+    await this.#client.ask({ order: 'run', sql: POSTGRES_SCHEMA });
+  }
+
+  async #createDirectory(password: string): Promise<void> {
+    mkdirSync(this.#directory, { mode: 0o700 });
+    writeFileSync(join(this.#directory, 'password'), password);
+    if (!IS_ROOT) return;
+    await run('chown', ['-R', 'nobody:nogroup', this.#directory]);
+    await run('setpriv', [...USER, 'test', '-w', this.#directory]).catch(() => {
+      throw new Error(
+        `it runs as the user nobody, who cannot reach ${this.#directory}; choose another --dir`,
+      );
+    });
+  }
+
+  async #until(isReady: () => Promise<boolean>): Promise<void> {
+    const end = performance.now() + START_MS;
+    while (!(await isReady().catch(() => false))) {
+      if (this.#servers.some(({ alive }) => !alive))
+        throw new Error('a server ended while it started');
+      if (performance.now() > end) throw new Error(`not ready after ${START_MS / 1_000} s`);
+      await sleep(100);
+    }
+  }
+
+  get client(): WorkerProcess {
+    if (this.#client === undefined) throw new Error('PostgreSQL has not been started');
+    return this.#client;
+  }
+
+  /** Returns the processes of all servers, and the client, whose work Quorate does in the process of a node. */
+  pids(): number[] {
+    return [this.client.pid, ...this.#servers.flatMap(({ pid }) => [pid, ...lastingChildren(pid)])];
+  }
+
+  async stop(): Promise<void> {
+    await this.#client?.kill();
+    await Promise.all(this.#servers.map((server) => server.kill()));
+  }
+}
+
+function settingsOf(index: number, port: string): string[] {
+  return [
+    `port=${port}`,
+    'listen_addresses=127.0.0.1',
+    'unix_socket_directories=',
+    `cluster_name=node${index}`,
+    'synchronous_standby_names=ANY 1 (node1, node2)',
+    'log_min_messages=panic',
+  ];
+}
+
+/** Returns the programs of the newest PostgreSQL that Debian has installed. */
+function programDirectory(): string {
+  const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN) : [];
+  const directory = versions
+    .toSorted((a, b) => Number(b) - Number(a))
+    .map((version) => join(DEBIAN, version, 'bin'))
+    .find((bin) => existsSync(join(bin, 'postgres')));
+  if (directory === undefined)
+    throw new Error("not installed: it needs Debian's package postgresql");
+  return directory;
+}
+
+/** Leaves out the workers of autovacuum, which may end before their resources have been read. */
+function lastingChildren(pid: number): number[] {
+  const read = (path: string): string => {
+    try {
+      return readFileSync(path, 'utf8');
+    } catch {
+      return '';
+    }
+  };
+  return readdirSync('/proc')
+    .map(Number)
+    .filter((child) => child > 0 && read(`/proc/${child}/status`).includes(`\nPPid:\t${pid}\n`))
+    .filter((child) => !read(`/proc/${child}/cmdline`).includes('autovacuum worker'));
+}
