@@ -14,7 +14,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '151' },
     dir: { type: 'string', default: tmpdir() },
-    out: { type: 'string', default: 'bench/results' },
+    out: { type: 'string', default: 'bench/results/latest' },
   },
 });
 const ROUNDS = Number(values.rounds);

@@ -35,9 +35,10 @@ async function measured(row: Row, stage: Stage, options: BenchOptions): Promise<
     for (const name of who) failed.set(name, text);
     told(`  ${row.id} failed: ${text}`);
   }
-  const absent = [...who]
-    .filter((name) => failed.has(name) || !results.some((result) => result.name === name))
-    .map((name) => `${name}: not run: ${failed.get(name) ?? stage.whyAbsent(name)}`);
+  const absent = stage.absences(
+    [...who].filter((name) => failed.has(name) || !results.some((result) => result.name === name)),
+    failed,
+  );
   return { row, results, absent };
 }
 

@@ -13,7 +13,7 @@ const { values } = parseArgs({
     writes: { type: 'string', default: '3000' },
     memory: { type: 'string' },
     dir: { type: 'string', default: tmpdir() },
-    out: { type: 'string', default: 'bench/results' },
+    out: { type: 'string', default: 'bench/results/latest' },
   },
 });
 const COUNT = Number(values.count);

@@ -109,7 +109,7 @@ export function verdict({ outcomes }: Collected): string {
     const title = CALL_ROWS.includes(outcome.row)
       ? `a single ${outcome.row.title}`
       : outcome.row.title;
-    return ratio < 1 ? [`${title} (${times(Math.floor(ratio * 100) / 100)} its rate)`] : [];
+    return ratio < 1 ? [`${title} (${times(Math.min(ratio, 0.99))} its rate)`] : [];
   });
   if (lost.length === 0) return 'Quorate is at least as fast as PostgreSQL in every row.';
   return `**Quorate is slower than PostgreSQL** for ${new Intl.ListFormat('en').format(lost)}.`;
@@ -118,12 +118,11 @@ export function verdict({ outcomes }: Collected): string {
 function headline(run: Collected): string {
   const inserts = run.outcomes.find(({ row }) => row.id === 'insert-64');
   const own = rateIn(inserts, QUORATE);
-  const beside = (name: string): string => times(own / rateIn(inserts, name));
   const failover = (probeIn(run, 'failover', QUORATE) / 1_000).toFixed(1);
   return `${callsTable(run, [])}
 
 ${verdict(run)}
-With 64 clients it inserts ${short(Number(own.toPrecision(3)))} rows a second: ${beside(POSTGRES)} the rate of PostgreSQL and ${beside(C)} that of C dqlite.
+With 64 clients it inserts ${short(Number(own.toPrecision(3)))} rows a second, ${times(own / rateIn(inserts, POSTGRES))} the rate of PostgreSQL.
 After the leader is killed, writes resume in ${failover} s.`;
 }
 

@@ -72,9 +72,10 @@ export async function probed(
     }
   }
   const who = new Set([...probe.who, ...subjects.map(({ name }) => name)]);
-  const absent = [...who]
-    .filter((name) => failed.has(name) || !samples.has(name))
-    .map((name) => `${name}: not run: ${failed.get(name) ?? stage.whyAbsent(name)}`);
+  const absent = stage.absences(
+    [...who].filter((name) => failed.has(name) || !samples.has(name)),
+    failed,
+  );
   const results = [...samples].map(([name, of]) => ({ name, samples: of }));
   return { probe, results, absent };
 }

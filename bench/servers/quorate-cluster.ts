@@ -60,6 +60,7 @@ export class QuorateCluster implements BenchCluster {
     for (const clients of [64, 1]) {
       await leader.load({ work: 'insert', clients, seconds });
     }
+    await leader.load({ work: 'transaction-orm', clients: 1, seconds: seconds / 4 });
     // A follower runs other code for its own application than for replication.
     for (const node of [await this.follower(), leader]) {
       await node.load({ work: 'page', clients: 1, seconds: seconds / 4 });

@@ -14,6 +14,9 @@ import { QuorateCluster } from '../servers/quorate-cluster.ts';
 import { RqliteCluster } from '../servers/rqlite-cluster.ts';
 import { commitOf, noDelayOf, type Settings, segmentFlags } from './settings.ts';
 
+/** The reason for the absence of a peer that nobody asked for. */
+const LEFT_OUT = 'left out by --compare';
+
 export interface StageOptions {
   /** On a real disk. */
   readonly directory: string;
@@ -53,6 +56,14 @@ export class Stage {
     this.directory = mkdtempSync(join(directory, 'quorate-bench-'));
     this.#peers = peers;
     this.#told = told;
+  }
+
+  /** Returns a line for each of these contestants that was asked for and did not take part, with the reason. */
+  absences(names: Iterable<string>, failed: ReadonlyMap<string, string>): string[] {
+    return [...names].flatMap((name) => {
+      const reason = failed.get(name) ?? this.whyAbsent(name);
+      return reason === LEFT_OUT ? [] : [`${name}: not run: ${reason}`];
+    });
   }
 
   /** Returns why a requested part is missing. */
@@ -243,7 +254,7 @@ export class Stage {
 
   /** Throws if the peer was not requested. */
   demand(peer: PeerName): void {
-    if (!this.#peers.has(peer)) throw new Error('left out by --compare');
+    if (!this.#peers.has(peer)) throw new Error(LEFT_OUT);
   }
 
   /** Returns a part that may be missing, and records the reason. */
@@ -255,7 +266,7 @@ export class Stage {
         const text = error instanceof Error ? error.message : String(error);
         const [reason = ''] = text.split('\n');
         this.#absent.set(name, reason);
-        this.#told(`without ${name}: ${reason}`);
+        if (reason !== LEFT_OUT) this.#told(`without ${name}: ${reason}`);
         return undefined;
       }
     });
