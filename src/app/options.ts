@@ -131,6 +131,7 @@ export interface NodeOptions {
    * a quarter of what this process may use.
    */
   readonly memoryBytes?: number | undefined;
+  /** Changes the limits that docs/limits.md marks as options. Any other limit is ignored, with a warning in the log. */
   readonly limits?: Partial<Limits> | undefined;
   /** Form of rows from all databases of this node, unless a database or call chooses another. Default 'indexed'. */
   readonly rows?: RowForm | undefined;

@@ -70,13 +70,15 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
   const network = openNetwork(options.tls);
   signal?.throwIfAborted();
   const measurements = new Measurements(options);
-  // The path is resolved now, since the program may change its working directory.
-  const dir = resolve(options.dir);
-  const nodeServer = { ...rest, ...resourcesOf(options), dir, profile: measurements.profile };
   const sink: LogSink = (record) => {
     measurements.logged(record);
     log(record);
   };
+  const logger = recordingLogger(sink);
+  // The path is resolved now, since the program may change its working directory.
+  const dir = resolve(options.dir);
+  const resources = resourcesOf(options, logger);
+  const nodeServer = { ...rest, ...resources, dir, profile: measurements.profile };
   const emitter = new NodeEmitter();
   const listener = (event: NodeEvent): void => {
     measurements.happened(event);
@@ -86,7 +88,6 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
   emitter.on('stopped', leaveDirectory);
   let http: HttpPort | undefined;
   try {
-    const logger = recordingLogger(sink);
     http = await HttpPort.open(options, logger, () => measurements.read());
     let startBackups: StartBackups | undefined;
     if (backup !== undefined) {

@@ -1,12 +1,15 @@
-import { LIMITS, type Limits, limitFlag } from '../common/base/index.ts';
+import { type AdjustableLimit, LIMITS, type Limits, limitFlag } from '../common/base/index.ts';
 import type { CommandInput, Options } from './command.ts';
 
 /** Help text for each adjustable limit, as in docs/limits.md. */
 const HELP = {
+  databasePages: 'quota of each database, in pages of 4 KiB',
+  databaseNameBytes: 'the name of a new database',
   transactionBytes: 'pages that one transaction may change',
   singleEntryBytes:
     'the same while a member runs an older release or C dqlite, unless the former is set',
   clientMessageBytes: 'one message of a client: statement and parameters',
+  bufferedResultBytes: 'rows of RETURNING, or of a query in a write transaction',
   transactionIdleMs: 'an open transaction in which nothing happens',
   transactionTotalMs: 'a transaction in all',
   writeQueueMs: 'waiting for the turn to write',
@@ -18,6 +21,8 @@ const HELP = {
   requestsInFlightPerConnection: 'unanswered requests of a connection',
   handshakeMs: 'a handshake',
   messageMs: 'the arrival of a message that has begun',
+  rehearsalBytes: 'what a dry run of migrations may write',
+  schemaClients: 'clients that are registered for migrations',
   gateBytes: 'answers that wait for their commitment',
   unsealedPages: 'changed pages of 4 KiB that are in no log entry yet',
   entryPages: 'pages of a transaction in one log entry; a larger one takes several',
@@ -25,8 +30,11 @@ const HELP = {
   sealWindow: 'log entries on their way at a time',
   engineBytes: 'memory of an instance of SQLite, which is replaced above it',
   logMemoryBytes: 'committed log kept in memory, 4 MiB with less --memory than 128MiB',
-  logTailBytes: 'log kept behind a snapshot for members that lag',
-} as const satisfies { readonly [K in keyof Limits]?: string };
+  logTailBytes:
+    'log kept behind a snapshot for members that lag, at most --snapshot-trailing entries',
+  snapshotLogBytes: 'log after which a snapshot is taken, unless the last one was larger',
+  snapshotLogEntries: 'the same in entries, unless --snapshot-threshold is set',
+} as const satisfies Record<AdjustableLimit, string>;
 
 const NAMES = Object.keys(HELP) as (keyof typeof HELP)[];
 

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os';
 import process from 'node:process';
-import { LIMITS, type Limits } from '../../common/base/index.ts';
+import { effectiveLimits, LIMITS, type Limits, type Logger } from '../../common/base/index.ts';
 import type { StartOptions } from '../options.ts';
 
 /** Minimum memory for database pages. With less, even a modest database would constantly be read from the disk. */
@@ -20,11 +20,9 @@ export interface Resources {
  * Fills in defaults that suit the memory available for database pages. With little memory, a node has only one reader
  * thread (each takes 35 MB). It also keeps less of its Raft log in memory, and writes smaller log entries.
  */
-export function resourcesOf({
-  memoryBytes = pageMemory(),
-  readers,
-  limits,
-}: StartOptions): Resources {
+export function resourcesOf(options: StartOptions, log: Logger): Resources {
+  const { memoryBytes = pageMemory(), readers } = options;
+  const limits = effectiveLimits(options.limits ?? {}, (message) => log('warn', message));
   const isLittle = memoryBytes < 4 * PAGE_MEMORY_MIN;
   const lower = isLittle ? { logMemoryBytes: 4 * 1024 * 1024, entryPages: 256 } : {};
   return {

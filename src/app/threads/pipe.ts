@@ -1,6 +1,6 @@
-import process from 'node:process';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { Connection, ConnectionEvents } from '../../common/base/index.ts';
+import { clearTimeout, nextTick, setTimeout } from '../../common/platform/index.ts';
 
 /**
  * For flow control, the receiver acknowledges the bytes that it has consumed. It does so at once when this many have
@@ -41,7 +41,7 @@ export class PipeConnection implements Connection {
 
   write(bytes: Uint8Array): void {
     if (this.#ended || this.#ending || bytes.length === 0) return;
-    if (this.#outbox.length === 0) process.nextTick(() => this.#flush());
+    if (this.#outbox.length === 0) nextTick(() => this.#flush());
     this.#outbox.push(bytes);
     this.bufferedBytes += bytes.length;
   }

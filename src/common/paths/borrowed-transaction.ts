@@ -113,7 +113,7 @@ export function nextStep(state: BorrowState, event: BorrowEvent): BorrowStep {
 /** The changes of a transaction, as it hands them to the leader. */
 export interface CollectedChanges {
   readonly changes: TransactionChanges;
-  /** True if the changes fit into one log entry. */
+  /** True if the changes fit into one log entry, and keep the database within its size limit. */
   readonly isSmall: boolean;
 }
 

@@ -1,6 +1,11 @@
-import { performance } from 'node:perf_hooks';
-import { clearImmediate, setImmediate } from 'node:timers';
 import type { Clock, Timer } from '../base/index.ts';
+import {
+  clearImmediate,
+  clearTimeout,
+  performance,
+  setImmediate,
+  setTimeout,
+} from './real-timers.ts';
 
 /** Longest delay that `setTimeout` supports. Longer delays use several timers in a row. */
 const DELAY_MS_MAX = 2 ** 31 - 1;

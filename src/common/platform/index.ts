@@ -12,6 +12,7 @@ export * from './memory-disk.ts';
 export * from './page-file-reader.ts';
 export * from './program-name.ts';
 export * from './random.ts';
+export * from './real-timers.ts';
 export * from './sha256.ts';
 export * from './stored-file.ts';
 export * from './tcp.ts';

@@ -2,6 +2,7 @@ import {
   assert,
   fillRandom,
   LIMITS,
+  limitNamed,
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
@@ -49,19 +50,22 @@ const TOO_LARGE: FileRefusal = {
   message: 'the transaction is too large',
   codes: [SQLITE.FULL],
 };
-const HELD_BACK: FileRefusal = {
-  code: 'SQLITE_FULL',
-  message:
-    'the database has 4 GiB, but a member runs an older version or C dqlite, which cannot store more: ' +
-    'upgrade all members to this version, or delete some data',
-  codes: [SQLITE.FULL],
-};
 const TOO_OLD: FileRefusal = {
   code: 'SNAPSHOT_TOO_OLD',
   message: 'others needed the memory of the old data that the transaction read',
   codes: [SQLITE.ABORT],
   retryable: true,
 };
+
+function databaseFull(pages: number): FileRefusal {
+  const limit = `its limit of ${pages} pages of 4 KiB (${limitNamed('databasePages')})`;
+  const message =
+    pages === LIMITS.smallDatabasePages
+      ? `the database would exceed 4 GiB, which is either ${limit} or all that a member with an older version or C ` +
+        'dqlite can store: delete some data, raise the limit, or upgrade all members'
+      : `the database would exceed ${limit}: delete some data, or raise the limit`;
+  return { code: 'SQLITE_FULL', message, codes: [SQLITE.FULL] };
+}
 
 function damaging(problem: string): FileRefusal {
   const message = `the transaction would damage the database: ${problem}`;
@@ -87,7 +91,7 @@ export class PageVfs {
   readonly #random: Random;
   /** Number of pages that a transaction may change (M13). */
   transactionPages = LIMITS.transactionBytes / PAGE_SIZE_BYTES;
-  /** Maximum size of a database, in pages. Must not exceed what any member of the cluster can store. */
+  /** Size in pages beyond which a database may not grow. Must not exceed what any member of the cluster can store. */
   databasePages: number = LIMITS.databasePages;
   readonly #files: (FileHandle | undefined)[] = [undefined];
   readonly #freeIds: number[] = [];
@@ -213,8 +217,8 @@ export class PageVfs {
     if (!file.pin?.writes) return SQLITE.IOERR_WRITE;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
     if (count !== PAGE_SIZE_BYTES || offset % PAGE_SIZE_BYTES !== 0) return SQLITE.IOERR_WRITE;
-    if (pageNumber > this.databasePages) {
-      return this.#refuse(file, SQLITE.FULL, HELD_BACK);
+    if (this.#outgrowsLimit(file, pageNumber)) {
+      return this.#refuse(file, SQLITE.FULL, databaseFull(this.databasePages));
     }
     const store = must(file.store);
     const set = store.writeSet;
@@ -236,6 +240,11 @@ export class PageVfs {
       for (const i of FORMAT_BYTES) page[i] = 2;
     }
     return SQLITE.OK;
+  }
+
+  /** Whether a size of `pages` is refused. A database that is already above the limit may keep its size, or shrink. */
+  #outgrowsLimit(file: FileHandle, pages: number): boolean {
+    return pages > this.databasePages && pages > must(file.pin).version.pages;
   }
 
   /** Fails a write so that SQLite rolls back, even during a flush, which would leave the transaction open (E5). */
@@ -308,6 +317,10 @@ export class PageVfs {
     const growth = set.pages - must(file.pin).version.pages;
     if (Math.max(set.numbers.length, growth) > this.transactionPages) {
       return this.#refuse(file, SQLITE.FULL, TOO_LARGE);
+    }
+    // The pages of a transaction that began on another thread did not pass through `#write`.
+    if (this.#outgrowsLimit(file, set.pages)) {
+      return this.#refuse(file, SQLITE.FULL, databaseFull(this.databasePages));
     }
     // Check the written pages for corruption, but not the size: SQLite truncates a shrinking database only later.
     const problem = writeProblem(store, false);

@@ -1,7 +1,8 @@
 import {
   type Clock,
   failureOf,
-  LIMITS,
+  type Limits,
+  limitNamed,
   PAGE_SIZE_BYTES,
   QuorateError,
   SQLITE,
@@ -40,6 +41,7 @@ const BYTES_PER_MS = 20_000;
 export interface DryRunPlatform {
   readonly engine: Engine;
   readonly clock: Clock;
+  readonly limits: Pick<Limits, 'rehearsalBytes'>;
   /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
   readonly interrupted: (mayNest: boolean) => boolean;
 }
@@ -66,9 +68,10 @@ export function* dryRunSteps(
   request: DryRunRequest,
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
+  const pagesMax = Math.ceil(platform.limits.rehearsalBytes / PAGE_SIZE_BYTES);
   // Both migration orders are tried on the same database version, so concurrent writes cannot cause a difference.
   function* tryAll(order: Order): Generator<undefined, Outcome> {
-    const copy = new ForkStore(source.memory, LIMITS.rehearsalBytes / PAGE_SIZE_BYTES);
+    const copy = new ForkStore(source.memory, pagesMax);
     copy.begin(pin.version, pin);
     const dryRun = new OrderedDryRun(platform, copy, request);
     try {
@@ -90,6 +93,7 @@ export function* dryRunSteps(
 /** Tries all pending migrations in one order, on a private copy of the database. */
 class OrderedDryRun {
   readonly #clock: Clock;
+  readonly #bytesMax: number;
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
   readonly connection: Connection;
@@ -100,6 +104,7 @@ class OrderedDryRun {
 
   constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
     this.#clock = platform.clock;
+    this.#bytesMax = platform.limits.rehearsalBytes;
     this.#copy = copy;
     this.#request = request;
     const beforeCommit = (): number => {
@@ -249,8 +254,8 @@ class OrderedDryRun {
   #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
     if (this.#copy.memory.isExhausted) {
       const why =
-        `the migrations change more than ${LIMITS.rehearsalBytes} bytes, the limit of a dry run: ` +
-        'try them on a restored copy';
+        `the migrations change more than ${this.#bytesMax} bytes, the limit of a dry run (${limitNamed('rehearsalBytes')}): ` +
+        'raise it, or try them on a restored backup';
       throw new QuorateError('REHEARSAL_TOO_LARGE', why);
     }
     const { code, message, rawCode, retryable } = failureOf(error);

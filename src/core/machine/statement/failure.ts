@@ -1,4 +1,4 @@
-import { failure, limitNamed, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import { failure, LIMITS, limitNamed, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
 
 /** Result codes that dqlite adds to SQLite's. dqlite clients receive them in errors (client-protocol.md §10). */
@@ -128,13 +128,16 @@ export const QUEUE_FULL: RequestFailure = failure(
 
 export const EMPTY_STATEMENT: RequestFailure = failure('EMPTY_STATEMENT', 'empty statement');
 
-const NAME_RULE =
-  'use 1 to 255 of A-Z a-z 0-9 . _ -, no leading dot, and neither -wal nor -journal at the end';
+const nameRule = (lengthMax: number): string =>
+  `use 1 to ${lengthMax} of A-Z a-z 0-9 . _ -, no leading dot, and neither -wal nor -journal at the end`;
 
-export const badName = (name: string): RequestFailure =>
+export const badName = (
+  name: string,
+  lengthMax: number = LIMITS.databaseNameBytes,
+): RequestFailure =>
   failure(
     'DATABASE_NAME',
-    `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: ${name.includes('*') ? 'it is a pattern, and one database is needed here' : NAME_RULE}`,
+    `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: ${name.includes('*') ? 'it is a pattern, and one database is needed here' : nameRule(lengthMax)}`,
     { rawCode: SQLITE.ERROR },
   );
 

@@ -217,7 +217,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     assert(session.current === undefined, 'a session has one request at a time');
     // Id 0 means that the request has no session. It gets a temporary one, which is not stored.
     if (id !== 0) this.sessions.set(id, session);
-    const job = new Job(submit, session, this.clock.now());
+    const job = new Job(submit, session, this.clock.now(), this.limits);
     this.jobs.set(request, job);
     session.current = job;
     session.idleTimer?.cancel();

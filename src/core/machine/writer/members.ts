@@ -57,7 +57,8 @@ export class Members {
    */
   get databasePages(): number {
     const isSmall = this.all?.some((one) => !one.largeDatabases && one.make !== 'unknown');
-    return isSmall ? LIMITS.smallDatabasePages : LIMITS.databasePages;
+    const { databasePages } = this.#limits;
+    return isSmall ? Math.min(LIMITS.smallDatabasePages, databasePages) : databasePages;
   }
 
   /** Whether all members run Quorate. Deleting a database requires this: C nodes before 1.18.3 cannot do it (S11). */

@@ -295,6 +295,10 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   }
   const plain = explain(job, connection, state, error);
   if (plain.retryable || plain.rawCode === DQLITE.NOT_LEADER) return plain;
+  // The database's size limit usually fails the COMMIT, and not one of the migration's own statements.
+  if (plain.code === 'SQLITE_FULL') {
+    return { ...plain, code: 'MIGRATION_FAILED', message: `${name}: ${plain.message}` };
+  }
   const place = failureOf(error).message;
   const stall = { ...plain, code: 'MIGRATION_STALL' };
   switch (job.stop) {

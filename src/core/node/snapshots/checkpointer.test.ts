@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
 import { ProcessClock, Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
-import { logIndex, SeededRandom } from '../../../common/base/index.ts';
+import { LIMITS, logIndex, SeededRandom } from '../../../common/base/index.ts';
 import { openLog } from '../../log/index.ts';
 import type { ToMachine } from '../../machine/index.ts';
 import { MachineCalls } from '../machine-calls.ts';
@@ -38,6 +38,7 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
   const queue = { appliedBytes: 0 };
   const durability = { stored: 0 };
   const node = {
+    limits: LIMITS,
     options: { clock: new ProcessClock(new Scheduler()), snapshot: { checkpointBytes: 10 } },
     calls: machineCalls(),
     log,

@@ -1,7 +1,7 @@
 import { type Clock, messageOf, QuorateError } from '../../../common/base/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { Cut } from '../machine-calls.ts';
-import { SNAPSHOT_THRESHOLDS, type SnapshotThresholds } from '../options.ts';
+import { type SnapshotThresholds, snapshotThresholds } from '../options.ts';
 import type { ClusterName } from '../peers/cluster-name.ts';
 import type { Replica } from '../replica.ts';
 
@@ -25,7 +25,7 @@ export abstract class CutTask {
 
   constructor(node: CuttingNode) {
     this.node = node;
-    this.thresholds = { ...SNAPSHOT_THRESHOLDS, ...node.options.snapshot };
+    this.thresholds = { ...snapshotThresholds(node.limits), ...node.options.snapshot };
   }
 
   protected get appliedBytes(): number {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../../test/fakes/test-clock.ts';
-import { logIndex, term } from '../../../common/base/index.ts';
+import { LIMITS, logIndex, term } from '../../../common/base/index.ts';
 import { NodeRecorder } from '../../../common/metrics/index.ts';
 import { Snapshots } from './snapshots.ts';
 
@@ -8,6 +8,7 @@ test('the sender of a snapshot does not wait for a node that cannot begin to rec
   const clock = new TestClock();
   const steps: unknown[] = [];
   const node = {
+    limits: LIMITS,
     options: { clock, recorder: new NodeRecorder(clock) },
     raft: { log: { lastIndex: logIndex(0) } },
     log: {},

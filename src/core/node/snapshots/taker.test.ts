@@ -4,6 +4,7 @@ import { ProcessClock, Scheduler } from '../../../../proof/sim/twins/scheduler.t
 import {
   type Configuration,
   type Entry,
+  LIMITS,
   logIndex,
   SeededRandom,
   term,
@@ -62,6 +63,7 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
   let kept = 0;
   const failures: unknown[] = [];
   const node = {
+    limits: LIMITS,
     options: { clock, recorder: new NodeRecorder(clock), snapshot: { entries: 1, ...thresholds } },
     calls: machineCalls(8),
     log,
