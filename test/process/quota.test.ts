@@ -155,7 +155,7 @@ test('a migration that would exceed the quota fails whole', async () => {
   });
   const db = leader.database('migrated', { schema: { migrations } });
   await expect(db.schema?.ready()).rejects.toThrow('limits.databasePages');
-  expect(
-    await leader.database('migrated').query("select 1 from sqlite_schema where name = 't'"),
-  ).toEqual([]);
+  const other = CLIENTS.connect('migrated');
+  expect(await other.query("select 1 from sqlite_schema where name = 't'")).toEqual([]);
+  await other.close();
 });
