@@ -1,4 +1,4 @@
-import { configDefaults, defineConfig } from 'vitest/config';
+import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
 
 const FOLDERS = '{src,proof,bench,test/doors,test/fuzz,test/paths}';
 /** Tests that take long: whole clusters, many seeds, every crash. `npm test` leaves them to `npm run test:long`. */
@@ -12,24 +12,29 @@ const V8_FLAGS = [
   ...(process.version.startsWith('v20.') ? ['--interrupt-budget=400000'] : []),
 ];
 
+const SHARED: TestUserConfig = {
+  // These limits only end a test that hangs, so they are generous enough for a busy machine.
+  testTimeout: 600_000,
+  hookTimeout: 600_000,
+  expect: { poll: { timeout: 60_000 } },
+  // Loading the modules anew for each file would take as long as the tests.
+  isolate: false,
+  execArgv: V8_FLAGS,
+  // Node loads the modules itself. In Vitest's module runner each use of an imported name calls a chain of getters.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  setupFiles: ['test/support/load-typescript.js', 'test/support/compare-bytes.ts'],
+  sequence: { setupFiles: 'list' },
+};
+
 export default defineConfig({
   test: {
-    // These limits only end a test that hangs, so they are generous enough for a busy machine.
-    testTimeout: 600_000,
-    hookTimeout: 600_000,
-    expect: { poll: { timeout: 60_000 } },
+    // Not in the projects, where --maxWorkers could not override it.
     maxWorkers: 2,
-    // Loading the modules anew for each file would take as long as the tests.
-    isolate: false,
-    execArgv: V8_FLAGS,
-    // Node loads the modules itself. In Vitest's module runner each use of an imported name calls a chain of getters.
-    experimental: { viteModuleRunner: false, nodeLoader: false },
-    setupFiles: ['test/support/load-typescript.js', 'test/support/compare-bytes.ts'],
-    sequence: { setupFiles: 'list' },
+    experimental: SHARED.experimental,
     projects: [
       {
-        extends: true,
         test: {
+          ...SHARED,
           name: 'short',
           include: [`${FOLDERS}/**/*.test.ts`],
           exclude: [...configDefaults.exclude, LONG_TESTS],
@@ -37,7 +42,7 @@ export default defineConfig({
           hookTimeout: 180_000,
         },
       },
-      { extends: true, test: { name: 'long', include: [LONG_TESTS] } },
+      { test: { ...SHARED, name: 'long', include: [LONG_TESTS] } },
     ],
   },
 });
