@@ -74,9 +74,10 @@ const ALIASES: Readonly<Record<string, string>> = {
 
 /** Runs a dot command. Throws UsageError for an unknown name, and the errors of the command. */
 export async function runCommand(session: ShellSession, line: string): Promise<void> {
-  const [name = '', ...words] = wordsOf(line);
+  const [name = ''] = wordsOf(line);
   const command = find(name);
   if (command === undefined) throw unknown(name);
+  const words = wordsOf(line, command.usage.includes('FILE')).slice(1);
   const { isOnce } = session.output;
   await command.run(session, words);
   if (isOnce) session.output.endOnce();

@@ -85,6 +85,17 @@ test('words of a command may be in quotes', () => {
   expect(wordsOf('--null "\\N" "C:\\\\temp\\a.csv"')).toEqual(['--null', '\\N', 'C:\\temp\\a.csv']);
 });
 
+test.each([
+  [String.raw`"C:\temp\new.sql"`, String.raw`C:\temp\new.sql`],
+  [String.raw`"reports\new rows.csv"`, String.raw`reports\new rows.csv`],
+  [String.raw`"\\server\team\2024.sql"`, String.raw`\\server\team\2024.sql`],
+  [String.raw`"C:\\temp\\new.sql"`, String.raw`C:\temp\new.sql`],
+  [String.raw`"a \"b\".csv"`, 'a "b".csv'],
+  [String.raw`"\t"`, '\t'],
+])('a command that takes a file reads %s', (word, expected) => {
+  expect(wordsOf(`.read ${word}`, true)).toEqual(['.read', expected]);
+});
+
 test.each<[string[], string[]]>([
   [['select', 'count(*)', 'from', 't'], ['select count(*) from t']],
   [
