@@ -55,8 +55,8 @@ export const log = [
     patches: [
       [
         'core/log/whole-file.ts',
-        'await disk.rename(TEMPORARY_PREFIX + name, name);\n  await disk.syncDirectory();',
-        'await disk.rename(TEMPORARY_PREFIX + name, name);',
+        'await disk.rename(TEMPORARY_PREFIX + name, name, waitMs);\n  await disk.syncDirectory();',
+        'await disk.rename(TEMPORARY_PREFIX + name, name, waitMs);',
       ],
     ],
   },

@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs';
-import { readdir, rm, rmdir, unlink } from 'node:fs/promises';
+import { readdir, rmdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type Disk, randomId } from '../common/base/index.ts';
 import {
   type DirectoryOptions,
   ENCRYPTION_NAME,
   LOCK_NAME,
+  removeFile,
+  removeFolder,
   SystemRandom,
 } from '../common/platform/index.ts';
 import { makeTemporary, temporaryPlace } from './backups/temporary-place.ts';
@@ -42,14 +44,14 @@ export async function fillNewDirectory<T>(
   try {
     // First delete the temporary files of an earlier restore that was killed, since they may be filling the disk.
     for (const name of await readdir(dir)) {
-      if (name.startsWith(TEMPORARY)) await rm(join(dir, name), { recursive: true });
+      if (name.startsWith(TEMPORARY)) await removeFolder(join(dir, name));
     }
     return await restoreInto(disk, { id, address }, async () => {
       const temporary = await makeTemporary(temporaryPlace(dir), TEMPORARY);
       try {
         return await fill({ disk, identity: { id, address }, temporary });
       } finally {
-        await rm(temporary, { recursive: true, force: true });
+        await removeFolder(temporary);
       }
     });
   } catch (error) {
@@ -67,6 +69,6 @@ const UNUSED: readonly string[] = [LOCK_NAME, ENCRYPTION_NAME];
 async function removeUnused(dir: string): Promise<void> {
   const names = await readdir(dir);
   if (!names.every((name) => UNUSED.includes(name))) return;
-  for (const name of names) await unlink(join(dir, name));
+  for (const name of names) await removeFile(join(dir, name));
   await rmdir(dir);
 }

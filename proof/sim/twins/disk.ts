@@ -7,6 +7,7 @@ import {
   type OpenMode,
   type Random,
 } from '../../../src/common/base/index.ts';
+import { RetryingDisk } from '../../../src/common/platform/index.ts';
 import { DirectoryImage, type FileImage, SECTOR_BYTES } from './disk-image.ts';
 import { Overlapping } from './overlapping.ts';
 
@@ -58,6 +59,12 @@ export type DiskFault =
   /** The process is killed after the effect in memory. The next process sees it, but it is not durable. */
   | { readonly kind: 'kill-after' };
 
+/**
+ * How another program holds files, as on Windows. A reader only keeps a rename from replacing its file (EPERM). A file
+ * that is not shared cannot be opened, renamed or removed either (EBUSY).
+ */
+export type Hold = 'reader' | 'unshared';
+
 /** How programs see the files of a disk, for example through encryption. */
 export interface DiskView {
   mount(disk: Disk): Disk;
@@ -97,6 +104,7 @@ export class SimulatedDisk {
   #lyingSyncs: boolean;
   readonly #slowness = new Overlapping((factors) => Math.max(1, ...factors));
   readonly #shortage = new Overlapping((bytes) => Math.min(...bytes));
+  readonly #holds = new Set<{ readonly names: readonly string[]; readonly hold: Hold }>();
   #fault: ((call: DiskCall) => DiskFault | undefined) | undefined;
 
   constructor(options: SimulatedDiskOptions) {
@@ -112,10 +120,12 @@ export class SimulatedDisk {
     return this.#calls;
   }
 
-  /** Returns the view of a new process. */
+  /** Returns the view of a new process. With a clock, it waits for held files as a real disk does. */
   mount(): Disk {
-    const disk = new MountedDisk(this, this.#life);
-    return this.#options.view?.mount(disk) ?? disk;
+    const { clock, view } = this.#options;
+    const mounted = new MountedDisk(this, this.#life);
+    const disk = clock === undefined ? mounted : new RetryingDisk(mounted, clock);
+    return view?.mount(disk) ?? disk;
   }
 
   /** Loses power: all views end, unsynced changes survive only in part, and locks are free again. */
@@ -144,8 +154,27 @@ export class SimulatedDisk {
     return this.#shortage.begin(bytes);
   }
 
-  /** Ends all delays and shortages of space. */
+  /** Lets another program hold the files with these names, until the returned function is called. */
+  hold(names: readonly string[], hold: Hold): () => void {
+    const held = { names, hold };
+    this.#holds.add(held);
+    return () => this.#holds.delete(held);
+  }
+
+  /** Fails if another program holds the file that a call uses, or the one that it replaces. Only for views. */
+  checkHolds(used: string, replaced?: string): void {
+    for (const { names, hold } of this.#holds) {
+      const has = (name: string): boolean =>
+        names.includes(name) && this.#directory.names.has(name);
+      if (hold === 'unshared' && has(used)) throw new DiskError('EBUSY', `${used} is held`);
+      if (replaced !== undefined && has(replaced))
+        throw new DiskError('EPERM', `${replaced} is held`);
+    }
+  }
+
+  /** Ends all delays, shortages of space and holds. */
   relieve(): void {
+    this.#holds.clear();
     this.#slowness.clear();
     this.#shortage.clear();
   }
@@ -313,17 +342,24 @@ class MountedDisk implements Disk {
   open(name: string, mode: OpenMode): Promise<DiskFile> {
     const kind = mode === 'create' ? 'create' : 'open';
     return this.#disk.call(this.#life, kind, name, (directory) => {
+      this.#disk.checkHolds(name);
       const image = mode === 'create' ? directory.create(name) : directory.get(name);
       return new SimulatedFile(this.#disk, this.#life, name, image);
     });
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#disk.call(this.#life, 'rename', from, (directory) => directory.rename(from, to));
+    return this.#disk.call(this.#life, 'rename', from, (directory) => {
+      this.#disk.checkHolds(from, to);
+      directory.rename(from, to);
+    });
   }
 
   remove(name: string): Promise<void> {
-    return this.#disk.call(this.#life, 'remove', name, (directory) => directory.remove(name));
+    return this.#disk.call(this.#life, 'remove', name, (directory) => {
+      this.#disk.checkHolds(name);
+      directory.remove(name);
+    });
   }
 
   syncDirectory(): Promise<void> {

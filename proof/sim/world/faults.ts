@@ -24,6 +24,11 @@ const TERM_SHARE = 0.4;
 /** After this many other calls, any call fails. */
 const TERM_PATIENCE = 200;
 
+/** Share of slow disks that are slow because another program holds files, as a virus scanner does on Windows. */
+const SCANNER_SHARE = 0.4;
+/** Far below the time after which a node gives up waiting for a file. */
+const HOLD_MS_MAX = 4000;
+
 /** Carries out a plan of faults, never with more than a minority of processes dead at once. */
 export class Faults {
   readonly #plan: readonly PlannedFault[];
@@ -111,11 +116,20 @@ export class Faults {
         this.#for(downMs, random, disk.fillUp(disk.usedBytes + randomBelow(random, 100_000)));
         return address;
       case 'disk-slow':
+        if (random.float() < SCANNER_SHARE) return this.#holdFiles(member, random);
         this.#for(downMs, random, disk.slowDown(10 + random.float() * 300));
         return address;
       default:
         return this.#die(kind, member, random);
     }
+  }
+
+  #holdFiles({ address, disk }: SimulatedProcess, random: Random): string {
+    const hold = random.float() < 0.5 ? 'reader' : 'unshared';
+    const share = random.float();
+    const names = disk.names().filter(() => hold === 'reader' || random.float() < share);
+    this.#scheduler.after(random.float() * HOLD_MS_MAX, disk.hold(names, hold));
+    return `${address}, ${names.length} files held: ${hold}`;
   }
 
   /** Calls `end` after about this time. */

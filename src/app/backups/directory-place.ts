@@ -4,6 +4,7 @@ import * as fs from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { codeOf, ignore, isDiskFull, QuorateError } from '../../common/base/index.ts';
+import { removeFile, removeFolder, renamePath } from '../../common/platform/index.ts';
 import { isLogFile } from './log-files.ts';
 import { backupName, type Manifest, parseBackupName } from './manifest.ts';
 import type { BackupFolder, BackupPlace } from './place.ts';
@@ -110,7 +111,7 @@ export class DirectoryPlace implements BackupPlace {
     const staged = join(this.url, `${key}${STAGED}`);
     await this.#run('written', async () => {
       await this.#make();
-      await fs.rm(staged, { recursive: true, force: true });
+      await removeFolder(staged);
       await fs.mkdir(staged, { mode: 0o700 });
     });
     return staged;
@@ -139,7 +140,7 @@ export class DirectoryPlace implements BackupPlace {
       await confirm();
       await syncDirectory(staged);
       // This cannot overwrite another backup, because renaming onto a non-empty folder fails.
-      await fs.rename(staged, join(this.url, name));
+      await renamePath(staged, join(this.url, name));
       await syncDirectory(this.url);
     });
   }
@@ -148,7 +149,7 @@ export class DirectoryPlace implements BackupPlace {
     const path = join(this.url, folder);
     await this.#run('written', async () => {
       // Delete file by file, never recursively, so that files which the caller has not named are left alone.
-      for (const file of files) await fs.unlink(join(path, file)).catch(ignore('ENOENT'));
+      for (const file of files) await removeFile(join(path, file)).catch(ignore('ENOENT'));
       await fs.rmdir(path).catch(ignore('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     });
   }
@@ -157,7 +158,7 @@ export class DirectoryPlace implements BackupPlace {
     await this.#run('written', async () => {
       for (const name of await fs.readdir(this.url)) {
         if (!name.startsWith(keyPrefix) || !name.endsWith(STAGED)) continue;
-        await fs.rm(join(this.url, name), { recursive: true, force: true });
+        await removeFolder(join(this.url, name));
       }
     });
   }
@@ -204,7 +205,7 @@ async function writeLogFile(directory: string, name: string, bytes: Uint8Array):
   const partial = `${path}.${randomBytes(4).toString('hex')}${STAGED}`;
   try {
     await writeDurable(partial, bytes);
-    await fs.rename(partial, path);
+    await renamePath(partial, path);
   } catch (error) {
     await fs.unlink(partial).catch(() => undefined);
     throw error;

@@ -1,4 +1,4 @@
-import { rename, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { FilePlace } from '../../client/index.ts';
 import { DiskLayer, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
@@ -9,6 +9,7 @@ import {
   HEADER_BYTES,
   openDisk,
   parseFileKeys,
+  renamePath,
   StoredFile,
 } from '../../common/platform/index.ts';
 import type { BackupFolder } from './place.ts';
@@ -90,7 +91,7 @@ export async function unsealed(
     source.close();
   }
   const file = join(directory, basename(path));
-  await rename(plain, file);
+  await renamePath(plain, file);
   return file;
 }
 

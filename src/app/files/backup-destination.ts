@@ -1,8 +1,8 @@
-import { link, lstat, rename, unlink } from 'node:fs/promises';
+import { link, lstat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { FilePlace } from '../../client/index.ts';
 import { codeOf, DiskError, ignore, messageOf, QuorateError } from '../../common/base/index.ts';
-import { openDisk } from '../../common/platform/index.ts';
+import { openDisk, removeFile, renamePath } from '../../common/platform/index.ts';
 
 /** Error codes of file systems without hard links. */
 const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
@@ -34,14 +34,14 @@ async function exists(path: string): Promise<boolean> {
 async function publish(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to);
-    await unlink(from);
+    await removeFile(from);
     return true;
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false;
     if (!WITHOUT_LINKS.has(codeOf(error))) throw error;
   }
   if (await exists(to)) return false;
-  await rename(from, to);
+  await renamePath(from, to);
   return true;
 }
 

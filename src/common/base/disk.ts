@@ -1,3 +1,5 @@
+import { codeOf } from './caught.ts';
+
 /** A failed disk operation. `code` is the operating system's name: ENOSPC, EIO, EACCES, ENOENT, … */
 export class DiskError extends Error {
   override readonly name = 'DiskError';
@@ -11,6 +13,15 @@ export class DiskError extends Error {
 /** For `catch`: a missing file gives undefined, and any other error is thrown again. */
 export function ignoreMissing(error: unknown): undefined {
   if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
+}
+
+/**
+ * Whether a call may have failed only because another program has the file open; it then had no effect. Windows answers
+ * EBUSY if that program does not share the file, and EPERM to a rename onto an open file or of a folder that has one.
+ */
+export function isHeldFile(error: unknown): boolean {
+  const code = codeOf(error);
+  return code === 'EBUSY' || code === 'EPERM';
 }
 
 export interface FileInfo {
@@ -74,9 +85,10 @@ export interface Disk {
   readonly path: string;
   list(): Promise<FileInfo[]>;
   open(name: string, mode: OpenMode): Promise<DiskFile>;
-  rename(from: string, to: string): Promise<void>;
-  /** Removes a file; no error if it does not exist. */
-  remove(name: string): Promise<void>;
+  /** `waitMs` limits the wait for another program that holds one of the files; default: 30 s. */
+  rename(from: string, to: string, waitMs?: number): Promise<void>;
+  /** Removes a file; no error if it does not exist. `waitMs` is as for `rename`. */
+  remove(name: string, waitMs?: number): Promise<void>;
   /** Makes creations, renames and removals durable. */
   syncDirectory(): Promise<void>;
   /**
@@ -105,12 +117,12 @@ export class DiskLayer implements Disk {
     return this.disk.open(name, mode);
   }
 
-  rename(from: string, to: string): Promise<void> {
-    return this.disk.rename(from, to);
+  rename(from: string, to: string, waitMs?: number): Promise<void> {
+    return this.disk.rename(from, to, waitMs);
   }
 
-  remove(name: string): Promise<void> {
-    return this.disk.remove(name);
+  remove(name: string, waitMs?: number): Promise<void> {
+    return this.disk.remove(name, waitMs);
   }
 
   syncDirectory(): Promise<void> {

@@ -3,7 +3,8 @@ import { constants } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
-import type { DiskError, DiskLock, Logger } from '../base/index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type DiskError, type DiskLock, ignore, type Logger } from '../base/index.ts';
 import { DirectoryClaim, lockedError, ownerOf } from './directory-claim.ts';
 import { closeFile, diskError, openFile } from './file-call.ts';
 import { holdSocket } from './live-socket.ts';
@@ -11,12 +12,16 @@ import { holdSocket } from './live-socket.ts';
 /** Name of the data directory's lock file. C dqlite locks the same file since 1.16.5 (disk-format.md §10). */
 export const LOCK_NAME = 'dqlite-lock';
 const OPEN_OR_CREATE = constants.O_RDWR | constants.O_CREAT;
-/** open(2) flag of macOS and the BSDs: take a flock while opening. */
-const O_EXLOCK_BSD = 0x20;
+/** open(2) flags of macOS and the BSDs: take a shared or an exclusive flock while opening, or fail at once. */
+const O_SHLOCK_BSD = 0x10 | constants.O_NONBLOCK;
+const O_EXLOCK_BSD = 0x20 | constants.O_NONBLOCK;
 /** libuv's flag for Windows: open without sharing. */
 const UV_O_EXLOCK_WINDOWS = 0x10000000;
 /** Exit code of util-linux's and busybox's `flock -n` if another process holds the lock. */
 const FLOCK_CONFLICT = 1;
+/** Outside Linux, `isLockedByOpening` and virus scanners hold the lock file for a moment, so a conflict is retried. */
+const OPEN_ATTEMPTS = 30;
+const OPEN_PAUSE_MS = 100;
 
 export interface DirectoryLock extends DiskLock {
   /** The file that names this process as the directory's owner, checked before each write; undefined = not needed. */
@@ -73,13 +78,29 @@ function runFlock(descriptor: number): Promise<number | null> {
 /** Takes the lock while opening the file, as macOS, BSD and Windows allow. C dqlite does not run on these systems. */
 async function lockByOpening(path: string, log: Logger): Promise<DirectoryLock> {
   const file = join(path, LOCK_NAME);
-  const flags =
-    process.platform === 'win32' ? UV_O_EXLOCK_WINDOWS : O_EXLOCK_BSD | (constants.O_NONBLOCK ?? 0);
-  const descriptor = await openFile(file, OPEN_OR_CREATE | flags).catch((error: DiskError) => {
-    throw ['EAGAIN', 'EWOULDBLOCK', 'EBUSY'].includes(error.code) ? lockedError(path) : error;
-  });
-  log('debug', 'the data directory is locked by opening its lock file exclusively', { file });
-  return { claim: undefined, release: () => closeFile(file, descriptor) };
+  const flags = process.platform === 'win32' ? UV_O_EXLOCK_WINDOWS : O_EXLOCK_BSD;
+  for (let attempt = 1; attempt <= OPEN_ATTEMPTS; attempt++) {
+    const descriptor = await openUnlessLocked(file, OPEN_OR_CREATE | flags);
+    if (descriptor !== undefined) {
+      log('debug', 'the data directory is locked by opening its lock file exclusively', { file });
+      return { claim: undefined, release: () => closeFile(file, descriptor) };
+    }
+    await sleep(OPEN_PAUSE_MS);
+  }
+  throw lockedError(path);
+}
+
+/** Whether a process holds the lock that `lockByOpening` takes. Changes nothing. Throws DiskError. */
+export async function isLockedByOpening(path: string): Promise<boolean> {
+  const file = join(path, LOCK_NAME);
+  const flags = process.platform === 'win32' ? 0 : O_SHLOCK_BSD;
+  const descriptor = await openUnlessLocked(file, constants.O_RDONLY | flags);
+  if (descriptor !== undefined) await closeFile(file, descriptor);
+  return descriptor === undefined;
+}
+
+function openUnlessLocked(file: string, flags: number): Promise<number | undefined> {
+  return openFile(file, flags).catch(ignore('EAGAIN', 'EWOULDBLOCK', 'EBUSY'));
 }
 
 /** Fallback lock for Linux without `flock`: an abstract socket named after the directory, as in Quorate 0.1. */

@@ -15,17 +15,19 @@ import {
   type OpenMode,
   silent,
 } from '../base/index.ts';
+import { systemClock } from './clock.ts';
 import type { DirectoryClaim } from './directory-claim.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { withKeys } from './encrypted-disk.ts';
 import { call, diskError, openFile, urgentCall } from './file-call.ts';
 import { RealDiskFile } from './real-disk-file.ts';
+import { RetryingDisk } from './retrying-disk.ts';
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
 
 export interface DiskOptions {
-  /** Receives warnings about weaker guarantees of this platform, such as a lock that C dqlite does not see. */
+  /** Receives warnings, such as about a lock that C dqlite does not see, or a file that another program holds. */
   readonly log?: Logger;
   /**
    * Set by tools that open a node's existing directory. A missing directory is then not created, and the files are not
@@ -44,7 +46,8 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
   if (options.existing !== true) await makeDirectory(path);
   const info = await lookAt(path);
   if (!info.isDirectory()) throw new DiskError('ENOTDIR', `${path} is not a directory`);
-  const disk = new RealDisk(path, options.log ?? silent);
+  const { log = silent } = options;
+  const disk = new RetryingDisk(new RealDisk(path, log), systemClock, log);
   return await withKeys(disk, options.encryptionKey, options.existing);
 }
 

@@ -54,9 +54,15 @@ export class PageFileReader {
       if (/^E[MN]FILE/.test(reason))
         throw new QuorateError('DISK_FAILED', reason, { cause: error });
     }
-    fs.rmSync(join(this.#directory.dir, CHECKPOINT_NAME), { force: true });
+    const checkpoint = join(this.#directory.dir, CHECKPOINT_NAME);
+    let remedy = 'Restart the node';
+    try {
+      fs.rmSync(checkpoint, { force: true });
+    } catch {
+      remedy = `Delete ${checkpoint} and restart the node`;
+    }
     throw new DamagedPage(
-      `page ${place} of ${this.#path} is damaged or unreadable: ${reason}. Restart the node: it then rebuilds ` +
+      `page ${place} of ${this.#path} is damaged or unreadable: ${reason}. ${remedy}: it then rebuilds ` +
         'this file from snapshot and log',
     );
   };

@@ -8,7 +8,7 @@ import type { DirectoryOptions } from './stored-file.ts';
 
 /**
  * Opens a file in the data directory and unlinks it at once, so that nothing is left when the process ends. If the
- * process crashes just before the unlink, the next start removes the file by its prefix.
+ * unlink fails, or the process crashes just before it, the next start at the latest removes the file by its prefix.
  */
 export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): TemporaryFile {
   // The name is random because several threads open temporary files at the same time.
@@ -21,7 +21,7 @@ export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): Tem
     }
   };
   const descriptor = attempt('create', () => fs.openSync(path, 'w+', 0o600));
-  attempt('remove', () => fs.unlinkSync(path));
+  const isRemoved = tryToRemove(path);
   const file: TemporaryFile = {
     shared: { descriptor },
     read: (offset, target) =>
@@ -34,9 +34,22 @@ export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): Tem
       }),
     truncate: (sizeBytes) => attempt('truncate', () => fs.ftruncateSync(descriptor, sizeBytes)),
     size: () => attempt('look at', () => fs.fstatSync(descriptor).size),
-    close: () => attempt('close', () => fs.closeSync(descriptor)),
+    close: () => {
+      attempt('close', () => fs.closeSync(descriptor));
+      if (!isRemoved) tryToRemove(path);
+    },
   };
   return encryptionKey === undefined ? file : encrypted(file);
+}
+
+/** Returns false if the file stays, as when a virus scanner holds it. */
+function tryToRemove(path: string): boolean {
+  try {
+    fs.unlinkSync(path);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 const ciphers = new WeakMap<Uint8Array, FileCipher>();

@@ -1,13 +1,24 @@
 import type { Disk, FileInfo } from '../../common/base/index.ts';
+import { TEMPORARY_PREFIX } from './file-names.ts';
 import type { Cleanup } from './load-directory.ts';
+import type { RemoveOld } from './old-files.ts';
 import { readPart, removeDurably, withFile } from './whole-file.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
 /** Changes the files to match the log that startup loaded. If a crash interrupts this, the next startup finishes it. */
-export async function applyCleanup(disk: Disk, cleanup: Cleanup): Promise<void> {
-  // `removeDurably` also syncs the directory, which makes file names durable that a killed process never synced.
-  await removeDurably(disk, cleanup.leftovers);
+export async function applyCleanup(
+  disk: Disk,
+  cleanup: Cleanup,
+  removeOld: RemoveOld,
+): Promise<void> {
+  for (const name of cleanup.leftovers) {
+    // Nothing reads a temporary file. Any other leftover would be misread later, or its name is needed again.
+    if (name.startsWith(TEMPORARY_PREFIX)) await removeOld(name);
+    else await disk.remove(name);
+  }
+  // This also makes file names durable that a killed process never synced.
+  await disk.syncDirectory();
   for (const file of cleanup.rewrite) await settle(disk, file, 0);
   for (const name of cleanup.segments) await removeDurably(disk, [name]);
   for (const segment of cleanup.shorten) await settle(disk, segment, segment.sizeBytes);

@@ -1,6 +1,7 @@
 import {
   assert,
   type Configuration,
+  type DiskError,
   type DiskLock,
   type Entry,
   encodeConfiguration,
@@ -19,6 +20,7 @@ import { totalBytes } from './file-names.ts';
 import { DurableFloor } from './floor-file.ts';
 import type { LoadedDirectory } from './load-directory.ts';
 import { storeMetadata } from './metadata-file.ts';
+import type { RemoveOld } from './old-files.ts';
 import type { PageFile } from './page-file.ts';
 import { PersistQueue } from './persist-queue.ts';
 import { SegmentWriter } from './segment-writer.ts';
@@ -90,16 +92,22 @@ export class DurableLog {
   readonly pages: PageFile;
 
   /** Only `openLog` calls this. */
-  constructor(disk: CountingDisk, lock: DiskLock, loaded: LoadedDirectory, segmentBytes: number) {
+  constructor(
+    disk: CountingDisk,
+    lock: DiskLock,
+    loaded: LoadedDirectory,
+    segmentBytes: number,
+    removeOld: RemoveOld,
+  ) {
     this.#disk = disk;
     this.#lock = lock;
     this.pages = loaded.pages;
     this.#metadata = loaded.metadata;
     this.#floor = new DurableFloor(disk, loaded.floor);
     this.#isDoubted = loaded.quarantined;
-    this.#segments = new SegmentWriter(disk, segmentBytes, loaded);
+    this.#segments = new SegmentWriter(disk, segmentBytes, loaded, removeOld);
     this.#entries = new EntryReader(disk, this.#segments);
-    this.#snapshots = new SnapshotStore(disk, loaded);
+    this.#snapshots = new SnapshotStore(disk, loaded, removeOld);
     this.#queue = new PersistQueue(this.#segments, disk.counters, {
       alone: (operation) => this.#runAlone(operation),
       extras: () => this.#writeExtrasIfPossible(),
@@ -243,14 +251,14 @@ export class DurableLog {
     this.#queue.control(() => this.#writeCommitted()).catch(() => undefined);
   }
 
-  /** Completes a checkpoint, so that the next startup begins from the pages just written. Throws DiskError. */
+  /** Completes a checkpoint, so that the next startup begins from the pages just written. See `PageFile.finish`. */
   async finishCheckpoint(
     state: SnapshotInfo,
     committed: CommittedEntry,
     databases: readonly string[],
-  ): Promise<void> {
+  ): Promise<DiskError | undefined> {
     const { changes: terms } = this.#segments.terms;
-    await this.pages.finish({ state, committed: positionOf(committed), terms }, databases);
+    return await this.pages.finish({ state, committed: positionOf(committed), terms }, databases);
   }
 
   /** Finishes all queued operations, closes the open segments, and releases the lock. */

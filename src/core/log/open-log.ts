@@ -1,9 +1,10 @@
-import type { Disk, Logger } from '../../common/base/index.ts';
+import { type Disk, type Logger, silent } from '../../common/base/index.ts';
 import { applyCleanup } from './apply-cleanup.ts';
 import { CountingDisk } from './counting-disk.ts';
 import { DurableLog } from './durable-log.ts';
 import { diskFailure, reported } from './errors.ts';
 import { type LoadedDirectory, loadDirectory, type Recovered } from './load-directory.ts';
+import { oldFileRemover } from './old-files.ts';
 import { finishRecovery } from './recovery-file.ts';
 import type { SnapshotSink } from './snapshot-reader.ts';
 
@@ -17,7 +18,7 @@ interface LogOptions {
   readonly found?: LoadedDirectory | undefined;
   /** Receives the content of the newest snapshot while the directory is read. Unused if `found` is given. */
   readonly sink?: SnapshotSink | undefined;
-  /** Receives startup warnings, such as discarded torn writes, unusable snapshots or possibly lost log entries. */
+  /** Receives warnings: discarded torn writes, unusable snapshots, possibly lost entries, old files that stay. */
   readonly log?: Logger;
 }
 
@@ -34,10 +35,12 @@ export async function openLog(
   try {
     const found = options.found ?? (await findLog(disk, options.sink));
     const { term, vote } = found;
-    await applyCleanup(counting, found.cleanup);
+    const removeOld = oldFileRemover(counting, options.log ?? silent);
+    await applyCleanup(counting, found.cleanup, removeOld);
     await finishRecovery(counting, found.snapshot?.index ?? 0);
     for (const note of found.notes) options.log?.('warn', note, { directory: disk.path });
-    const log = new DurableLog(counting, lock, found, options.segmentBytes ?? SEGMENT_BYTES);
+    const { segmentBytes = SEGMENT_BYTES } = options;
+    const log = new DurableLog(counting, lock, found, segmentBytes, removeOld);
     // Persist a term that is known only from a log entry, because that entry may be truncated later.
     if (term > found.metadata.term) await log.persist([{ kind: 'metadata', term, vote }]);
     else if (!found.quarantined) await log.rememberVote();

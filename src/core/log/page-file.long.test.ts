@@ -185,6 +185,27 @@ describe('the page file', () => {
     }
   });
 
+  it('keeps the pages of a refused checkpoint, and publishes them with a later one (L11)', async () => {
+    const disk = new SimulatedDisk({ random: new SeededRandom(1) });
+    const random = new SeededRandom(4);
+    const file = new PageFile(disk.mount(), undefined);
+    let state: State = { a: [1] };
+    await store(file, {}, state);
+    let published = state;
+    for (let fill = 2; fill < 60; fill++) {
+      const isHeld = randomBelow(random, 3) > 0;
+      const release = disk.hold(isHeld ? ['quorate-checkpoint'] : [], 'reader');
+      const to = next(random, state, fill);
+      await store(file, state, to);
+      release();
+      state = to;
+      if (!isHeld) published = to;
+      expect(file.isUnnamed).toBe(isHeld);
+      expect(await stateOf(disk.afterWorstCrash())).toEqual(published);
+      expect(await stateOf(disk)).toEqual(published);
+    }
+  });
+
   it('accepts a database whose size changes while it is written', async () => {
     const disk = new SimulatedDisk({ random: new SeededRandom(1) });
     const file = new PageFile(disk.mount(), undefined);

@@ -6,6 +6,7 @@ import {
   DiskError,
   type DiskFile,
   ignoreMissing,
+  isHeldFile,
   must,
   PAGE_SIZE_BYTES,
   PAGES_NAME,
@@ -23,6 +24,8 @@ const SYNC_BYTES = 8 * 1024 * 1024;
 const MOVED_PAGES = 256;
 /** Maximum number of pages that one checkpoint moves to compact the file. This keeps each checkpoint short. */
 const MOVED_PAGES_MAX = 65_536;
+/** How long a checkpoint waits for a program that holds its file. Short, since writers may wait for its memory. */
+const HELD_WAIT_MS = 1_000;
 
 /**
  * Stores the pages of a recent state, so that startup need not rebuild them from snapshot and log. The file is only a
@@ -226,14 +229,28 @@ export class PageFile {
     if (place !== 0) this.#superseded.push(place);
   }
 
-  /** Publishes the checkpoint, with the databases `names`, for the next startup. Throws DiskError (L11). */
-  async finish(checkpoint: Omit<Checkpoint, 'databases'>, names: readonly string[]): Promise<void> {
+  /**
+   * Publishes the checkpoint, with the databases `names`, for the next startup. Throws DiskError (L11).
+   *
+   * Windows refuses to replace the last checkpoint while a program reads it. The call then ends like `keep`, and
+   * returns the refusal.
+   */
+  async finish(
+    checkpoint: Omit<Checkpoint, 'databases'>,
+    names: readonly string[],
+  ): Promise<DiskError | undefined> {
     this.#complete(names);
     await this.#sync();
     await this.#checkStored();
     await writeCheckpoint(this.#disk, { ...checkpoint, databases: [...this.#next.values()] });
     this.isUsable = false;
-    await publish(this.#disk, CHECKPOINT_NAME);
+    try {
+      await publish(this.#disk, CHECKPOINT_NAME, HELD_WAIT_MS);
+    } catch (error) {
+      if (!(error instanceof DiskError && isHeldFile(error))) throw error;
+      await this.#keepUnpublished();
+      return error;
+    }
     this.#hasCheckpoint = true;
     this.#index = checkpoint.state.index;
     this.isUnnamed = false;
@@ -245,6 +262,7 @@ export class PageFile {
     // If closing the file fails, it must stay marked unusable: databases still read moved pages at their old positions.
     await this.#end(unnamed.filter((place) => isRetained[place] === 0));
     this.isUsable = true;
+    return undefined;
   }
 
   /** Carries unchanged databases over into the next checkpoint, and drops those that are not in `names`. */
@@ -272,6 +290,10 @@ export class PageFile {
   async keep(names: readonly string[] = [...this.#next.keys()]): Promise<void> {
     if (this.#file === undefined) return;
     this.#complete(names);
+    await this.#keepUnpublished();
+  }
+
+  async #keepUnpublished(): Promise<void> {
     // Do not free the positions of outdated pages yet: the checkpoint on disk refers to them, and readers may use them.
     this.#unnamed = [...this.#unnamed, ...this.#superseded];
     this.#keep(this.#next);

@@ -1,11 +1,13 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
-import { SeededRandom } from '../../common/base/index.ts';
+import { SeededRandom, silent } from '../../common/base/index.ts';
+import { oldFileRemover } from './old-files.ts';
 import { SegmentPool } from './segment-pool.ts';
 
 it('while the prepared segments are given up for a snapshot, the disk counts as full, even if one was being prepared', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
-  const pool = new SegmentPool(disk.mount(), 4096);
+  const mounted = disk.mount();
+  const pool = new SegmentPool(mounted, 4096, oldFileRemover(mounted, silent));
   pool.refill();
   await pool.hold();
   expect(disk.names()).toEqual([]);

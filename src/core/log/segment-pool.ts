@@ -1,6 +1,7 @@
 import { assert, type Disk, DiskError, type DiskFile } from '../../common/base/index.ts';
 import { diskFailure, isFull } from './errors.ts';
 import { openSegmentName } from './file-names.ts';
+import type { RemoveOld } from './old-files.ts';
 
 /** Number of preallocated segments besides the one in use: the next one, and a spare for a full disk (S10). */
 const PREPARED = 2;
@@ -29,6 +30,7 @@ export interface OpenSegment extends PreparedSegment {
 export class SegmentPool {
   readonly #disk: Disk;
   readonly #segmentBytes: number;
+  readonly #removeOld: RemoveOld;
   readonly #ready: PreparedSegment[] = [];
   #counter = 0;
   /** The preallocation of a segment that is in progress, if any. The promise never rejects. */
@@ -37,9 +39,10 @@ export class SegmentPool {
   #closed = false;
   #held = false;
 
-  constructor(disk: Disk, segmentBytes: number) {
+  constructor(disk: Disk, segmentBytes: number, removeOld: RemoveOld) {
     this.#disk = disk;
     this.#segmentBytes = segmentBytes;
+    this.#removeOld = removeOld;
   }
 
   get readyCount(): number {
@@ -104,7 +107,8 @@ export class SegmentPool {
     const segments = this.#ready.splice(0);
     for (const { file, name } of segments) {
       await file.close();
-      await this.#disk.remove(name);
+      // A prepared segment has no entries, so it does no harm if it stays until the next start.
+      await this.#removeOld(name);
     }
     return segments.length > 0;
   }

@@ -3,6 +3,7 @@ import { type AppendBatch, batchBytes, encodeBatch, groupMark, split } from './b
 import { ignoreFull, isFull, neverFull } from './errors.ts';
 import { type ClosedSegment, closedSegmentName } from './file-names.ts';
 import type { LoadedDirectory } from './load-directory.ts';
+import type { RemoveOld } from './old-files.ts';
 import { type OpenSegment, type PreparedSegment, SegmentPool } from './segment-pool.ts';
 import { readClosedSegment, SEGMENT_HEADER, SEGMENT_HEADER_BYTES } from './segment-scan.ts';
 import { TermHistory } from './term-history.ts';
@@ -36,10 +37,13 @@ export interface HeldSegment extends ClosedSegment {
  */
 export class SegmentWriter {
   readonly #disk: Disk;
+  readonly #removeOld: RemoveOld;
   readonly pool: SegmentPool;
   readonly #segmentBytes: number;
   /** The closed segments, oldest first. Only this class changes the list. */
   readonly closed: ClosedSegment[];
+  /** Names of the segments before `closed` that a snapshot has replaced but that are still on disk, oldest first. */
+  readonly #replaced: string[] = [];
   terms: TermHistory;
   #current: OpenSegment | undefined;
   #lastIndex: number;
@@ -53,11 +57,12 @@ export class SegmentWriter {
   /** Incremented before and after each truncation or reset, so that readers can detect stale cached entries. */
   cuts = 0;
 
-  constructor(disk: Disk, segmentBytes: number, loaded: LoadedDirectory) {
+  constructor(disk: Disk, segmentBytes: number, loaded: LoadedDirectory, removeOld: RemoveOld) {
     const { firstIndex, entries } = loaded;
     this.#disk = disk;
+    this.#removeOld = removeOld;
     this.#segmentBytes = segmentBytes;
-    this.pool = new SegmentPool(disk, segmentBytes);
+    this.pool = new SegmentPool(disk, segmentBytes, removeOld);
     this.closed = [...loaded.closed];
     this.#lastIndex = loaded.lastIndex;
     // The term before the first entry is unknown if a snapshot has replaced that entry, so use the first entry's term.
@@ -178,24 +183,33 @@ export class SegmentWriter {
   async reset(index: number, term: number): Promise<void> {
     await this.#cutting(async () => {
       await this.rotate();
+      // No segment may stay, or startup would take the next open segment for its continuation.
       for (let last = this.closed.pop(); last !== undefined; last = this.closed.pop()) {
         await removeDurably(this.#disk, [last.name]);
       }
+      for (const name of this.#replaced.splice(0).reverse())
+        await removeDurably(this.#disk, [name]);
       this.#lastIndex = index;
       this.terms = new TermHistory(index, term);
     });
   }
 
-  /** Removes closed segments that have only entries up to `index`, the oldest first. Returns their number. */
+  /**
+   * Removes closed segments that have only entries up to `index`, the oldest first. Returns their number. A segment
+   * that cannot be removed stays until the next call, and so do all later ones, since the log must have no gap (L3).
+   */
   async removeUpTo(index: number): Promise<number> {
     await (this.#closingFailure === undefined ? this.#closing : this.#closeRetired());
+    const count = this.closed.findLastIndex(({ last }) => last <= index) + 1;
+    for (const { name } of this.closed.splice(0, count)) this.#replaced.push(name);
     let removed = 0;
-    while ((this.closed[0]?.last ?? Number.POSITIVE_INFINITY) <= index) {
+    while (this.#replaced.length > 0) {
       // Startup assumes that an open segment follows the last closed segment, or else the snapshot. So sync before
       // removing the last closed segment, or a crash could bring back an earlier one and shift the open one's indexes.
-      if (this.closed.length === 1 && removed > 0) await this.#disk.syncDirectory();
-      const segment = this.closed.shift();
-      if (segment !== undefined) await this.#disk.remove(segment.name);
+      const isLast = this.#replaced.length + this.closed.length === 1;
+      if (isLast && removed > 0) await this.#disk.syncDirectory();
+      if (!(await this.#removeOld(this.#replaced[0]))) break;
+      this.#replaced.shift();
       removed++;
     }
     if (removed > 0) await this.#disk.syncDirectory();

@@ -14,6 +14,7 @@ import {
   TEMPORARY_PREFIX,
 } from './file-names.ts';
 import type { LoadedDirectory } from './load-directory.ts';
+import type { RemoveOld } from './old-files.ts';
 import {
   isDamage,
   openSnapshotContent,
@@ -22,7 +23,7 @@ import {
   type TakeMemory,
   verifySnapshot,
 } from './snapshot-reader.ts';
-import { publish, removeDurably, withRoom, writeTemporary } from './whole-file.ts';
+import { publish, withRoom, writeTemporary } from './whole-file.ts';
 
 /** Bytes compressed at a time, at most one LZ4 block, so that other work can run in between. */
 const PIECE_BYTES = 128 * 1024;
@@ -33,17 +34,19 @@ const KEPT = 2;
 
 export class SnapshotStore {
   readonly #disk: Disk;
+  readonly #removeOld: RemoveOld;
   /** Usable snapshots, newest last. Only this class changes the list. */
   readonly stored: StoredSnapshot[];
-  /** Files of unusable snapshots. They are removed when newer ones are durable. */
+  /** Files of damaged or outdated snapshots. They are removed when newer ones are durable. */
   #unusable: SnapshotFile[];
   /** Names of the snapshots that are being read, one for each reader. */
   readonly #readers: string[] = [];
   /** Cached results of verifying snapshots: true = intact. */
   readonly #isSound = new WeakMap<StoredSnapshot, boolean>();
 
-  constructor(disk: Disk, loaded: LoadedDirectory) {
+  constructor(disk: Disk, loaded: LoadedDirectory, removeOld: RemoveOld) {
     this.#disk = disk;
+    this.#removeOld = removeOld;
     this.stored = [...loaded.snapshots];
     this.#unusable = [...loaded.unusableSnapshots];
     if (loaded.isSnapshotRead && this.newest !== undefined) this.#isSound.set(this.newest, true);
@@ -94,7 +97,14 @@ export class SnapshotStore {
     await disk.remove(temporary);
     const output = await withRoom(() => disk.open(temporary, 'create'), makeRoom);
     const file = { name, term: info.term, index: info.index, timestamp, sizeBytes: 0 };
-    return new SnapshotFileWriter(disk, { ...info, file }, output, contentBytes, makeRoom);
+    return new SnapshotFileWriter(
+      disk,
+      { ...info, file },
+      output,
+      contentBytes,
+      makeRoom,
+      this.#removeOld,
+    );
   }
 
   /** Gives a finished snapshot's files their final names, metadata first (disk-format.md §8.3). */
@@ -106,20 +116,34 @@ export class SnapshotStore {
     this.stored.push({ ...snapshot, file: { ...file, sizeBytes } });
   }
 
-  /** Deletes all but the newest `kept` snapshots, `.meta` files first for crash safety. Returns how many it deleted. */
+  /**
+   * Deletes all but the newest `kept` snapshots, `.meta` files first for crash safety. Returns how many it deleted. The
+   * next call tries again to delete those that stay.
+   */
   async removeOld(kept: number = KEPT): Promise<number> {
     const old = this.stored
       .slice(0, -kept)
       .filter(({ file }) => !this.#readers.includes(file.name));
-    const files = old.map(({ file }) => file);
-    files.push(...this.#unusable.filter(({ index }) => index <= (this.newest?.index ?? -1)));
-    if (files.length === 0) return 0;
-    const names = files.map(({ name }) => name);
-    await removeDurably(this.#disk, names.map(snapshotMetaName));
-    await removeDurably(this.#disk, names);
-    for (const snapshot of old) this.stored.splice(this.stored.indexOf(snapshot), 1);
-    this.#unusable = this.#unusable.filter((file) => !files.includes(file));
-    return files.length;
+    for (const snapshot of old) {
+      this.stored.splice(this.stored.indexOf(snapshot), 1);
+      this.#unusable.push(snapshot.file);
+    }
+    const files = this.#unusable.filter(({ index }) => index <= (this.newest?.index ?? -1));
+    const withoutMeta = await this.#removeEach(files, snapshotMetaName);
+    const removed = await this.#removeEach(withoutMeta, (name) => name);
+    this.#unusable = this.#unusable.filter((file) => !removed.includes(file));
+    return removed.length;
+  }
+
+  /** Durably removes one file of each snapshot, and returns the snapshots for which that succeeded. */
+  async #removeEach(
+    files: readonly SnapshotFile[],
+    nameOf: (snapshot: string) => string,
+  ): Promise<SnapshotFile[]> {
+    const removed: SnapshotFile[] = [];
+    for (const file of files) if (await this.#removeOld(nameOf(file.name))) removed.push(file);
+    if (removed.length > 0) await this.#disk.syncDirectory();
+    return removed;
   }
 
   /** Opens a snapshot for reading, and protects it from deletion meanwhile; undefined = there is no such snapshot. */
@@ -143,6 +167,7 @@ export class SnapshotFileWriter {
   readonly #file: DiskFile;
   readonly #encoder: Lz4FrameEncoder;
   readonly #makeRoom: () => Promise<boolean>;
+  readonly #removeOld: RemoveOld;
   sizeBytes = 0;
   #syncedBytes = 0;
   #state: 'writing' | 'finished' | 'ended' = 'writing';
@@ -154,12 +179,14 @@ export class SnapshotFileWriter {
     file: DiskFile,
     contentBytes: number,
     makeRoom: () => Promise<boolean>,
+    removeOld: RemoveOld,
   ) {
     this.#disk = disk;
     this.snapshot = snapshot;
     this.#file = file;
     this.#encoder = new Lz4FrameEncoder(contentBytes);
     this.#makeRoom = makeRoom;
+    this.#removeOld = removeOld;
   }
 
   async write(chunk: Uint8Array): Promise<void> {
@@ -186,8 +213,8 @@ export class SnapshotFileWriter {
     if (this.#state === 'writing') await this.#file.close();
     this.#state = 'ended';
     const { name } = this.snapshot.file;
-    await this.#disk.remove(TEMPORARY_PREFIX + snapshotMetaName(name));
-    await this.#disk.remove(TEMPORARY_PREFIX + name);
+    await this.#removeOld(TEMPORARY_PREFIX + snapshotMetaName(name));
+    await this.#removeOld(TEMPORARY_PREFIX + name);
   }
 
   async #put(chunks: readonly Uint8Array[]): Promise<void> {

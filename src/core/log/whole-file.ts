@@ -130,9 +130,10 @@ export async function withRoom<T>(
   }
 }
 
-export async function publish(disk: Disk, name: string): Promise<void> {
+/** Durably gives a temporary file its final name. `waitMs` is as for `Disk.rename`. */
+export async function publish(disk: Disk, name: string, waitMs?: number): Promise<void> {
   assert(!name.startsWith(TEMPORARY_PREFIX), 'publish takes the final name');
-  await disk.rename(TEMPORARY_PREFIX + name, name);
+  await disk.rename(TEMPORARY_PREFIX + name, name, waitMs);
   await disk.syncDirectory();
 }
 

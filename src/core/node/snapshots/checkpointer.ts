@@ -7,6 +7,7 @@ import { CutTask, pause, reportFailure } from './cut-task.ts';
 const FULL_FACTOR = 64;
 
 const FAILED = 'the page file could not be brought up to date';
+const REFUSED = 'the checkpoint file could not be replaced; the next checkpoint will try again';
 
 /** Periodically writes changed pages to the page file in the background, so that a restart replays little log. */
 export class Checkpointer extends CutTask {
@@ -42,8 +43,6 @@ export class Checkpointer extends CutTask {
     try {
       cut = await this.cut();
       stored = await this.#store(cut);
-      // If the page file has no checkpoint that a restart can use yet, make another one due at the next applied entry.
-      if (log.pages.isUnnamed) this.#last += 1 - this.#dueBytes;
     } catch (error) {
       if (isFull(error)) this.#last += FULL_FACTOR * this.thresholds.checkpointBytes;
       if (!this.isCancelled) reportFailure(this.node, FAILED, error);
@@ -84,9 +83,16 @@ export class Checkpointer extends CutTask {
     await cluster.store();
     if (this.isCancelled) return undefined;
     const stands = committed !== undefined && this.#stands(committed.index, index);
-    if (stands && state !== undefined) await log.finishCheckpoint(state, committed, names);
-    // A restart cannot use this checkpoint, but keep the written pages in the file so their memory can be freed.
-    else await log.pages.keep(names);
+    if (stands && state !== undefined) {
+      // A refused checkpoint is tried again after the usual interval, since the other program may need a while.
+      const refusal = await log.finishCheckpoint(state, committed, names);
+      if (refusal !== undefined) reportFailure(this.node, REFUSED, refusal);
+    } else {
+      // A restart cannot use this checkpoint, but keep the written pages in the file so their memory can be freed. The
+      // next checkpoint is due at the next applied entry.
+      await log.pages.keep(names);
+      this.#last += 1 - this.#dueBytes;
+    }
     return stored;
   }
 
