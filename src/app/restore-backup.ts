@@ -7,7 +7,7 @@ import { type LoggedBackup, replayLog } from './backups/replay-log.ts';
 import { findRestorePoint, type RestorePoint } from './backups/restore-point.ts';
 import { openSealed, unsealed } from './backups/sealed-files.ts';
 import { inParallel } from './in-parallel.ts';
-import { fillNewDirectory, type NewDirectory } from './new-directory.ts';
+import { fillNewDirectory } from './new-directory.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from './options.ts';
 import { restoreDatabases } from './restore-databases.ts';
 
@@ -49,7 +49,11 @@ export interface RestoredBackup extends RestoreResult {
 export async function restoreBackup(options: RestoreBackupOptions): Promise<RestoredBackup> {
   const source = await openSource(options.from, options.s3, options.backupKey);
   checkApart(options.dir, source.place.url);
-  return await fillNewDirectory(options, (directory) => restoreFrom(source, directory, options));
+  return await fillNewDirectory(options, (directory) =>
+    withBackupDatabases(source, { ...options, temporary: directory.temporary }, (databases) =>
+      restoreDatabases(directory, { ...options, databases }),
+    ),
+  );
 }
 
 /** Refuses the same directory for backups and data, since the removal of old backups would remove the data. */
@@ -63,21 +67,34 @@ function checkApart(dir: string, place: string): void {
   );
 }
 
-async function restoreFrom(
+/** Which databases to take from backups, and from which moment. */
+interface WantedDatabases extends Pick<RestoreBackupOptions, 'at' | 'only' | 'signal'> {
+  /** Directory for temporary files. */
+  readonly temporary: string;
+}
+
+/**
+ * Builds the wanted databases as SQLite files, and calls `use` with them. The files of other databases are not read.
+ * Throws BACKUP_NOT_FOUND, BACKUP_DAMAGED, DATABASE_NOT_FOUND, S3_FAILED, OPTIONS.
+ */
+export async function withBackupDatabases<T extends object>(
   source: BackupSource,
-  directory: NewDirectory,
-  options: RestoreBackupOptions,
-): Promise<RestoredBackup> {
-  let point = await findRestorePoint(source, options.at, directory.temporary, options.signal);
+  { at, only, signal, temporary }: WantedDatabases,
+  use: (databases: Files) => Promise<T>,
+): Promise<T & Omit<RestoredBackup, 'databases'>> {
+  const isWanted = (name: string): boolean =>
+    only === undefined || [only].flat().some((pattern) => matchesDatabase(pattern, name));
+  let point = await findRestorePoint(source, at, temporary, signal);
   try {
     for (;;) {
-      const { backup, stop, notes } = point;
+      const { stop, notes } = point;
+      const backup = narrowed(point.backup, isWanted);
       const files = await fetchAll(backup);
       const wrong = await wrongFile(backup, files);
       if (wrong === undefined) {
         const { name } = backup.folder;
-        const databases = matching(await databasesAt(point, files), options.only, name);
-        const result = await restoreDatabases(directory, { ...options, databases });
+        const databases = await databasesAt({ ...point, backup }, files, isWanted);
+        const result = await use(matching(databases, only, name));
         return { ...result, backup: name, loggedTo: stop?.time, notes };
       }
       point = await point.instead(wrong);
@@ -91,8 +108,18 @@ async function restoreFrom(
   }
 }
 
+/** Returns a backup whose manifest lists only the wanted databases. */
+function narrowed(backup: LoggedBackup, isWanted: (name: string) => boolean): LoggedBackup {
+  const databases = backup.manifest.databases.filter(({ name }) => isWanted(name));
+  return { ...backup, manifest: { ...backup.manifest, databases } };
+}
+
 /** Decrypts a backup's files and replays its Raft log on them. Throws BACKUP_DAMAGED if the result is corrupt. */
-async function databasesAt({ backup, stop }: RestorePoint, fetched: string[]): Promise<Files> {
+async function databasesAt(
+  { backup, stop }: RestorePoint,
+  fetched: string[],
+  isWanted: (name: string) => boolean,
+): Promise<Files> {
   const { place, folder, manifest, temporary, signal } = backup;
   // Decrypt one file at a time, so that each downloaded file frees its disk space before the next is decrypted.
   const files = await inParallel(fetched, 1, (file) =>
@@ -100,7 +127,7 @@ async function databasesAt({ backup, stop }: RestorePoint, fetched: string[]): P
   );
   if (stop === undefined)
     return Object.fromEntries(manifest.databases.map(({ name }, i) => [name, files[i]]));
-  const databases = await replayLog(backup, files, stop);
+  const databases = await replayLog(backup, files, stop, isWanted);
   const checked = await checkFiles({ integrity: true, files: Object.values(databases) }, signal);
   const at = checked.findIndex(({ problem }) => problem !== undefined);
   if (at < 0) return databases;

@@ -10,6 +10,7 @@ import {
   type NodeRequest,
   type ReceivedRequest,
   readParameters,
+  restoreStatement,
   type StatementBatch,
   type StatementText,
 } from '../../src/common/wire/index.ts';
@@ -60,7 +61,8 @@ export function unpacked(request: ReceivedRequest): SentRequest {
   return {
     ...asked,
     deadlineMs: timeoutMs,
-    kind: action === 'changes' ? 'statement' : action,
+    kind: action === 'changes' || action === 'restore' ? 'statement' : action,
+    ...(action === 'restore' ? { restores: true } : {}),
     ...(action === 'changes' ? { changes: work } : {}),
     mode: action === 'batch' ? work.mode : 'write',
     borrows: action === 'statement' ? work.borrows : undefined,
@@ -84,6 +86,8 @@ function statementsOf(work: NodeRequest['work']): readonly StatementText[] {
       return [{ sql: work.sql, parameters: work.parameters }];
     case 'changes':
       return [];
+    case 'restore':
+      return [restoreStatement(work.step)];
     case 'describe':
       return positional(work.sql, []);
     default:

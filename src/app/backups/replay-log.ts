@@ -32,16 +32,19 @@ export type Mark = Pick<LogFile, 'last' | 'time'>;
 /**
  * Replays a backup's log on its databases, up to the point `stop`. `files` are local copies of the databases, in the
  * order of the manifest. Resolves to the resulting file for each database name; the originals in the backup stay
- * unchanged. If the log is damaged, throws BACKUP_DAMAGED with the last moment that can be restored.
+ * unchanged. `isWanted` selects among the databases in the log.
+ * If the log is damaged, throws BACKUP_DAMAGED with the last moment that can be restored.
  */
 export async function replayLog(
   backup: LoggedBackup,
   files: readonly string[],
   stop: Mark,
+  isWanted: (name: string) => boolean = () => true,
 ): Promise<Readonly<Record<string, string>>> {
   const { chain, manifest, temporary } = backup;
   const needed = chain.slice(0, chain.findIndex(({ last }) => last >= stop.last) + 1);
-  const replay = new FileReplay(await openDisk(temporary), (name) => name === CLAIMS_DATABASE);
+  const isLeftOut = (name: string): boolean => name === CLAIMS_DATABASE || !isWanted(name);
+  const replay = new FileReplay(await openDisk(temporary), isLeftOut);
   try {
     for (const [i, { name }] of manifest.databases.entries()) {
       const { size } = await stat(files[i]);

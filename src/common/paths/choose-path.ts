@@ -26,7 +26,14 @@ const NAMED_PARAMETERS = 256;
 export type FastPath = keyof typeof FAST_PATHS;
 
 /** A path that can run everything of its kind, and whose errors reach the caller. */
-export type GeneralPath = 'reader' | 'dry-run' | 'writer' | 'session' | 'batch' | 'migration';
+export type GeneralPath =
+  | 'reader'
+  | 'dry-run'
+  | 'writer'
+  | 'session'
+  | 'batch'
+  | 'migration'
+  | 'restore';
 
 export type Path = FastPath | GeneralPath;
 
@@ -39,7 +46,7 @@ export type PathWork =
     }
   | { readonly action: 'describe'; readonly sql: string }
   | { readonly action: 'batch'; readonly mode: 'write' | 'read' | 'deferred' }
-  | { readonly action: 'schema' | 'dry-run' };
+  | { readonly action: 'schema' | 'dry-run' | 'restore' };
 
 /**
  * Where the request's session stands.
@@ -59,7 +66,8 @@ export function choosePath(work: PathWork, situation: Situation, offered?: FastP
     case 'schema':
       return 'migration';
     case 'dry-run':
-      return 'dry-run';
+    case 'restore':
+      return work.action;
     case 'batch': {
       const reads = work.mode === 'read' || (work.mode === 'deferred' && situation === 'follower');
       return reads && !hasState(situation) ? 'reader' : 'batch';

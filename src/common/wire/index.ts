@@ -13,6 +13,7 @@ export * from './extension/grant.ts';
 export * from './extension/node-request.ts';
 export * from './extension/request.ts';
 export * from './extension/response.ts';
+export * from './extension/restore-step.ts';
 export * from './extension/rows.ts';
 export type { StatementBatch, TextRun } from './extension/statement-batch.ts';
 export * from './extension/value.ts';

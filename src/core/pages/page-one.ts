@@ -21,6 +21,11 @@ export function headerSchema(pageOne: Uint8Array): number {
   return header(pageOne, 40);
 }
 
+/** Sets the schema number in page 1, modulo 2^32. */
+export function setHeaderSchema(pageOne: Uint8Array, schema: number): void {
+  new DataView(pageOne.buffer, pageOne.byteOffset).setUint32(40, schema);
+}
+
 /** Returns the text encoding from page 1 (offset 56): 1 = UTF-8; 2, 3 = UTF-16, which this SQLite cannot open (S12). */
 export function headerTextEncoding(pageOne: Uint8Array): number {
   return header(pageOne, 56);

@@ -45,14 +45,24 @@ export class WriteSet {
   /** Copies a page image from `source` at `offset`. Throws QuorateError SQLITE_NOMEM. */
   put(pageNumber: number, source: Uint8Array, offset: number): void {
     assert(pageNumber > 0, () => `page ${pageNumber}`);
+    this.#set(pageNumber, this.#arena.put(this.find(pageNumber), source, offset, pageNumber));
+  }
+
+  /** Moves all pages of another set in the same memory into this one, which must be empty. Copies no page. */
+  takeFrom(other: WriteSet): void {
+    assert(this.numbers.length === 0 && other.#arena === this.#arena, 'pages cannot be moved');
+    for (const number of other.numbers) this.#set(number, other.find(number));
+    other.begin(0);
+  }
+
+  #set(pageNumber: number, slot: number): void {
     if (pageNumber >= this.#slots.length) {
       const grown = new Int32Array(Math.max(this.#slots.length * 2, pageNumber + 1));
       grown.set(this.#slots);
       this.#slots = grown;
     }
-    const before = this.#slots[pageNumber];
-    this.#slots[pageNumber] = this.#arena.put(before, source, offset, pageNumber);
-    if (before === ABSENT) this.numbers.push(pageNumber);
+    if (this.#slots[pageNumber] === ABSENT) this.numbers.push(pageNumber);
+    this.#slots[pageNumber] = slot;
     if (pageNumber > this.#pages) this.#pages = pageNumber;
   }
 

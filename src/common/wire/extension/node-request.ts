@@ -1,5 +1,6 @@
 import type { LogIndex } from '../../base/index.ts';
 import type { ChangesEnd, TransactionChanges } from './changes.ts';
+import type { RestoreStep } from './restore-step.ts';
 import type { StatementBatch } from './statement-batch.ts';
 import type { StatementText } from './value.ts';
 
@@ -39,7 +40,9 @@ export type Work =
    * A request about schema migrations (`migration-rules`), as JSON. The answer is one row with one JSON text. 'dry-run'
    * tests migrations on a reader thread, against a copy of the committed database (`DryRunRequest`).
    */
-  | { readonly action: 'schema' | 'dry-run'; readonly json: string };
+  | { readonly action: 'schema' | 'dry-run'; readonly json: string }
+  /** A step of a restore or copy into the database. The answer is one row with one JSON text. */
+  | { readonly action: 'restore'; readonly step: RestoreStep };
 
 /** The changes of a transaction that a client ran itself, with the write lock borrowed from this node. */
 export interface ChangesWork {

@@ -7,6 +7,7 @@ import type { SchemaTransaction } from '../migration/transaction.ts';
 import type { Job } from '../statement/job.ts';
 import { SqlSession } from '../statement/session.ts';
 import type { MachineDatabase } from './database.ts';
+import type { Staging } from './restore/staging.ts';
 
 /** A transaction that the server ended (M12). */
 export interface Aborted {
@@ -47,6 +48,8 @@ export class WriterSession extends SqlSession {
   readonly droppedAlone = new Set<string>();
   /** Set while the session runs a migration that is written as a function rather than as an SQL script. */
   migration: SchemaTransaction | undefined;
+  /** Set while the session stages a restore or a copy. */
+  restore: Staging | undefined;
   /** The running or waiting request. */
   current: SessionJob | undefined;
   /** Name of the savepoint that began the open transaction; undefined = another statement began it. */
@@ -105,8 +108,15 @@ export class WriterSession extends SqlSession {
     this.droppedAlone.clear();
   }
 
+  /** Frees what the session has staged for a restore. */
+  dropRestore(): void {
+    this.restore?.discard();
+    this.restore = undefined;
+  }
+
   override endTransaction(): void {
     super.endTransaction();
+    this.dropRestore();
     this.begun = undefined;
     this.deletes = false;
     this.forgetKeys();

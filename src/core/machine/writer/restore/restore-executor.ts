@@ -1,0 +1,207 @@
+import {
+  failure,
+  LIMITS,
+  limitNamed,
+  PAGE_SIZE_BYTES,
+  QuorateError,
+} from '../../../../common/base/index.ts';
+import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
+import type { ForkStore, PageStore } from '../../../pages/index.ts';
+import { DEFINITIONS } from '../../fence/schema-fence.ts';
+import { SchemaSql } from '../../migration/sql.ts';
+import { errorOf } from '../../statement/failure.ts';
+import type { MachineDatabase } from '../database.ts';
+import { explain } from '../explanation.ts';
+import type { MachineParts } from '../parts.ts';
+import type { SessionJob, WriterSession } from '../session.ts';
+import { definitionsOf, isUnreadable, keepLiveState, readLiveState } from './live-state.ts';
+import { restoreTables } from './restore-tables.ts';
+import { outOfOrder, Staging } from './staging.ts';
+
+/** A restore whose client sends nothing for this long is dropped, since it holds memory and temporary files. */
+const IDLE_MS = 60_000;
+
+const DROPPED = failure(
+  'TX_ABORTED',
+  `the leader has dropped the restore: leadership has changed, or nothing arrived for ${IDLE_MS / 1000} s`,
+  { retryable: true },
+);
+
+/** One step of a restore, with everything that it works on. */
+interface RestoreWork {
+  readonly state: MachineParts;
+  readonly job: SessionJob;
+  readonly database: MachineDatabase;
+}
+
+/**
+ * Runs one step of a restore or copy into the running cluster. The source is staged beside the database, without a
+ * lock. Only the last step waits for the write lock, and commits one ordinary transaction, so that replicas, snapshots
+ * and the backup log need to know nothing of restores (M18). A step that fails ends the restore. Always returns false.
+ */
+export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
+  const { state, job, database } = work;
+  const { session } = job;
+  if (session.id === 0 || session.inTransaction || session.ownConnection !== undefined) {
+    throw outOfOrder('it needs a stream of its own');
+  }
+  if (step.step === 'commit' && !state.queue.admit(database, job, true)) return false;
+  try {
+    job.answerJson(perform(work, step));
+  } catch (error) {
+    session.dropRestore();
+    // The reason may be a write that is not committed yet, such as the one that has created the database (M5).
+    job.saw(state.observedHead(database));
+    throw error;
+  }
+  if (step.step === 'commit') session.dropRestore();
+  else dropWhenIdle(state, session);
+  return state.finish(job);
+}
+
+function perform(work: RestoreWork, step: RestoreStep): object {
+  const { state, job } = work;
+  if (step.step === 'begin') return begin(work, step.pages, step);
+  if (step.step === 'begin copy') return begin(work, originalOf(state, step.from), step);
+  const staging = job.session.restore;
+  if (staging === undefined) throw errorOf(DROPPED);
+  staging.checkUsable();
+  if (step.step === 'commit') return commit(work, staging);
+  if (step.step === 'pages') staging.receive(step.images);
+  else staging.copy();
+  if (staging.goal.tables.length === 0) checkWrittenPages(state, staging.staged.differentPages);
+  return {};
+}
+
+function dropWhenIdle(state: MachineParts, session: WriterSession): void {
+  const { restore } = session;
+  if (restore === undefined) return;
+  restore.idleTimer?.cancel();
+  restore.idleTimer = state.after(IDLE_MS, () => {
+    if (session.current === undefined) session.dropRestore();
+    else dropWhenIdle(state, session);
+  });
+}
+
+function originalOf({ databases }: MachineParts, name: string): PageStore {
+  const store = databases.get(name)?.store;
+  if (store !== undefined && store.published.pages > 0) return store;
+  throw new QuorateError('DATABASE_NOT_FOUND', `there is no database ${name}`);
+}
+
+function begin(work: RestoreWork, source: number | PageStore, goal: RestoreGoal): object {
+  const { state, job, database } = work;
+  const pages = typeof source === 'number' ? source : source.published.pages;
+  const isWhole = goal.tables.length === 0;
+  checkTarget(database, goal);
+  checkSize(pages, isWhole ? state.members.databasePages : LIMITS.databasePages);
+  if (isWhole) checkWrittenPages(state, pages - database.store.head.pages);
+  job.session.dropRestore();
+  job.session.restore = new Staging(database.store, source, goal);
+  return { pages };
+}
+
+function checkTarget(database: MachineDatabase, { replaces, tables }: RestoreGoal): void {
+  if (!replaces && database.store.head.pages > 0) {
+    throw new QuorateError(
+      'DATABASE_EXISTS',
+      `the database ${database.name} exists already: choose another name, or replace it (replace, --replace)`,
+    );
+  }
+  // A whole database brings its history of migrations along. A single table changes the schema without a migration.
+  const refused = tables.length === 0 ? undefined : database.refusal(DEFINITIONS, true);
+  if (refused !== undefined) throw errorOf(refused);
+}
+
+function checkSize(pages: number, pagesMax: number): void {
+  if (pages <= pagesMax) return;
+  throw new QuorateError(
+    'DATABASE_TOO_LARGE',
+    `the source has ${pages} pages, and a database of this cluster at most ${pagesMax} (${limitNamed('databasePages')})`,
+  );
+}
+
+function checkWrittenPages({ members }: MachineParts, pages: number): void {
+  if (pages * PAGE_SIZE_BYTES <= members.transactionBytes) return;
+  throw new QuorateError('TX_TOO_LARGE', `a restore is one transaction, and ${members.tooLarge}`);
+}
+
+function commit(work: RestoreWork, staging: Staging): object {
+  const { state, job, database } = work;
+  staging.checkComplete();
+  checkTarget(database, staging.goal);
+  const fork = staging.staged.fork();
+  const source = openSource(state, fork);
+  try {
+    const { tables } = staging.goal;
+    if (tables.length > 0) return replaceTables(work, source, tables);
+    state.guard.run(job, () => prepareReplacement(work, source));
+  } catch (error) {
+    throw errorOf(explain(job, source.connection, state, error));
+  } finally {
+    source.connection.close();
+  }
+  return replacePages(work, staging, fork);
+}
+
+function openSource({ engine, guard }: MachineParts, fork: ForkStore): SchemaSql {
+  // A commit to the fork is no change of the database, so the guard must not hear of it.
+  const hooks = { ...guard.hooks, committed: () => undefined };
+  try {
+    return new SchemaSql(engine.open(fork, { hooks }));
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    throw new QuorateError('NOT_A_DATABASE', `the source cannot be used: ${error.message}`);
+  }
+}
+
+/** Checks that all members can use the source's schema, and gives the source the live locks and jobs. */
+function prepareReplacement({ state, database }: RestoreWork, source: SchemaSql): void {
+  const live = readLiveState(() => database.openPrivate());
+  for (const sql of definitionsOf(source)) {
+    const refused = live.definitions.has(sql) ? undefined : state.members.definitionRefused(sql);
+    if (refused !== undefined) throw new QuorateError('SCHEMA_UNUSABLE', refused);
+  }
+  keepLiveState(source, live);
+}
+
+function replacePages(
+  { state, job, database }: RestoreWork,
+  staging: Staging,
+  fork: ForkStore,
+): object {
+  // Other work may have run while the SQL before this was suspended.
+  const stopped = state.guard.whyStopped(job);
+  if (stopped !== undefined) throw errorOf(stopped);
+  staging.checkUsable();
+  const { pages } = fork.head;
+  checkSize(pages, state.members.databasePages);
+  const admit = (written: number): void => checkWrittenPages(state, written);
+  const changedPages = staging.staged.replace(database.store, fork, admit);
+  job.saw(state.committed(database));
+  return { pages, changedPages, tables: [], dangling: [] };
+}
+
+function replaceTables(
+  { state, job, database }: RestoreWork,
+  source: SchemaSql,
+  tables: readonly string[],
+): object {
+  const connection = database.openPrivate();
+  job.endsByItself = true;
+  try {
+    return state.guard.run(job, () => {
+      connection.setForeignKeys(0);
+      connection.execute('BEGIN IMMEDIATE');
+      const restored = restoreTables(source, new SchemaSql(connection), tables);
+      const changedPages = connection.flush();
+      connection.execute('COMMIT');
+      return { pages: database.store.head.pages, changedPages, ...restored };
+    });
+  } catch (error) {
+    throw errorOf(explain(job, connection, state, error));
+  } finally {
+    if (state.guard.takeChanged()) job.saw(state.committed(database));
+    connection.close();
+  }
+}
