@@ -28,6 +28,8 @@ export class Call implements Limited {
   ended: QuorateError | undefined;
   /** Id under which the database handle tracks this API call, so that `close` can end it. */
   number = 0;
+  /** For whom this API call is made. A tenant gets only a share of a connection's requests; '' = no such limit. */
+  tenant = '';
   /** Error of the last failed attempt, which is included in the TIMEOUT message if the deadline passes. */
   lastFailure: unknown;
   /** Set while this API call waits for a leader. Returns why none was found, for the TIMEOUT message. */

@@ -72,5 +72,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   /** Returns the names of the databases that match a pattern. */
   readonly databaseNames: (pattern: string, options: CallOptions) => Promise<string[]>;
   readonly news: News;
+  /** For whom the calls are made: see `Call.tenant`. */
+  readonly tenant: string;
   readonly checkOptions: (options: CallOptions) => void;
 }

@@ -24,6 +24,7 @@ const TABLE = `create table if not exists token (
 const ADD = `insert or ignore into token values (?, ?, ?, ?, ?, ${NOW_MS})`;
 const LIST = 'select name, databases, read_only, created_ms from token order by name';
 const FIND = 'select digest, databases, read_only from token where id = ?';
+const EXISTING = 'select id from token where id in (select value from json_each(?))';
 const REMOVE = 'delete from token where name = ?';
 const ID_BYTES = 8;
 const SECRET_BYTES = 32;
@@ -31,8 +32,12 @@ const SECRET_BYTES = 32;
 const TEXT = /^quorate_([0-9a-f]{16})_[0-9a-f]{64}$/;
 const NAME = /^[^\p{C}]{1,100}$/u;
 const FIND_MS = 5_000;
+/** Time limit of each of the two reads of `findQuickly`. Monitoring expects its answer within a second. */
+const QUICK_MS = 200;
 
 export interface StoredToken {
+  /** The part of the token string that is no secret. */
+  readonly id: string;
   /** SHA-256 of the whole token string, in hexadecimal digits. */
   readonly digest: string;
   /** Name or pattern of the databases that the token gives access to. */
@@ -43,6 +48,13 @@ export interface StoredToken {
 export interface TokenStore extends Tokens {
   /** Finds a stored token by the id in the token string `text`, if any. The caller must verify `text` by its hash. */
   find(text: string): Promise<StoredToken | undefined>;
+  /**
+   * Like `find`, but needs no majority: if the leader does not answer at once, it reads the nearest replica, which may
+   * not know of a recent revocation.
+   */
+  findQuickly(text: string): Promise<StoredToken | undefined>;
+  /** Returns those of the token strings that are not stored any more. */
+  revokedAmong(texts: readonly string[]): Promise<string[]>;
 }
 
 /** Tokens that the cluster keeps for the HTTP ports of its nodes. */
@@ -61,12 +73,18 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
   const rowsOf = async (sql: string, ids: string[], call?: CallOptions): Promise<Row[]> => {
     try {
       // The read is linearizable, since a lagging replica would still accept a revoked token for a moment.
-      return await database().query(sql, ids, { ...call, consistency: 'linearizable' });
+      return await database().query(sql, ids, { consistency: 'linearizable', ...call });
     } catch (error) {
       const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);
       if (isNew) return [];
       throw error;
     }
+  };
+  const find = async (text: string, call: CallOptions): Promise<StoredToken | undefined> => {
+    const id = idOf(text);
+    if (id === undefined) return undefined;
+    const [row] = await rowsOf(FIND, [id], call);
+    return row && { id, digest: String(row.digest), ...rightsOf(row) };
   };
   /** Whether a pattern fits a possible name. A database from C dqlite may have a name that a new one could not get. */
   const canMatch = async (pattern: string, call?: CallOptions): Promise<boolean> => {
@@ -95,7 +113,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
     },
 
     async list(call) {
-      const rows = await rowsOf(LIST, [], call);
+      const rows = await rowsOf(LIST, [], { ...call, consistency: 'linearizable' });
       return rows.map((row) => ({
         name: String(row.name),
         ...rightsOf(row),
@@ -103,11 +121,18 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
       }));
     },
 
-    async find(text) {
-      const id = TEXT.exec(text)?.[1];
-      if (id === undefined) return undefined;
-      const [row] = await rowsOf(FIND, [id], { timeoutMs: FIND_MS });
-      return row && { digest: String(row.digest), ...rightsOf(row) };
+    find: (text) => find(text, { timeoutMs: FIND_MS }),
+
+    findQuickly: (text) =>
+      find(text, { timeoutMs: QUICK_MS }).catch(() =>
+        find(text, { timeoutMs: QUICK_MS, consistency: 'local' }),
+      ),
+
+    async revokedAmong(texts) {
+      const ids = JSON.stringify(texts.map(idOf));
+      const rows = await rowsOf(EXISTING, [ids], { timeoutMs: FIND_MS });
+      const existing = new Set<unknown>(rows.map(({ id }) => id));
+      return texts.filter((text) => !existing.has(idOf(text)));
     },
 
     async remove(name, call) {
@@ -117,7 +142,11 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
   };
 }
 
-function rightsOf(row: Row): Omit<StoredToken, 'digest'> {
+function idOf(text: string): string | undefined {
+  return TEXT.exec(text)?.[1];
+}
+
+function rightsOf(row: Row): Pick<StoredToken, 'databases' | 'readOnly'> {
   return { databases: String(row.databases), readOnly: Number(row.read_only) === 1 };
 }
 

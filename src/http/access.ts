@@ -1,7 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { isClusterToken, type StoredToken } from '../client/index.ts';
+import { isClusterToken, type StoredToken, type TokenStore } from '../client/index.ts';
 import { matchesDatabase } from '../common/base/index.ts';
 import { HttpError } from './http-error.ts';
 
@@ -12,48 +12,61 @@ export interface Rights {
   /** Whether the request may access all databases, and also the endpoints about the node and its cluster. */
   readonly isWhole: boolean;
   readonly readOnly: boolean;
+  /** Id of the stored token whose share of the port the request uses; '' = the request is not limited to a share. */
+  readonly tenant: string;
   opens(database: string): boolean;
 }
 
-export const ALL_RIGHTS: Rights = { isWhole: true, readOnly: false, opens: () => true };
+export const ALL_RIGHTS: Rights = { isWhole: true, readOnly: false, tenant: '', opens: () => true };
 /** Rights of a request before its token is checked. */
-export const NO_RIGHTS: Rights = { isWhole: false, readOnly: true, opens: () => false };
+export const NO_RIGHTS: Rights = { isWhole: false, readOnly: true, tenant: '', opens: () => false };
+
+/** Ends something that a token has open, because the token was revoked. */
+export type OnRevoked = (reason: HttpError) => void;
+
+type Lookup = (token: string) => Promise<StoredToken | undefined>;
 
 /** Decides from tokens who may use the port, and for what. */
 export class Access {
   /** Digests of the tokens that the node was started with. */
   readonly #digests: readonly Buffer[] | undefined;
-  readonly #find: (token: string) => Promise<StoredToken | undefined>;
+  readonly #stored: () => TokenStore;
+  /** The stored tokens that monitoring has last used with success, by their digest. */
+  readonly #monitoring = new Map<string, StoredToken>();
   readonly #names: readonly string[];
 
   /**
-   * `tokens` are those that the node was started with; undefined = no token is required. `find` looks up a token that
-   * is stored in the cluster. `names` are this port's names besides IP addresses: HOST, HOST:PORT or a URL.
+   * `tokens` are those that the node was started with; undefined = no token is required. `stored` returns the tokens
+   * of the cluster. `names` are this port's names besides IP addresses: HOST, HOST:PORT or a URL.
    */
   constructor(
     tokens: readonly string[] | undefined,
-    find: (token: string) => Promise<StoredToken | undefined>,
+    stored: () => TokenStore,
     names: readonly string[],
   ) {
     this.#digests = tokens?.map(digest);
-    this.#find = find;
+    this.#stored = stored;
     this.#names = names.map(hostOf);
   }
 
-  /** Throws HttpError when the token is not accepted, and QuorateError when the cluster cannot be asked about it. */
-  async rightsOf(token: string | undefined): Promise<Rights> {
-    const given = digest(token ?? '');
+  /** Whether the token is one of the node's own. */
+  #isOwn(given: Buffer): boolean {
     let isOwn = false;
     // Compare with every token in constant time, so that timing reveals nothing about them.
     for (const known of this.#digests ?? []) isOwn = timingSafeEqual(known, given) || isOwn;
-    if (isOwn) return ALL_RIGHTS;
+    return isOwn;
+  }
+
+  async #rightsOf(token: string | undefined, find: Lookup): Promise<Rights> {
+    const given = digest(token ?? '');
+    if (this.#isOwn(given)) return ALL_RIGHTS;
     // A token stored in the cluster restricts access even if the port requires no token, so that users can test it.
     if (token !== undefined && isClusterToken(token)) {
-      const found = await this.#find(token);
+      const found = await find(token);
       if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {
-        const { databases, readOnly } = found;
+        const { id, databases, readOnly } = found;
         const opens = (name: string): boolean => matchesDatabase(databases, name);
-        return { isWhole: databases === '*', readOnly, opens };
+        return { isWhole: databases === '*', readOnly, tenant: id, opens };
       }
     } else if (this.#digests === undefined) return ALL_RIGHTS;
     const message =
@@ -61,11 +74,45 @@ export class Access {
     throw new HttpError(401, 'UNAUTHORIZED', message);
   }
 
-  /** Like `rightsOf`, but throws HttpError unless the token grants `database` (undefined = the whole node). */
+  /**
+   * Returns the rights of a token. Throws HttpError unless it grants `database` (undefined = the whole node), and
+   * QuorateError when the cluster cannot be asked about it.
+   */
   async opening(token: string | undefined, database: string | undefined): Promise<Rights> {
-    const rights = await this.rightsOf(token);
+    const rights = await this.#rightsOf(token, (text) => this.#stored().find(text));
     requireRight(rights, database);
     return rights;
+  }
+
+  /** Like `opening` for the whole node, but needs no majority: monitoring matters most during an outage. */
+  async monitoring(token: string | undefined): Promise<Rights> {
+    const rights = await this.#rightsOf(token, (text) => this.#findForMonitoring(text));
+    requireRight(rights, undefined);
+    return rights;
+  }
+
+  async #findForMonitoring(token: string): Promise<StoredToken | undefined> {
+    const key = digest(token).toString('hex');
+    try {
+      const found = await this.#stored().findQuickly(token);
+      if (found?.digest === key) this.#monitoring.set(key, found);
+      else this.#monitoring.delete(key);
+      return found;
+    } catch {
+      // The node has no replica (it is a spare), is too busy or has stopped. The last answer is all that it knows.
+      return this.#monitoring.get(key) ?? (await this.#stored().find(token));
+    }
+  }
+
+  /** Returns those of the tokens that were accepted before, but are not any more. Throws QuorateError. */
+  async revokedAmong(tokens: readonly string[]): Promise<string[]> {
+    const foreign = tokens.filter((token) => !this.#isOwn(digest(token)));
+    const unknown = foreign.filter((token) => !isClusterToken(token));
+    if (this.#digests !== undefined && unknown.length > 0) return unknown;
+    const stored = foreign.filter(isClusterToken);
+    const revoked = stored.length === 0 ? [] : await this.#stored().revokedAmong(stored);
+    for (const token of revoked) this.#monitoring.delete(digest(token).toString('hex'));
+    return revoked;
   }
 
   /**

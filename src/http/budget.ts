@@ -1,27 +1,44 @@
-/** The bytes of memory that are still available for buffering HTTP requests and responses, across all clients. */
+import { addToCount } from '../common/base/index.ts';
+
+/** The memory for buffering HTTP requests and responses, across all clients. */
 export interface Memory {
+  /** Bytes that are still available. */
   left: number;
+  /** Bytes that each stored token has reserved. */
+  readonly perTenant: Map<string, number>;
 }
 
 /** The memory that one HTTP request and its response have reserved from the limit shared by all clients. */
 export class Share {
+  /** See `Rights.tenant`. It must be set before anything is reserved. */
+  tenant: string;
   readonly #memory: Memory;
   #bytes = 0;
 
-  constructor(memory: Memory) {
+  constructor(memory: Memory, tenant = '') {
     this.#memory = memory;
+    this.tenant = tenant;
   }
 
-  /** Reserves this many bytes. Returns false, and reserves nothing, if not enough memory is left. */
+  /**
+   * Reserves this many bytes. Returns false, and reserves nothing, if not enough memory is left, or if the token would
+   * have more than it leaves for others.
+   */
   take(bytes: number): boolean {
-    if (bytes > this.#memory.left) return false;
-    this.#memory.left -= bytes;
-    this.#bytes += bytes;
+    const { left, perTenant } = this.#memory;
+    const forOthers = this.tenant === '' ? 0 : (perTenant.get(this.tenant) ?? 0) + bytes;
+    if (left - bytes < forOthers) return false;
+    this.#count(bytes);
     return true;
   }
 
   release(): void {
-    this.#memory.left += this.#bytes;
-    this.#bytes = 0;
+    this.#count(-this.#bytes);
+  }
+
+  #count(bytes: number): void {
+    this.#memory.left -= bytes;
+    this.#bytes += bytes;
+    if (this.tenant !== '') addToCount(this.#memory.perTenant, this.tenant, bytes);
   }
 }

@@ -51,7 +51,7 @@ export function changesService(context: HttpContext): Service {
       exchange.end();
       return;
     }
-    const leave = enterStream(context.streams, exchange.client);
+    const leave = enterStream(context.streams, exchange);
     await listen(exchange).finally(leave);
   };
   return (method, path) => {
@@ -105,13 +105,12 @@ async function tell(
         ? database.changes({ rows, after, signal })
         : database.changes({ tables: tables.length > 0 ? tables : undefined, after, signal });
     exchange.begin(EVENT_STREAM, UNBUFFERED);
+    exchange.lastPart = failureEvent;
     // Send an event id at once, so that a client that reconnects before the first change resumes from this position.
     await exchange.write(`id: ${after}\n\n`);
     for (;;) {
       const next = await withSignsOfLife(exchange, context, changes.next());
       if (next.done === true) break;
-      // Check the token again before each event, because it may have been revoked since the stream began.
-      await context.access.rightsOf(exchange.token);
       await exchange.write(eventOf(next.value));
     }
     exchange.end();
@@ -119,12 +118,14 @@ async function tell(
     if (exchange.aborted) return;
     const isTold = error instanceof QuorateError || error instanceof HttpError;
     if (!isTold || !exchange.hasBegun) throw error;
-    // Send a lasting error as an event. A stream that just ends looks like a broken connection, and clients retry.
-    const { code, message } = error;
-    const failure = `event: failure\ndata: ${JSON.stringify({ code, message })}\n\n`;
-    await exchange.write(isTemporary(error) ? retryLines(error) : failure);
+    await exchange.write(isTemporary(error) ? retryLines(error) : failureEvent(error));
     exchange.end();
   }
+}
+
+/** A lasting error is sent as an event. A stream that just ends looks like a broken connection, and clients retry. */
+function failureEvent({ code, message }: QuorateError | HttpError): string {
+  return `event: failure\ndata: ${JSON.stringify({ code, message })}\n\n`;
 }
 
 function eventOf(change: Change | RowChange): string {

@@ -2,10 +2,10 @@ import type { Client, Database } from '../client/index.ts';
 import type { Clock, Limits, Logger, Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import type { AskStarting } from '../health/index.ts';
-import type { Access } from './access.ts';
+import type { Access, OnRevoked } from './access.ts';
 import type { Memory } from './budget.ts';
 import type { HttpOptions } from './options.ts';
-import type { Places } from './places.ts';
+import type { Occupant, Places } from './places.ts';
 
 /** The parts of a node that its HTTP server uses. */
 export interface NodeAccess {
@@ -27,10 +27,17 @@ export interface HttpContext extends NodeAccess, Pick<HttpOptions, 'dashboard'> 
   readonly access: Access;
   readonly memory: Memory;
   readonly streams: Places;
+  /** Calls `end` if an accepted token is revoked. The returned function stops watching. */
+  whenRevoked(token: string | undefined, end: OnRevoked): () => void;
+  /**
+   * Like `whenRevoked`, for a request or a WebSocket, which also counts against its token's share of the connections.
+   * Throws TOO_MANY_REQUESTS.
+   */
+  admit(occupant: Occupant, token: string | undefined, end: OnRevoked): () => void;
   /** Name of the database for URLs that name none. */
   readonly defaultDatabase: string;
   /** Returns a handle for the database that a request's URL names; '' = the default database. */
-  database(name: string): Database;
+  database(name: string, tenant?: string): Database;
   /** URL under which clients reach this node, without a slash at the end; undefined = the URL that the client used. */
   readonly url: string | undefined;
 }
@@ -39,8 +46,9 @@ export async function withDatabase<T>(
   context: Pick<HttpContext, 'database'>,
   name: string,
   run: (database: Database) => Promise<T>,
+  tenant?: string,
 ): Promise<T> {
-  const database = context.database(name);
+  const database = context.database(name, tenant);
   try {
     return await run(database);
   } finally {

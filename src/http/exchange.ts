@@ -14,6 +14,9 @@ export class Exchange {
   database = '';
   /** Memory reserved for this request from the server's limit. It is released when the response has been sent. */
   readonly share: Share;
+  /** Returns the end of an answer that has begun when its token is revoked. Without it the connection is cut. */
+  lastPart: ((reason: HttpError) => string) | undefined;
+  #isRevoked = false;
   readonly #response: ServerResponse;
   readonly #socket: Socket;
   readonly #context: HttpContext;
@@ -32,22 +35,57 @@ export class Exchange {
     return this.#socket.remoteAddress ?? '';
   }
 
+  get tenant(): string {
+    return this.rights.tenant;
+  }
+
   get token(): string | undefined {
     return tokenOf(this.request);
   }
 
   /** True if the client has disconnected, or the server has dropped it. */
   get aborted(): boolean {
-    return this.#response.destroyed || this.#socket.destroyed;
+    return this.#isRevoked || this.#response.destroyed || this.#socket.destroyed;
   }
 
   get hasBegun(): boolean {
     return this.#response.headersSent;
   }
 
+  /**
+   * Runs `answer` for a request whose token was accepted: within the token's share of the port, and only until the
+   * token is revoked. Throws TOO_MANY_REQUESTS.
+   */
+  async withRights(rights: Rights, answer: () => Promise<void>): Promise<void> {
+    this.rights = rights;
+    this.share.tenant = rights.tenant;
+    const release = this.#context.admit(this, this.token, (reason) => this.#revoke(reason));
+    try {
+      await answer();
+    } catch (error) {
+      if (!this.#isRevoked) throw error;
+    } finally {
+      // A response without a socket is complete, or is queued behind another one and may never be closed.
+      if (this.#response.socket === null || this.aborted) release();
+      else this.#response.once('close', release);
+    }
+  }
+
+  /** Ends the response, which stops the work for it as a disconnect does. */
+  #revoke(reason: HttpError): void {
+    const response = this.#response;
+    const isStalled = response.writableNeedDrain || response.writableEnded;
+    if (this.aborted) return;
+    if (!this.hasBegun) this.refuse(reason);
+    else if (this.lastPart === undefined || isStalled) this.destroy();
+    else response.end(this.lastPart(reason));
+    this.#isRevoked = true;
+  }
+
   /** Calls `run` if the client disconnects before it has its answer. The returned function stops watching. */
   whenAborted(run: () => void): () => void {
-    this.#response.once('close', run);
+    if (this.aborted) run();
+    else this.#response.once('close', run);
     return () => this.#response.off('close', run);
   }
 
@@ -99,7 +137,10 @@ export class Exchange {
 
   refuse({ status, code, message }: HttpError): void {
     // Repeat the message in `error`, where libSQL's Go clients and those older than the Hrana protocol expect it.
-    this.json({ message, code, error: message }, status);
+    const text = JSON.stringify({ message, code, error: message });
+    const challenge = this.token === undefined ? CHALLENGE : `${CHALLENGE}, error="invalid_token"`;
+    const own = status === 401 ? { 'www-authenticate': challenge } : undefined;
+    this.send(status, { 'content-type': 'application/json', ...own }, text);
   }
 
   /** Starts an answer of unknown length. `own` are further headers. */
@@ -158,4 +199,6 @@ export class Exchange {
   }
 }
 
+/** Tells the client of a 401 how to authenticate (RFC 6750, section 3). */
+const CHALLENGE = 'Bearer realm="quorate"';
 const HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' } as const;

@@ -21,7 +21,8 @@ import { IdleConnections } from './idle-connections.ts';
 import { locksService } from './locks.ts';
 import { nodeStateService } from './node-state.ts';
 import type { HttpOptions } from './options.ts';
-import { Places } from './places.ts';
+import { enterRequest, Places, ShareExceeded } from './places.ts';
+import { Revocations } from './revocations.ts';
 import type { Endpoint, Service } from './service.ts';
 
 /**
@@ -77,14 +78,26 @@ export class HttpServer {
   private constructor(options: HttpServerOptions, createTlsServer: CreateTlsServer | undefined) {
     const { limits, client, secure, url, tokens, names } = options;
     const defaultDatabase = options.database ?? DEFAULT_DATABASE;
+    const access = new Access(tokens, () => client().cluster.tokens, names);
+    const revocations = new Revocations(access, options.clock);
+    const requests = new Places(limits.connections, limits.connectionsPerAddress);
     this.#context = {
       ...options,
-      access: new Access(tokens, (token) => client().cluster.tokens.find(token), names),
-      memory: { left: MEMORY_BYTES },
+      access,
+      whenRevoked: (token, end) => revocations.watch(token, end),
+      admit: (occupant, token, end) => {
+        const leave = enterRequest(requests, occupant);
+        const stopWatching = revocations.watch(token, end);
+        return () => {
+          leave();
+          stopWatching();
+        };
+      },
+      memory: { left: MEMORY_BYTES, perTenant: new Map() },
       // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
       streams: new Places(limits.streamsPerConnection, limits.streamsPerConnection / 2),
       defaultDatabase,
-      database: (name) => client().database(name || defaultDatabase),
+      database: (name, tenant = '') => client().database(name || defaultDatabase, {}, { tenant }),
       url: url?.replace(/\/+$/, ''),
     };
     this.#places = new Places(limits.connections, limits.connectionsPerAddress);
@@ -161,8 +174,8 @@ export class HttpServer {
   }
 
   #connected(socket: Socket): void {
-    const client = socket.remoteAddress ?? '';
-    if (!this.#places.enter(client)) {
+    const occupant = { client: socket.remoteAddress ?? '', tenant: '' };
+    if (this.#places.enter(occupant) !== 'entered') {
       // A connection limit is reached. Refuse this client, and close idle connections so that the next one fits.
       this.#server.closeIdleConnections();
       socket.destroy();
@@ -171,7 +184,7 @@ export class HttpServer {
     this.#connections.add(socket);
     socket.once('close', () => {
       this.#connections.delete(socket);
-      this.#places.leave(client);
+      this.#places.leave(occupant);
     });
   }
 
@@ -180,31 +193,39 @@ export class HttpServer {
     const exchange = new Exchange(request, response, this.#context);
     let endpoint: Endpoint | undefined;
     try {
-      const { access, defaultDatabase } = this.#context;
-      access.checkOrigin(request);
+      this.#context.access.checkOrigin(request);
       const path = pathOf(request);
       // Some load balancers send HEAD, which is GET without content. Node leaves the content out.
       const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
       const found = this.#services.map((service) => service(method, path));
       endpoint = found.find((each) => each !== undefined);
       if (endpoint === undefined) throw new HttpError(404, 'NOT_FOUND', 'nothing is served here');
-      const { needs } = endpoint;
-      if (needs !== 'public') {
-        if (needs !== 'node') exchange.database = databaseName(needs.database);
-        const opened = needs === 'node' ? undefined : exchange.database || defaultDatabase;
-        exchange.rights = await access.opening(exchange.token, opened);
-        if (method === 'GET') access.checkHost(request);
-      }
-      await endpoint.answer(exchange);
+      await this.#serve(endpoint, exchange, method);
     } catch (error) {
       if (exchange.hasBegun) exchange.destroy();
       else if (endpoint?.recover?.(exchange, error) !== true) exchange.refuse(this.#refusal(error));
     }
   }
 
+  /** Checks the token, unless the endpoint is public, and lets the endpoint answer. */
+  async #serve(endpoint: Endpoint, exchange: Exchange, method: string): Promise<void> {
+    const { access, defaultDatabase } = this.#context;
+    const { needs } = endpoint;
+    if (needs === 'public') return await endpoint.answer(exchange);
+    if (typeof needs === 'object') exchange.database = databaseName(needs.database);
+    const opened = needs === 'node' ? undefined : exchange.database || defaultDatabase;
+    const { token, request } = exchange;
+    const rights = await (needs === 'monitoring'
+      ? access.monitoring(token)
+      : access.opening(token, opened));
+    if (method === 'GET') access.checkHost(request);
+    await exchange.withRights(rights, () => endpoint.answer(exchange));
+  }
+
   /** Returns the error for the client. For an internal error it contains no details. */
   #refusal(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
+    if (error instanceof ShareExceeded) return new HttpError(429, error.code, error.message);
     if (error instanceof QuorateError) {
       if (error.code === 'CLOSED') return this.#refusal(stoppingError(error));
       const status = MISTAKES.has(error.code) ? 400 : 503;

@@ -33,7 +33,7 @@ export function locksService(context: HttpContext): Service {
         if (isRefused) throw new HttpError(403, 'FORBIDDEN', READ_ONLY);
         const run = (database: Database): Promise<object> =>
           answer(database, Number(token), exchange);
-        exchange.json(await withDatabase(context, exchange.database, run));
+        exchange.json(await withDatabase(context, exchange.database, run, exchange.tenant));
       },
     };
   };

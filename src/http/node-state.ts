@@ -19,11 +19,11 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
     }),
     '/serving': unless(async () => (await node.readiness()).reason),
     '/quorate/measurements': {
-      needs: 'node',
+      needs: 'monitoring',
       answer: async (exchange) => exchange.json(await node.measurements()),
     },
     '/metrics': {
-      needs: 'node',
+      needs: 'monitoring',
       answer: async (exchange) => {
         const format = formatFor(exchange.request.headers.accept ?? '');
         const text = exposition(nodeMetrics(await node.measurements()), format);

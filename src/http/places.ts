@@ -1,10 +1,24 @@
-import { QuorateError } from '../common/base/index.ts';
+import { addToCount, QuorateError } from '../common/base/index.ts';
 
-/** Limits connections or streams, in total and per address, so that one client cannot lock out all others. */
+/** Who asks for a connection or stream. */
+export interface Occupant {
+  /** The client's IP address. */
+  readonly client: string;
+  /** See `Rights.tenant`. */
+  readonly tenant: string;
+}
+
+/**
+ * Limits connections or streams in total, per address and per token, so that one client cannot lock out all others.
+ *
+ * A token may hold only as many as it leaves free. Of 512, the first greedy token gets 256 and the next one 128, so
+ * there is room for ordinary tenants even beside several greedy ones behind the same proxy.
+ */
 export class Places {
   readonly max: number;
   readonly #maxPerClient: number;
   readonly #perClient = new Map<string, number>();
+  readonly #perTenant = new Map<string, number>();
   #taken = 0;
 
   constructor(max: number, maxPerClient: number) {
@@ -12,26 +26,56 @@ export class Places {
     this.#maxPerClient = maxPerClient;
   }
 
-  /** Counts a connection or stream of this client until `leave`. Returns false if a limit is reached. */
-  enter(client: string): boolean {
-    const here = this.#perClient.get(client) ?? 0;
-    if (this.#taken >= this.max || here >= this.#maxPerClient) return false;
-    this.#taken++;
-    this.#perClient.set(client, here + 1);
-    return true;
+  /** Counts a connection or stream until `leave`, or returns the limit that is reached. */
+  enter(occupant: Occupant): 'entered' | 'full' | 'share' {
+    const here = this.#perClient.get(occupant.client) ?? 0;
+    const free = Math.min(this.max - this.#taken, this.#maxPerClient - here);
+    if (free <= 0) return 'full';
+    if (free <= (this.#perTenant.get(occupant.tenant) ?? 0)) return 'share';
+    this.#count(occupant, 1);
+    return 'entered';
   }
 
-  leave(client: string): void {
-    this.#taken--;
-    const left = (this.#perClient.get(client) ?? 1) - 1;
-    if (left === 0) this.#perClient.delete(client);
-    else this.#perClient.set(client, left);
+  leave(occupant: Occupant): void {
+    this.#count(occupant, -1);
+  }
+
+  #count({ client, tenant }: Occupant, change: 1 | -1): void {
+    this.#taken += change;
+    addToCount(this.#perClient, client, change);
+    if (tenant !== '') addToCount(this.#perTenant, tenant, change);
+  }
+}
+
+const RETRY = { retryable: true, outcome: 'rolled-back' } as const;
+
+/** A token has used up its share. Its status is 429, since after a 503 a load balancer may avoid the node for all. */
+export class ShareExceeded extends QuorateError {
+  constructor(code: 'TOO_MANY_STREAMS' | 'TOO_MANY_REQUESTS', what: string) {
+    super(
+      code,
+      `this token has too many ${what}: it must leave as many for others as it uses`,
+      RETRY,
+    );
   }
 }
 
 /** Counts a stream against the limits, and returns the function that releases it. Throws TOO_MANY_STREAMS. */
-export function enterStream(streams: Places, client: string): () => void {
-  if (streams.enter(client)) return () => streams.leave(client);
+export function enterStream(streams: Places, { client, tenant }: Occupant): () => void {
+  const answer = streams.enter({ client, tenant });
+  if (answer === 'entered') return () => streams.leave({ client, tenant });
+  if (answer === 'share') throw new ShareExceeded('TOO_MANY_STREAMS', 'open streams');
   const message = `too many streams are open: there are places for ${streams.max}, and one address may have half of them`;
-  throw new QuorateError('TOO_MANY_STREAMS', message, { retryable: true, outcome: 'rolled-back' });
+  throw new QuorateError('TOO_MANY_STREAMS', message, RETRY);
+}
+
+/**
+ * Counts a request in progress, or a WebSocket, against its token's share of the connections, and returns the function
+ * that releases it. Idle connections belong to no token, since a proxy uses them for all. Throws TOO_MANY_REQUESTS.
+ */
+export function enterRequest(requests: Places, { client, tenant }: Occupant): () => void {
+  if (tenant === '') return () => undefined;
+  if (requests.enter({ client, tenant }) === 'entered')
+    return () => requests.leave({ client, tenant });
+  throw new ShareExceeded('TOO_MANY_REQUESTS', 'unanswered requests and WebSockets');
 }

@@ -196,15 +196,11 @@ test('a revoked token opens nothing any more, also on a WebSocket', async () => 
 
   const all = await port.cluster.tokens.list();
   expect(JSON.stringify(all)).not.toContain(token.slice(-64));
+  const closed = socket.closed();
   await port.cluster.tokens.remove(`token ${made}`);
   expect(name).not.toBe('');
   expect(await run(token, 'app', 'select a from t')).toEqual(['UNAUTHORIZED']);
-  const closed = socket.closed();
-  const asking = setInterval(() => {
-    socket.send({ type: 'request', request_id: 9, request: { type: 'open_stream', stream_id: 9 } });
-  }, 100);
   expect(await closed).toBe(1008);
-  clearInterval(asking);
   await expect(port.cluster.tokens.remove(`token ${made}`)).rejects.toThrow('there is no token');
 });
 
@@ -213,12 +209,18 @@ test('an open WebSocket writes nothing after its token was revoked', async () =>
   socket.send({ type: 'hello', jwt: await add({ databases: 'app' }) });
   await socket.ask({ type: 'open_stream', stream_id: 1 });
   await socket.ask({ ...execute('select 1'), stream_id: 1 });
+  // This client ignores that the server closes the connection, and goes on sending.
+  await socket.ask({ ...execute('begin immediate'), stream_id: 1 });
+  socket.socket.pause();
   await port.cluster.tokens.remove(`token ${made}`);
-  await new Promise((resolve) => setTimeout(resolve, 1_100));
+  // The write lock is free once the port has noticed the revocation.
+  await run('root', 'app', 'delete from t where a = 99');
   const closed = socket.closed();
-  const request = { ...execute('insert into t values (99)'), stream_id: 1 };
-  socket.send({ type: 'request', request_id: 9, request });
-  expect(await closed).toBe(1008);
+  for (const sql of ['insert into t values (99)', 'commit']) {
+    socket.send({ type: 'request', request_id: 9, request: { ...execute(sql), stream_id: 1 } });
+  }
+  socket.socket.resume();
+  await closed;
   expect(await run('root', 'app', 'select count(*) from t where a = 99')).toEqual(['0']);
 });
 

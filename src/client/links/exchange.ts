@@ -1,67 +1,27 @@
 import {
   type Clock,
   DecodeError,
-  IdTable,
   QuorateError,
   type Timer,
   type Value,
   withResolvers,
 } from '../../common/base/index.ts';
-import {
-  type ExtensionRequest,
-  type ExtensionResponse,
-  ExtensionRowsReader,
-} from '../../common/wire/index.ts';
+import { type ExtensionRequest, ExtensionRowsReader } from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { NotAnswered } from '../errors.ts';
 import type { RowsHandler, Run } from './link.ts';
-
-/**
- * Priority class of a request, which also limits its share of the requests in flight on a connection.
- * - 'free': in a transaction that cannot block, because it holds the write lock or only reads
- * - 'begun': in a transaction that may still have to wait for the write lock
- * - 'writer' and 'reader': outside a transaction; only a writer may have to wait for the write lock
- */
-export type SenderKind = 'free' | 'begun' | 'writer' | 'reader';
-
-/**
- * Priority classes of requests, highest first: open transactions continue before others begin. Requests that may wait
- * for the write lock get only a share of the requests in flight on a connection, so that reads always find room.
- */
-const KINDS = ['free', 'begun', 'writer', 'reader'] as const;
-
-/** Whether requests of this priority class may have to wait at the server for the database's write lock. */
-function mayWait(kind: SenderKind): boolean {
-  return kind === 'begun' || kind === 'writer';
-}
-
-/** A source of requests that must be sent in order: a transaction, a dedicated connection, or a single request. */
-export interface Sender {
-  kind: SenderKind;
-}
-
-export interface Waiter {
-  readonly sender: Sender;
-  send(): void;
-}
-
-export type RowsResponse = Extract<ExtensionResponse, { type: 'rows' }>;
-export type FinalResponse = Extract<ExtensionResponse, { request: number }>;
+import type {
+  FinalResponse,
+  Pending,
+  RowsResponse,
+  Sender,
+  SenderKind,
+  Waiter,
+} from './request-window.ts';
 
 /** A stopping node has ended the connection, and says that it has executed none of the unanswered requests. */
 export class Goodbye extends Error {
   override readonly name = 'Goodbye';
-}
-
-/** Handles the answers of the server to a request. */
-export interface Pending {
-  /** Clock.now() in ms after which nobody waits for the answer. */
-  readonly until: number;
-  /** Priority class that the request had when it was sent. Its sender's class may change afterwards. */
-  readonly senderKind: SenderKind;
-  rows(response: RowsResponse): void;
-  /** Called with the final answer, or with an error if the connection ends first. */
-  end(result: FinalResponse | Error): void;
 }
 
 /** Extra wait after a request's deadline for the server's answer, which tells whether a write was committed. */
@@ -88,6 +48,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly answer = this.#answer.promise;
   readonly sender: Sender;
   senderKind: SenderKind;
+  readonly tenant: string;
   /** Encodes the request with the id that it is given when it is sent. */
   readonly encode: (request: number) => Uint8Array;
   readonly call: Call;
@@ -117,6 +78,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   ) {
     this.sender = sender;
     this.senderKind = sender.kind;
+    this.tenant = call.tenant;
     this.encode = encode;
     this.#port = port;
     this.call = call;
@@ -223,102 +185,5 @@ export class Exchange implements Pending, Waiter, EndListener {
 
   #credit(): void {
     this.#port.send({ type: 'credit', request: this.request, batches: 1 });
-  }
-}
-
-/**
- * Limits the requests in flight on one connection to the number that the server accepts, and queues the others. Some
- * capacity is reserved: if requests that wait for the write lock used all of it, the transaction that holds the lock
- * could never finish.
- */
-export class RequestWindow {
-  readonly #unanswered = new IdTable<Pending>();
-  readonly #waiting: Readonly<Record<SenderKind, Waiter[]>> = {
-    free: [],
-    begun: [],
-    writer: [],
-    reader: [],
-  };
-  waiting = 0;
-  /** Number of unanswered requests that the server accepts. */
-  size = 1;
-  /** Number of unanswered requests that may be waiting at the server for a database's write lock. */
-  #writers = 0;
-
-  get unanswered(): number {
-    return this.#unanswered.size;
-  }
-
-  get(request: number): Pending | undefined {
-    return this.#unanswered.get(request);
-  }
-
-  all(): readonly Pending[] {
-    return this.#unanswered.values();
-  }
-
-  /** Whether a request of this priority class may be sent now. `before` counts the queued requests ahead of it. */
-  isFree(kind: SenderKind, before: number = this.#waiting[kind].length): boolean {
-    if (before > 0) return false;
-    const { size } = this;
-    const taken = this.#unanswered.size;
-    if (kind === 'free') return taken < size;
-    if (taken >= size - Math.floor(size / 8)) return false;
-    return !mayWait(kind) || this.#writers < Math.max(1, size - Math.ceil(size / 4));
-  }
-
-  sent(request: number, pending: Pending): void {
-    this.#unanswered.set(request, pending);
-    if (mayWait(pending.senderKind)) this.#writers++;
-  }
-
-  /** Discards the answers to a request. It still counts as in flight until its final answer, which calls `end`. */
-  ignore(request: number, end: () => void = NOTHING): void {
-    const senderKind = this.#unanswered.get(request)?.senderKind ?? 'reader';
-    this.#unanswered.set(request, { until: 0, senderKind, rows: NOTHING, end });
-  }
-
-  /** Stops counting an answered request as in flight. Returns the object that waits for its answer. */
-  answered(request: number): Pending | undefined {
-    const pending = this.#unanswered.take(request);
-    if (pending !== undefined && mayWait(pending.senderKind)) this.#writers--;
-    return pending;
-  }
-
-  wait(waiter: Waiter): void {
-    this.waiting++;
-    this.#waiting[waiter.sender.kind].push(waiter);
-  }
-
-  leave(waiter: Waiter): void {
-    const queue = this.#waiting[waiter.sender.kind];
-    queue.splice(queue.indexOf(waiter), 1);
-    this.waiting--;
-  }
-
-  next(): Waiter | undefined {
-    const kind = KINDS.find((each) => this.#waiting[each].length > 0 && this.isFree(each, 0));
-    const waiter = kind === undefined ? undefined : this.#waiting[kind][0];
-    if (waiter !== undefined) this.leave(waiter);
-    return waiter;
-  }
-
-  /** Fails all requests, since the connection has ended. Queued requests are told to send, which makes them fail. */
-  close(reason: Error): void {
-    const unanswered = this.all();
-    this.#unanswered.clear();
-    const waiting = KINDS.flatMap((kind) => this.#waiting[kind].splice(0));
-    this.waiting = 0;
-    for (const pending of unanswered) pending.end(reason);
-    for (const waiter of waiting) waiter.send();
-  }
-
-  /** Changes the priority class of a sender, such as a transaction, and moves its queued requests to that class. */
-  change(sender: Sender, kind: SenderKind): void {
-    if (sender.kind === kind) return;
-    for (const waiter of this.#waiting[sender.kind].splice(0)) {
-      this.#waiting[waiter.sender === sender ? kind : sender.kind].push(waiter);
-    }
-    sender.kind = kind;
   }
 }

@@ -9,11 +9,11 @@ import type { Exchange } from '../exchange.ts';
 import { dashboardService } from './service.ts';
 
 test('answers that wait for slow clients use no more memory than the port may have', async () => {
-  const access = new Access(undefined, async () => undefined, []);
+  const access = new Access(undefined, () => expect.unreachable(), []);
   const context: Partial<HttpContext> = { access, clock: systemClock, limits: LIMITS };
   const past: object = ['x'.repeat(600)];
   const service = dashboardService(context as HttpContext, past as PastMeasurements[]);
-  const memory = { left: 1_000 };
+  const memory = { left: 1_000, perTenant: new Map() };
   const sent: number[] = [];
   const ask = async (): Promise<Exchange> => {
     const exchange: object = {

@@ -3,7 +3,7 @@ import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { parseQuestion } from '../question.ts';
-import type { Service } from '../service.ts';
+import type { Endpoint, Service } from '../service.ts';
 import type { Call } from './call.ts';
 import { assignRole, clusterReporter, reportActivity, transferLeadership } from './cluster.ts';
 import { reportMigrations } from './migrations.ts';
@@ -12,6 +12,15 @@ import { reportSizes, reportTables } from './tables.ts';
 import { Tickets } from './tickets.ts';
 
 const API = '/dashboard/api/';
+/** What the calls need that do not read databases or change the cluster. */
+const NEEDS: Readonly<Record<string, Endpoint['needs']>> = {
+  cluster: 'monitoring',
+  activity: 'monitoring',
+  past: 'monitoring',
+  ticket: 'monitoring',
+  // This is how the browser gets a token, in exchange for a one-time ticket.
+  enter: 'public',
+};
 
 /** Serves the JSON API that the dashboard page calls. */
 export function dashboardService(context: HttpContext, past: readonly PastMeasurements[]): Service {
@@ -36,8 +45,7 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
   return (method, path) => {
     const name = path.slice(API.length);
     if (method !== 'POST' || !path.startsWith(API) || !Object.hasOwn(calls, name)) return undefined;
-    // The call `enter` needs no token: it is how the browser gets one, in exchange for a one-time ticket.
-    const needs = name === 'enter' ? 'public' : 'node';
+    const needs = NEEDS[name] ?? 'node';
     return { needs, answer: (exchange) => answerCall(exchange, calls[name], context) };
   };
 }

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import type { Timer } from '../../common/base/index.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
@@ -29,13 +28,19 @@ export interface HttpStream {
   readonly sql: SqlStream;
 }
 
+interface ParkedStream {
+  readonly stream: HttpStream;
+  /** Removes the stream from the idle ones, and leaves it open. */
+  unpark(): void;
+}
+
 /**
  * Open streams of HTTP clients, keyed by batons (unguessable one-time ids). Each request uses up its baton, and the
  * answer contains a new one.
  */
 export class HttpStreams {
   readonly context: HttpContext;
-  readonly #parked = new Map<string, { readonly stream: HttpStream; readonly timer: Timer }>();
+  readonly #parked = new Map<string, ParkedStream>();
   /**
    * Batons (one-time ids) of expired streams, oldest first. The value is the stream's database if a new stream can
    * replace it unnoticed, and undefined if it had state such as an open transaction.
@@ -64,7 +69,7 @@ export class HttpStreams {
     } finally {
       stopWatching();
       if (next === null || exchange.aborted) stream.sql.close();
-      else this.#park(stream, next);
+      else this.#park(stream, next, exchange.token);
     }
   }
 
@@ -84,14 +89,13 @@ export class HttpStreams {
       const message = `the stream has expired: ${IDLE_MS} ms have passed without a request, and what was open is rolled back; begin a new one`;
       throw new HttpError(400, 'STREAM_EXPIRED', message);
     }
-    const { stream, timer } = this.#parked.get(baton) ?? {};
+    const { stream, unpark } = this.#parked.get(baton) ?? {};
     if (stream?.database !== database || stream.sql.readOnly !== rights.readOnly) {
       const message =
         'no stream has this baton: it was used, or another node has given it. Behind a load balancer each node needs the URL under which clients reach it (--http-url)';
       throw new HttpError(400, 'BATON', message);
     }
-    this.#parked.delete(baton);
-    timer?.cancel();
+    unpark?.();
     if (!stream.sql.isLost) return stream;
     stream.sql.close();
     if (isReplaceable(stream)) return this.#open(exchange, true);
@@ -99,24 +103,33 @@ export class HttpStreams {
     throw new HttpError(409, 'CONNECTION_LOST', message);
   }
 
-  /** Stores an idle stream until the client's next request presents `baton` (a one-time id), or until it expires. */
-  #park(stream: HttpStream, baton: string): void {
-    const timer = this.context.clock.after(IDLE_MS, () => {
+  /**
+   * Stores an idle stream until the client's next request presents `baton` (a one-time id), the stream expires, or
+   * `token` is revoked.
+   */
+  #park(stream: HttpStream, baton: string, token: string | undefined): void {
+    const unpark = (): void => {
       this.#parked.delete(baton);
+      timer.cancel();
+      stopWatching();
+    };
+    const expire = (): void => {
+      unpark();
       this.#expired.set(baton, isReplaceable(stream) ? stream.database : undefined);
       const [oldest] = this.#expired.keys();
       if (this.#expired.size > ENDED_MAX) this.#expired.delete(oldest);
       stream.sql.close();
-    });
-    this.#parked.set(baton, { stream, timer });
+    };
+    const timer = this.context.clock.after(IDLE_MS, expire);
+    const stopWatching = this.context.whenRevoked(token, expire);
+    this.#parked.set(baton, { stream, unpark });
   }
 
   closeAll(): void {
-    for (const { stream, timer } of this.#parked.values()) {
-      timer.cancel();
+    for (const { stream, unpark } of this.#parked.values()) {
+      unpark();
       stream.sql.close();
     }
-    this.#parked.clear();
   }
 }
 

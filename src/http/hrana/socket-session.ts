@@ -1,6 +1,6 @@
 import type { RawData, WebSocket } from 'ws';
 import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.ts';
-import { ALL_RIGHTS, type Rights } from '../access.ts';
+import type { Rights } from '../access.ts';
 import { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
@@ -23,10 +23,10 @@ const OUTPUT_CHARACTERS = 1024 * 1024;
 const UNANSWERED_MAX = 2 * LIMITS.streamsPerConnection;
 /** Pause between two pings. A client that is silent for two of these counts as gone. */
 const PING_MS = 30_000;
-/** How long a token check stays valid. After that, the token is checked again before the next request runs. */
-const CHECK_MS = 1_000;
+/** How long a client whose token was revoked has to confirm the closing, before its connection is cut. */
+const REVOKED_MS = 250;
 
-export interface SocketOptions extends Caller {
+export interface SocketOptions extends Omit<Caller, 'tenant'> {
   readonly context: HttpContext;
   /** Token from the HTTP request that opened the WebSocket. */
   readonly token: string | undefined;
@@ -39,10 +39,10 @@ export class SocketSession {
   readonly #texts = new SqlTexts();
   readonly #streams = new Map<number, SocketStream>();
   readonly #cursors = new Map<number, Promise<SocketCursor>>();
-  #token: string | undefined;
   /** Rights of the client's token; undefined until its `hello` message is accepted. */
   #rights: Rights | undefined;
-  #checkedAt = 0;
+  /** Stops counting the connection against its token's share, and stops watching that token. */
+  #leave: (() => void) | undefined;
   /** The check of a token that is under way. Messages that arrive meanwhile wait for it. */
   #checking: Promise<void> | undefined;
   /** True after a refused token. Later messages are ignored. */
@@ -90,11 +90,7 @@ export class SocketSession {
     }
     try {
       const text = String(data);
-      const message = parseRecord(text, 'a message');
-      if (message.type === 'request' && this.#isCheckDue) {
-        this.#check(this.#checkAgain());
-        this.#receive(data, isBinary);
-      } else this.#take(message, text.length);
+      this.#take(parseRecord(text, 'a message'), text.length);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#socket.close(CLOSE.protocol, error.message.slice(0, 100));
@@ -110,7 +106,7 @@ export class SocketSession {
     if (message.type !== 'request') throw new ProtocolError('unknown type of message');
     if (this.#rights === undefined) throw new ProtocolError('a request before hello');
     const id = integerOf(message.request_id, 'request_id');
-    const share = new Share(this.#options.context.memory);
+    const share = new Share(this.#options.context.memory, this.#rights.tenant);
     this.#unanswered++;
     this.#regulate();
     this.#answer(recordOf(message.request, 'a request'), share, characters)
@@ -138,15 +134,16 @@ export class SocketSession {
   }
 
   async #hello(token: string | undefined): Promise<void> {
-    const { clock } = this.#options.context;
+    const { context, database } = this.#options;
     try {
-      const rights = await this.#rightsOf(token);
+      const rights = await context.access.opening(token, database || context.defaultDatabase);
+      if (this.#socket.readyState !== this.#socket.OPEN) return;
       // Open streams keep the rights with which they were opened.
       if (this.#rights !== undefined && this.#rights.readOnly !== rights.readOnly) {
         const message = 'a token that may do more or less needs a new connection';
         throw new HttpError(403, 'FORBIDDEN', message);
       }
-      this.#rights = rights;
+      this.#enter(token, rights);
     } catch (error) {
       const failure = failureOf(error);
       this.#isRefused = true;
@@ -154,34 +151,25 @@ export class SocketSession {
       void sent.finally(() => this.#socket.close(CLOSE.refused, failure.message.slice(0, 100)));
       return;
     }
-    this.#token = token;
-    this.#checkedAt = clock.now();
     this.#timer.cancel();
-    this.#timer = clock.after(PING_MS, () => this.#ping());
+    this.#timer = context.clock.after(PING_MS, () => this.#ping());
     void this.#send('{"type":"hello_ok"}');
   }
 
-  /** Throws HttpError and QuorateError. */
-  #rightsOf(token: string | undefined): Promise<Rights> {
-    const { context, database } = this.#options;
-    return context.access.opening(token, database || context.defaultDatabase);
+  /** Assigns the connection to a token, in place of that of an earlier `hello`. Throws TOO_MANY_REQUESTS. */
+  #enter(token: string | undefined, rights: Rights): void {
+    const { context, client } = this.#options;
+    this.#leave?.();
+    this.#leave = undefined;
+    const { tenant } = rights;
+    this.#leave = context.admit({ client, tenant }, token, (reason) => this.#revoke(reason));
+    this.#rights = rights;
   }
 
-  /** Whether the token must be checked again. Only tokens stored in the cluster can be revoked while the node runs. */
-  get #isCheckDue(): boolean {
-    if (this.#rights === undefined || this.#rights === ALL_RIGHTS) return false;
-    return this.#options.context.clock.now() - this.#checkedAt >= CHECK_MS;
-  }
-
-  /** Closes the connection if its token was revoked. */
-  async #checkAgain(): Promise<void> {
-    try {
-      await this.#rightsOf(this.#token);
-    } catch (error) {
-      // Other errors keep the connection open: while the cluster is unreachable, no statement can run either.
-      if (error instanceof HttpError) this.#socket.close(CLOSE.refused, error.message);
-    }
-    this.#checkedAt = this.#options.context.clock.now();
+  #revoke({ message }: HttpError): void {
+    this.#socket.close(CLOSE.refused, message);
+    this.#ended();
+    this.#timer = this.#options.context.clock.after(REVOKED_MS, () => this.#socket.terminate());
   }
 
   #ping(): void {
@@ -231,7 +219,8 @@ export class SocketSession {
 
   #openStream(id: number): void {
     if (this.#streams.has(id)) throw new ProtocolError(`the stream ${id} is open already`);
-    const sql = new SqlStream(this.#options.context, this.#options, must(this.#rights).readOnly);
+    const { tenant, readOnly } = must(this.#rights);
+    const sql = new SqlStream(this.#options.context, { ...this.#options, tenant }, readOnly);
     this.#streams.set(id, new SocketStream(sql));
   }
 
@@ -295,6 +284,8 @@ export class SocketSession {
 
   #ended(): void {
     this.#timer.cancel();
+    this.#leave?.();
+    this.#leave = undefined;
     for (const { sql } of this.#streams.values()) sql.close();
     this.#streams.clear();
   }

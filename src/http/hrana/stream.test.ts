@@ -3,7 +3,7 @@ import type { HttpContext } from '../context.ts';
 import { Places } from '../places.ts';
 import { SqlStream } from './stream.ts';
 
-const CALLER = { client: '127.0.0.1', database: 'app' };
+const CALLER = { client: '127.0.0.1', tenant: '', database: 'app' };
 
 function contextWith(database: () => object): HttpContext {
   const context: object = { streams: new Places(1, 1), database };

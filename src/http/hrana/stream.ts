@@ -13,7 +13,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import { classify, droppedTable } from '../../common/sql/index.ts';
 import type { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
-import { enterStream } from '../places.ts';
+import { enterStream, type Occupant } from '../places.ts';
 import { describe } from './description.ts';
 import { failureOf } from './failure.ts';
 import { beginsReadOnly, reading, requireReading, withoutTurn } from './read-only.ts';
@@ -52,9 +52,7 @@ interface StepAnswer {
 const SKIPPED: StepAnswer = { end: undefined, result: 'null', error: 'null' };
 
 /** The client of a stream. */
-export interface Caller {
-  /** The client's IP address. */
-  readonly client: string;
+export interface Caller extends Occupant {
   /** The database named in the client's URL; '' = the default. */
   readonly database: string;
 }
@@ -81,9 +79,9 @@ export class SqlStream {
 
   /** Throws TOO_MANY_STREAMS. */
   constructor(context: HttpContext, caller: Caller, readOnly: boolean, isResumed = false) {
-    this.database = context.database(caller.database);
+    this.database = context.database(caller.database, caller.tenant);
     try {
-      this.#leave = enterStream(context.streams, caller.client);
+      this.#leave = enterStream(context.streams, caller);
     } catch (error) {
       // The stream was refused, so close its database handle, which would otherwise leak.
       this.close();

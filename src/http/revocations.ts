@@ -1,0 +1,52 @@
+import type { Clock, Timer } from '../common/base/index.ts';
+import type { Access, OnRevoked } from './access.ts';
+import { HttpError } from './http-error.ts';
+
+/** Pause between two checks. It leaves most of the promised second for the check and for ending what is open. */
+const CHECK_MS = 250;
+const REVOKED = 'the token was revoked; a write that was in progress may or may not be in effect';
+
+/** Ends whatever a token has open when it is revoked. One query checks all tokens that are in use. */
+export class Revocations {
+  readonly #access: Pick<Access, 'revokedAmong'>;
+  readonly #clock: Clock;
+  readonly #open = new Map<string, Set<OnRevoked>>();
+  /** Set from the moment that a check is planned until it has ended. */
+  #timer: Timer | undefined;
+
+  constructor(access: Pick<Access, 'revokedAmong'>, clock: Clock) {
+    this.#access = access;
+    this.#clock = clock;
+  }
+
+  /** Calls `end` if the token, which has been accepted, is revoked. The returned function stops watching. */
+  watch(token: string | undefined, end: OnRevoked): () => void {
+    if (token === undefined) return () => undefined;
+    const ends = this.#open.get(token) ?? new Set();
+    this.#open.set(token, ends.add(end));
+    this.#plan();
+    return () => {
+      if (ends.delete(end) && ends.size === 0) this.#open.delete(token);
+    };
+  }
+
+  #plan(): void {
+    if (this.#timer !== undefined || this.#open.size === 0) return;
+    this.#timer = this.#clock.after(CHECK_MS, () => void this.#check());
+    this.#timer.unref?.();
+  }
+
+  async #check(): Promise<void> {
+    // A failed check ends nothing: while the cluster cannot be reached, no statement runs and no token is revoked.
+    const revoked = await this.#access.revokedAmong([...this.#open.keys()]).catch(() => []);
+    for (const token of revoked) {
+      const ends = this.#open.get(token) ?? new Set();
+      const all = [...ends];
+      ends.clear();
+      this.#open.delete(token);
+      for (const end of all) end(new HttpError(401, 'UNAUTHORIZED', REVOKED));
+    }
+    this.#timer = undefined;
+    this.#plan();
+  }
+}
