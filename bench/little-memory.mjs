@@ -1,7 +1,8 @@
 // Measures the peak memory of each node while a cluster with little memory for pages goes through an operator's drills.
 // Ends with 1 if a node exceeds `--goal` megabytes, or if rows are missing afterwards.
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -14,6 +15,7 @@ const { values } = parseArgs({
   options: {
     mb: { type: 'string', default: '860' },
     memory: { type: 'string', default: '64MiB' },
+    encrypt: { type: 'boolean', default: false },
     goal: { type: 'string', default: '300' },
     nodes: { type: 'string', default: '3' },
     only: { type: 'string', default: '' },
@@ -31,11 +33,14 @@ const REPORTS = [
 ];
 
 const dir = mkdtempSync(join(values.dir, 'quorate-bench-memory-'));
+const keyFile = join(dir, 'key');
+writeFileSync(keyFile, randomBytes(32).toString('hex'), { mode: 0o600 });
 const servers = await Promise.all(Array.from({ length: Number(values.nodes) }, freeAddress));
 const nodes = [];
 const db = connect({ servers, database: 'app', ...HOUR });
 const start = (i, ...more) => {
   const place = ['--dir', join(dir, String(i)), '--address', servers[i]];
+  if (values.encrypt) place.push('--key-file', keyFile);
   return startNode(...place, '--join', servers.join(), '--memory', values.memory, ...more);
 };
 const repeat = async (count, run) => {

@@ -2,10 +2,13 @@
 // run. As hundreds of modules, four threads cost a start more than a second of processor time, and `import 'quorate'` a
 // quarter of one. Still fewer files would save 0.3 ms each. The compiled modules stay for everything else.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { compileFunction } from 'node:vm';
 import { gzipSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
+import { asCommonJs, asConstants, checkChunks, commonJsName } from './commonjs.js';
+import { gatherTypes } from './gather-types.js';
 
 const source = fileURLToPath(new URL('../src', import.meta.url));
 // All bundles are in the same folder as the threads, because files are found relative to import.meta.url.
@@ -19,7 +22,7 @@ const THREADS = {
  * Starts long after the other threads, when the package may have been replaced by another version. So a node keeps its
  * code in memory, as a single text, which Node can run only if it is CommonJS.
  */
-const READER = { 'reader-thread': 'app/threads/reader-thread.ts' };
+const READER = 'app/threads/reader-thread.ts';
 /** What programs import, as named in package.json. */
 const IMPORTED = {
   quorate: 'index.ts',
@@ -37,74 +40,125 @@ const IMPORTED = {
  */
 const ENTRIES = { ...IMPORTED, 'quorate-cli': 'cli/main.ts' };
 
+/**
+ * Entries whose peers have an ES module and a CommonJS build, with separate classes. They are shipped in both forms, so
+ * that each uses the same build of its peer as the application.
+ */
+const WITH_DUAL_PEER = ['quorate-drizzle', 'quorate-kysely'];
+const EMBEDDED = 'quorate-embedded-files.cjs';
+
 /** Matches `import { a as b } from "node:fs";` and the like, as the bundler writes them. */
-const DEAR_IMPORT = /^import (?:\* as )?(.+) from "(node:(?:fs|http|process|util))";$/gm;
+const DEAR_IMPORT = /^import (.+) from "(node:(?:fs|http|process|util))";$/gm;
 
 /**
- * Replaces expensive imports and characters. An `import` asks a Node module for all its exports, which loads much more:
- * 50 ms of processor for `node:http`, 9 for `node:process`, 4 for `node:fs`; `require` takes a tenth of that. A text
- * with a character beyond Latin-1 takes twice the memory.
+ * Replaces expensive imports in an ES module. An `import` asks a Node module for all its exports, which loads much
+ * more: 50 ms of CPU for `node:http`, 9 for `node:process`, 4 for `node:fs`; `require` takes a tenth of that.
  */
-function cheaper(code) {
+function withCheapImports(code) {
   const required = code.replace(DEAR_IMPORT, (_line, names, module) =>
-    // One import can name the default export and, behind a comma, all or some of the others.
-    names
-      .split(/(?<=^[\w$]+), (?:\* as )?/)
-      .map((each) => `const ${each.replaceAll(' as ', ': ')} = nodeModule("${module}");`)
-      .join(' '),
+    asConstants(names, `requireBuiltin("${module}")`),
   );
-  const escaped = required.replace(
+  const begin =
+    'import moduleOfNode from "node:module"; const requireBuiltin = moduleOfNode.createRequire(import.meta.url); ';
+  return required === code ? code : begin + required;
+}
+
+/** Escapes all characters beyond ASCII, since a string with one beyond Latin-1 takes twice the memory. */
+function asAscii(code) {
+  return code.replace(
     /[\u0080-\uffff]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
-  // Any absolute path can be the base: a bundled program need not know its own, and tests replace `process`. Webpack
-  // removes a `createRequire` that is imported by name.
-  const begin =
-    'import moduleOfNode from "node:module"; const nodeModule = moduleOfNode.createRequire("/"); ';
-  return required === code ? escaped : begin + escaped;
 }
 
-async function bundle(files, shared, format = 'esm') {
-  for (const name of readdirSync(target)) if (name.startsWith(shared)) rmSync(join(target, name));
+function write(name, code) {
+  writeFileSync(join(target, name), asAscii(code));
+}
+
+/** Returns the chunks for some entries. `inlined` matches the packages that they contain. */
+async function chunksOf(files, { inlined = /^@noble\/hashes/, plugins, transform, ...output }) {
   const input = Object.entries(files).map(([name, file]) => [name, join(source, file)]);
   const bundled = await rolldown({
     input: Object.fromEntries(input),
     platform: 'node',
-    // This package is bundled, because every thread needs a hundred lines of it.
-    external: (id) => !/^(?:\.|\/|[A-Za-z]:|@noble\/hashes)/.test(id),
+    external: (id) => !/^(?:\.|\/|[A-Za-z]:)/.test(id) && !inlined.test(id),
+    plugins,
+    transform,
   });
-  const { output } = await bundled.write({
-    dir: target,
-    format,
-    comments: false,
-    entryFileNames: format === 'cjs' ? '[name].cjs' : '[name].js',
-    // With the hash, a program whose package is replaced while it runs never loads a part of the other version.
-    chunkFileNames: `${shared}-[name]-[hash].js`,
-  });
-  for (const { type, fileName, code } of output) {
-    if (type === 'chunk') writeFileSync(join(target, fileName), cheaper(code));
-  }
+  const { output: chunks } = await bundled.generate({ comments: false, ...output });
   await bundled.close();
+  return chunks;
 }
 
-/** Collects the declarations that editors and compilers need: those that the imported ones refer to. */
-function gatherTypes() {
-  const compiled = fileURLToPath(new URL('../dist', import.meta.url));
-  const types = join(compiled, 'types');
-  rmSync(types, { recursive: true, force: true });
-  const files = new Set(Object.values(IMPORTED).map((file) => file.replace('.ts', '.d.ts')));
-  // The loop also reaches files that are added meanwhile.
-  for (const file of files) {
-    const text = readFileSync(join(compiled, file), 'utf8');
-    mkdirSync(dirname(join(types, file)), { recursive: true });
-    writeFileSync(join(types, file), text);
-    for (const [, path] of text.matchAll(/(?:from |import\()'(\.[^']+)\.[jt]s'/g)) {
-      files.add(`${join(dirname(file), path)}.d.ts`);
-    }
+/** With the hash, a program whose package is replaced while it runs never loads a part of the other version. */
+const sharedNames = (prefix) => `${prefix}-shared-[name]-[hash].js`;
+
+async function bundleThreads() {
+  const chunks = await chunksOf(THREADS, { chunkFileNames: sharedNames('threads') });
+  for (const { fileName, code } of chunks) write(fileName, withCheapImports(code));
+}
+
+/** Returns a thread as one CommonJS script that needs no file and no package, for a worker that is given code. */
+async function threadScript(file) {
+  const [{ code }] = await chunksOf(
+    { thread: file },
+    {
+      inlined: /^(?:@noble\/hashes|yaml$)/,
+      transform: { define: { 'import.meta.url': 'undefined' } },
+      format: 'cjs',
+      codeSplitting: false,
+    },
+  );
+  return asAscii(code);
+}
+
+/** Writes the module with all files that a node loads at run time; see src/app/shipped-file.ts. */
+async function embedFiles(readerScript, pageFiles) {
+  const wasm = fileURLToPath(import.meta.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'));
+  const files = [
+    ['reader-thread.cjs', readerScript],
+    ['sqlite3.wasm', readFileSync(wasm)],
+    ...pageFiles.map(([name, bytes]) => [`../dashboard/page/${name}`, bytes]),
+  ];
+  for (const [name, file] of Object.entries(THREADS)) {
+    files.push([`${name}.js`, await threadScript(file)]);
+  }
+  const encoded = files.map(([name, content]) => [name, gzipSync(content).toString('base64')]);
+  write(EMBEDDED, `module.exports = ${JSON.stringify(Object.fromEntries(encoded), null, 2)};\n`);
+}
+
+/** Makes the application's thread load the embedded files at their first use, in a way that bundlers follow. */
+const embeddedFilesPlugin = {
+  name: 'embedded-files',
+  load: (id) =>
+    id === join(source, 'app', 'embedded-files.ts')
+      ? 'export function embeddedFiles() { return __EMBEDDED_FILES__; }'
+      : undefined,
+};
+
+/**
+ * Writes what applications load. The code is CommonJS, which `require` can load on every version of Node and in Jest.
+ * The ES modules only re-export it, so that a process has one instance of each class however it loads the package.
+ */
+async function bundleEntries() {
+  const options = { chunkFileNames: sharedNames('quorate'), plugins: [embeddedFilesPlugin] };
+  const chunks = await chunksOf(ENTRIES, options);
+  checkChunks(chunks);
+  for (const { name, fileName, code, isEntry, exports } of chunks) {
+    const script = asCommonJs(code).replace('__EMBEDDED_FILES__', `require("./${EMBEDDED}")`);
+    // Compiling finds what only an ES module may have at its top level: `await`, or a name that CommonJS defines.
+    compileFunction(script, ['exports', 'require', 'module', '__filename', '__dirname', 'jest'], {
+      filename: fileName,
+    });
+    write(commonJsName(fileName), script);
+    if (!isEntry) continue;
+    const own = code.replace(/(?<= from ")[^"]+(?=";$)/gm, commonJsName);
+    const forwarding = `export { ${exports.join(', ')} } from "./${commonJsName(fileName)}";\n`;
+    write(fileName, WITH_DUAL_PEER.includes(name) ? own : forwarding);
   }
 }
 
-/** Bundles the dashboard for browsers: small, and compressed as it is sent. */
+/** Bundles the dashboard for browsers: small, and compressed as it is sent. Returns its files. */
 async function bundlePage() {
   const page = fileURLToPath(new URL('../dist/dashboard/page', import.meta.url));
   rmSync(page, { recursive: true, force: true });
@@ -134,15 +188,19 @@ async function bundlePage() {
   for (const name of ['index.html', 'icon.svg']) {
     texts.set(name, read(join(source, 'dashboard', name)));
   }
-  for (const [name, text] of texts) {
-    writeFileSync(join(page, `${name}.gz`), gzipSync(text, { level: 9 }));
-  }
+  const files = [...texts].map(([name, text]) => [`${name}.gz`, gzipSync(text, { level: 9 })]);
+  for (const [name, bytes] of files) writeFileSync(join(page, name), bytes);
+  return files;
 }
 
-await bundle(THREADS, 'threads-shared');
-await bundle(READER, 'reader-shared', 'cjs');
-await bundle(ENTRIES, 'quorate-shared');
+for (const name of readdirSync(target)) {
+  if (/^(?:threads|quorate)-shared/.test(name)) rmSync(join(target, name));
+}
+await bundleThreads();
+const readerScript = await threadScript(READER);
+write('reader-thread.cjs', readerScript);
+await embedFiles(readerScript, await bundlePage());
+await bundleEntries();
 // The checks run on the sources, so nothing else would notice at once that the package cannot be loaded.
 await import(new URL('../dist/app/quorate.js', import.meta.url).href);
-gatherTypes();
-await bundlePage();
+gatherTypes(Object.values(IMPORTED));

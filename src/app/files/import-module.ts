@@ -1,3 +1,4 @@
+import nodeModule from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf, type QuorateError } from '../../common/base/index.ts';
@@ -12,7 +13,7 @@ export async function importModule(
   refused: (reason: string, cause: unknown) => QuorateError,
 ): Promise<Readonly<Record<string, unknown>>> {
   try {
-    return await import(pathToFileURL(resolve(path)).href);
+    return await load(resolve(path));
   } catch (cause) {
     if (codeOf(cause) === 'ERR_UNKNOWN_FILE_EXTENSION') {
       throw refused(
@@ -21,5 +22,16 @@ export async function importModule(
       );
     }
     throw refused(`cannot be loaded: ${messageOf(cause)}`, cause);
+  }
+}
+
+async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
+  try {
+    return await import(pathToFileURL(path).href);
+  } catch (error) {
+    // Jest's CommonJS mode has no `import()`, but its `require` compiles the file as it does the tests.
+    if (!codeOf(error).startsWith('ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING')) throw error;
+    const exported = nodeModule.createRequire(path)(path);
+    return { default: exported, ...exported };
   }
 }

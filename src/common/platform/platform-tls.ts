@@ -1,4 +1,4 @@
-import module from 'node:module';
+import nodeModule from 'node:module';
 import process from 'node:process';
 
 let loaded: typeof import('node:tls') | undefined;
@@ -6,7 +6,7 @@ let loaded: typeof import('node:tls') | undefined;
 /** Loads Node's TLS module on first use, because loading takes 5 % of startup time and most nodes do not need it. */
 export function platformTls(): typeof import('node:tls') {
   // Any path will do for loading a built-in module, and a bundled program may not know its own path. The call is
-  // written as `module.createRequire` because Webpack removes a `createRequire` that is imported by name.
-  loaded ??= module.createRequire(process.execPath)('node:tls') as typeof import('node:tls');
+  // written as `nodeModule.createRequire` because Webpack removes a `createRequire` that is imported by name.
+  loaded ??= nodeModule.createRequire(process.execPath)('node:tls') as typeof import('node:tls');
   return loaded;
 }
