@@ -11,7 +11,7 @@ import type {
   TransactionMode,
   TransactionOptions,
 } from '../client/index.ts';
-import { QuorateError, type Value, withResolvers } from '../common/base/index.ts';
+import { isBytes, QuorateError, type Value, withResolvers } from '../common/base/index.ts';
 import {
   classify,
   isOn,
@@ -404,6 +404,6 @@ function plainRow(row: Row, columns: readonly string[]): unknown {
 }
 
 function plainValue(value: Value): Value {
-  if (!(value instanceof Uint8Array)) return value;
+  if (!isBytes(value)) return value;
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }

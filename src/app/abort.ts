@@ -1,4 +1,5 @@
 import { onAbort, QuorateError } from '../common/base/index.ts';
+import { setTimeout } from '../common/platform/index.ts';
 
 /** Waits for `promise`, but rejects with the signal's reason as soon as the signal is aborted. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {

@@ -1,4 +1,5 @@
 import type { Cluster, Database } from '../client/public.ts';
+import { isError } from '../common/base/index.ts';
 import { type ConnectOptions, openClient } from './connect.ts';
 import { inParallel } from './in-parallel.ts';
 
@@ -54,7 +55,7 @@ export async function forEachDatabase<T>(
         done.set(name, await run(database));
       } catch (error) {
         signal?.throwIfAborted();
-        failed.set(name, error instanceof Error ? error : new Error(String(error)));
+        failed.set(name, isError(error) ? error : new Error(String(error)));
       } finally {
         await database.close();
       }

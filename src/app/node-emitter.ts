@@ -1,3 +1,4 @@
+import { nextTick } from '../common/platform/index.ts';
 import type { NodeEvent } from '../core/node/index.ts';
 import type { NodeEvents } from './options.ts';
 
@@ -40,7 +41,7 @@ export class NodeEmitter {
       try {
         listener(value);
       } catch (error) {
-        queueMicrotask(() => {
+        nextTick(() => {
           throw error;
         });
       }

@@ -1,6 +1,7 @@
 import {
   A_FUNCTION,
   checkOption,
+  isBytes,
   LIMITS,
   type OptionRule,
   type OptionRules,
@@ -50,7 +51,7 @@ const COMMON = {
   dqliteReads: oneWord('linearizable', 'lease'),
   rows: oneWord('indexed', 'plain'),
   limits: ['an object with names of docs/limits.md', isObject],
-  signal: ['an AbortSignal', (value) => value instanceof AbortSignal],
+  signal: ['an AbortSignal', (value) => typeof Object(value).throwIfAborted === 'function'],
   log: A_FUNCTION,
 } satisfies Record<string, OptionRule>;
 
@@ -92,7 +93,7 @@ const RESTORE: OptionRules<RestoreOptions> = {
 
 const PEM: OptionRule = [
   'PEM, as a text or as the bytes of a file',
-  (value) => isText(value) || value instanceof Uint8Array,
+  (value) => isText(value) || isBytes(value),
 ];
 const TLS: OptionRules<TlsOptions> = { cert: PEM, key: PEM, ca: PEM };
 const HTTP: OptionRules<HttpOptions> = {

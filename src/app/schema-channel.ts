@@ -1,6 +1,6 @@
 import { channel } from 'node:diagnostics_channel';
 import type { SchemaEvent } from '../client/index.ts';
-import type { QuorateError } from '../common/base/index.ts';
+import { isError, type QuorateError } from '../common/base/index.ts';
 import { SystemRandom, systemClock } from '../common/platform/index.ts';
 
 const SCHEMA = channel('quorate:schema');
@@ -12,7 +12,7 @@ export function publishSchemaEvent(database: string, event: SchemaEvent): void {
 
 /** Emits a process warning for a programming mistake when there is no caller to throw the error to. */
 export function warnOfMistake({ message, code, cause }: QuorateError): void {
-  process.emitWarning(message, { code, detail: cause instanceof Error ? (cause.stack ?? '') : '' });
+  process.emitWarning(message, { code, detail: isError(cause) ? (cause.stack ?? '') : '' });
 }
 
 /** What the code for schema migrations needs from this process: a clock, randomness, and outputs for events. */

@@ -1,5 +1,5 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { parseAddress, QuorateError } from '../common/base/index.ts';
+import { isError, parseAddress, QuorateError } from '../common/base/index.ts';
 import { nearest } from './nearest.ts';
 
 /**
@@ -62,7 +62,7 @@ export function parseCommand(command: Command, args: readonly string[]): Command
  * hint, because Node's text mostly explains the rare case of arguments that begin with a dash.
  */
 function parseFailure(error: unknown, names: readonly string[]): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   const [told, name] = /^Unknown option '(-[^']*)'/.exec(error.message) ?? [];
   if (told === undefined || name === undefined) return error.message;
   const flags = names.map((known) => `--${known}`);

@@ -1,3 +1,4 @@
+import { isDate, isRegExp } from '../../common/base/index.ts';
 import { mapParameters, type Parameters } from '../connection.ts';
 
 /** A callback in the style of the package `sqlite3`. Its `this` is the statement or database that was called. */
@@ -38,7 +39,7 @@ export function notify(
 function parametersOf(given: readonly unknown[]): Parameters | undefined {
   const [first] = given;
   const isAll = given.length === 1 && typeof first === 'object' && first !== null;
-  const isValue = first instanceof Date || first instanceof RegExp || ArrayBuffer.isView(first);
+  const isValue = isDate(first) || isRegExp(first) || ArrayBuffer.isView(first);
   const all = isAll && !isValue ? (first as Parameters) : given;
   if (Object.keys(all).length === 0) return undefined;
   // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
@@ -47,8 +48,8 @@ function parametersOf(given: readonly unknown[]): Parameters | undefined {
 
 /** Converts a value as the package `sqlite3` does. */
 function converted(value: unknown): unknown {
-  if (value instanceof Date) return converted(value.getTime());
-  if (value instanceof RegExp) return String(value);
+  if (isDate(value)) return converted(value.getTime());
+  if (isRegExp(value)) return String(value);
   if (Number.isNaN(value)) return null;
   if (!ArrayBuffer.isView(value)) return value;
   return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);

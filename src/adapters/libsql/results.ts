@@ -5,6 +5,7 @@ import type {
   PlainRows,
   ResultSet as QuorateResult,
 } from '../../client/public.ts';
+import { isArrayBuffer, isBytes } from '../../common/base/index.ts';
 import type { Value as QuorateValue } from '../../common/base/public.ts';
 import type { IntMode, ResultSet, Row, Value } from './types.ts';
 
@@ -41,7 +42,7 @@ export function optionsFor(intMode: IntMode): CallOptions & PlainRows {
 }
 
 function toJson(value: Value): unknown {
-  return jsonValue(value instanceof ArrayBuffer ? new Uint8Array(value) : value);
+  return jsonValue(isArrayBuffer(value) ? new Uint8Array(value) : value);
 }
 
 /**
@@ -79,5 +80,5 @@ function toValue(value: QuorateValue, intMode: IntMode): Value {
     );
   }
   // Copy a blob into an ArrayBuffer of its own, since its bytes are only a part of the response's buffer.
-  return value instanceof Uint8Array ? new Uint8Array(value).buffer : value;
+  return isBytes(value) ? new Uint8Array(value).buffer : value;
 }

@@ -1,5 +1,5 @@
 import type { Args, InValue as QuorateValue } from '../../client/public.ts';
-import { isInt64 } from '../../common/base/index.ts';
+import { isDate, isInt64 } from '../../common/base/index.ts';
 import type { InArgs, InStatement, InValue } from './types.ts';
 
 export interface Statement {
@@ -25,7 +25,7 @@ function withArgs(sql: string, args: InArgs | undefined): Statement {
 }
 
 function toValue(value: InValue): QuorateValue {
-  if (value instanceof Date) return toValue(value.valueOf());
+  if (isDate(value)) return toValue(value.valueOf());
   if (typeof value === 'number' && !Number.isFinite(value)) {
     throw new RangeError(`${value} is no value of SQL; pass a finite number, or null`);
   }

@@ -1,4 +1,5 @@
 import type { ResultSet } from '../../client/public.ts';
+import { isDate } from '../../common/base/index.ts';
 import type { Value } from '../../common/base/public.ts';
 import { COLUMN_TYPES, type ColumnType, type SqlQuery, type SqlResultSet } from './types.ts';
 
@@ -93,7 +94,7 @@ function toArgument(value: unknown, type: string | undefined, dates: TimestampFo
         return toTimestamp(new Date(value), dates);
     }
   }
-  return value instanceof Date ? toTimestamp(value, dates) : value;
+  return isDate(value) ? toTimestamp(value, dates) : value;
 }
 
 /** Writes dates like Prisma's other SQLite adapters, so that they can be compared with existing ones. */

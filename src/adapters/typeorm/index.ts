@@ -2,7 +2,9 @@
  * A driver for TypeORM.
  * @module quorate/typeorm
  */
+
 import type { Transactional } from '../../client/public.ts';
+import { isDate } from '../../common/base/index.ts';
 import { AdapterConnection } from '../connection.ts';
 import { executeWithIds } from './inserted-ids.ts';
 
@@ -64,6 +66,6 @@ function expoDatabase(connection: AdapterConnection): ExpoDatabase {
  * passes it on unconverted from `query()` and from lists such as `IN (:...dates)`. The client refuses an invalid one.
  */
 function storedValue(value: unknown): unknown {
-  if (!(value instanceof Date) || Number.isNaN(value.getTime())) return value;
+  if (!isDate(value) || Number.isNaN(value.getTime())) return value;
   return value.toISOString().replace('T', ' ').replace('Z', '');
 }

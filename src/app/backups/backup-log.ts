@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { constants, gzip } from 'node:zlib';
 import { messageOf } from '../../common/base/index.ts';
-import { systemClock } from '../../common/platform/index.ts';
+import { clearTimeout, setTimeout, systemClock } from '../../common/platform/index.ts';
 import type { LogPiece } from '../../core/node/index.ts';
 import { unlessAborted } from '../abort.ts';
 import { type LogEnd, logFileName } from './log-files.ts';

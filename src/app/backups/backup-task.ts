@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeStatusReport } from '../../client/index.ts';
 import { type BackupReport, messageOf, namesText, QuorateError } from '../../common/base/index.ts';
-import { systemClock } from '../../common/platform/index.ts';
+import { clearInterval, setInterval, systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { foldersOfCluster, missingFile } from './catalogue.ts';
 import {

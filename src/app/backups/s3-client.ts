@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
-import { QuorateError } from '../../common/base/index.ts';
+import { isError, QuorateError } from '../../common/base/index.ts';
 import { timeLimit } from '../abort.ts';
 import { isPassing, s3Failure } from './s3-failure.ts';
 import type { S3Settings } from './s3-options.ts';
@@ -244,8 +244,8 @@ export class S3Client {
 
   #unreachable(error: unknown): QuorateError {
     if (error instanceof QuorateError) return error;
-    const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    const why = cause instanceof Error ? cause.message || cause.name : String(cause);
+    const cause = isError(error) && isError(error.cause) ? error.cause : error;
+    const why = isError(cause) ? cause.message || cause.name : String(cause);
     return this.#failed(`${this.#settings.endpoint.host} does not answer as it should: ${why}`);
   }
 

@@ -1,4 +1,4 @@
-import { messageOf, printable, QuorateError } from '../../common/base/index.ts';
+import { isError, messageOf, printable, QuorateError } from '../../common/base/index.ts';
 import type { FoundStatement } from '../../common/sql/index.ts';
 import { fileFailure } from '../output.ts';
 
@@ -47,7 +47,7 @@ export function lineRange(items: readonly { readonly line: number }[]): string {
 
 /** Returns FILE_FAILED if the operating system has refused to read the file; undefined for other errors. */
 export function unreadable(path: string, error: unknown): QuorateError | undefined {
-  const isRefused = error instanceof Error && 'syscall' in error;
+  const isRefused = isError(error) && 'syscall' in error;
   return isRefused ? fileFailure(`${path} cannot be read`, error) : undefined;
 }
 

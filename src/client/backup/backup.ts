@@ -2,6 +2,7 @@ import {
   type Connection,
   DecodeError,
   hangUp,
+  isError,
   QuorateError,
   type Random,
   withResolvers,
@@ -107,7 +108,7 @@ function transfer(
       toldPages = donePages;
     } catch (error) {
       if (error instanceof DecodeError) end(malformed(address, error));
-      else end(error instanceof Error ? error : new Error(String(error)));
+      else end(isError(error) ? error : new Error(String(error)));
     }
     void pauseIfBehind();
   }

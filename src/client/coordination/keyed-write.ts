@@ -1,4 +1,10 @@
-import { fromHexadecimal, hexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
+import {
+  fromHexadecimal,
+  hexadecimal,
+  isBytes,
+  QuorateError,
+  type Value,
+} from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
@@ -206,7 +212,7 @@ function packAsEarlier({ sql, parameters: { kind, values } }: StatementText): un
 
 function packValue(value: Value): Packed {
   if (typeof value === 'bigint') return { integer: value.toString() };
-  if (value instanceof Uint8Array) return { blob: hexadecimal(value) };
+  if (isBytes(value)) return { blob: hexadecimal(value) };
   return typeof value === 'number' && !Number.isFinite(value) ? { float: `${value}` } : value;
 }
 

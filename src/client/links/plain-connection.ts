@@ -1,4 +1,4 @@
-import { type Connection, DecodeError } from '../../common/base/index.ts';
+import { type Connection, DecodeError, isError } from '../../common/base/index.ts';
 import {
   type ClientRequest,
   type ClientResponse,
@@ -98,8 +98,7 @@ export class PlainConnection {
       const end = (result: ClientResponse | Error): void => {
         this.#waiting = undefined;
         call.listeners.delete(listener);
-        if (result instanceof Error)
-          reject(new NotAnswered(result.message, true, call.ended, result));
+        if (isError(result)) reject(new NotAnswered(result.message, true, call.ended, result));
         else resolve(result);
       };
       this.#waiting = { afterQuery, rows: onRows, end };

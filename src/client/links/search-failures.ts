@@ -1,4 +1,4 @@
-import { codeOf, QuorateError } from '../../common/base/index.ts';
+import { codeOf, isError, QuorateError } from '../../common/base/index.ts';
 import { NotAnswered, tlsRefusal } from '../errors.ts';
 import type { LeaderClaim } from './link.ts';
 
@@ -55,7 +55,7 @@ function describeFailure(error: unknown): string {
   if (cause instanceof QuorateError && cause.code === 'MALFORMED') {
     return 'answers, but not as a node does; does another program use this port?';
   }
-  if (!(cause instanceof Error)) return String(cause);
+  if (!isError(cause)) return String(cause);
   const code = codeOf(cause);
   return code in SYSTEM ? `${SYSTEM[code]} (${code})` : cause.message;
 }

@@ -1,4 +1,4 @@
-import { type LogIndex, QuorateError, type Value } from '../../common/base/index.ts';
+import { isBytes, type LogIndex, QuorateError, type Value } from '../../common/base/index.ts';
 import {
   type IntegerReader,
   readIntegerAuto,
@@ -68,7 +68,7 @@ export class StatementResultSet implements ResultSet {
 
 export function jsonValue(value: Value): string | number | null {
   if (typeof value === 'bigint') return value.toString();
-  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
+  if (isBytes(value)) return Buffer.from(value).toString('base64');
   return value;
 }
 

@@ -1,4 +1,13 @@
-import { isInt64, QuorateError, requireStack, type Value } from '../../common/base/index.ts';
+import {
+  isArrayBuffer,
+  isBytes,
+  isDate,
+  isFloat32Array,
+  isInt64,
+  QuorateError,
+  requireStack,
+  type Value,
+} from '../../common/base/index.ts';
 import { firstKeyword, firstPlaceholder, placeholdersOf } from '../../common/sql/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../errors.ts';
@@ -35,12 +44,12 @@ export function toValue(value: unknown, place: number | string): Value {
     case 'undefined':
       throw refused(place, 'is undefined; pass null for an SQL NULL');
     case 'object':
-      if (value === null || value instanceof Uint8Array) return value;
-      if (value instanceof ArrayBuffer) return new Uint8Array(value);
-      if (value instanceof Float32Array) {
+      if (value === null || isBytes(value)) return value;
+      if (isArrayBuffer(value)) return new Uint8Array(value);
+      if (isFloat32Array(value)) {
         return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
       }
-      if (value instanceof Date) {
+      if (isDate(value)) {
         if (Number.isNaN(value.getTime())) throw refused(place, 'is an invalid Date; pass null');
         return value.toISOString();
       }

@@ -1,3 +1,4 @@
+import { isBytes } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type { StatementText } from '../links/link.ts';
 
@@ -51,7 +52,7 @@ function lengthOf({ parameters }: StatementText): number {
   let length = 0;
   for (const each of parameters.values) {
     const value = Array.isArray(each) ? each[1] : each;
-    if (typeof value === 'string' || value instanceof Uint8Array) length += value.length;
+    if (typeof value === 'string' || isBytes(value)) length += value.length;
   }
   return length;
 }

@@ -1,10 +1,14 @@
+import { isError } from './value-kinds.ts';
+
+export * from './value-kinds.ts';
+
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }
 
 /** Returns the code of an error, such as ENOENT from the operating system, or '' if it has none. */
 export function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
+  return isError(error) && 'code' in error ? String(error.code) : '';
 }
 
 /** For `catch`: an error with one of these codes gives undefined, and any other error is thrown again. */

@@ -1,4 +1,4 @@
-import type { Value } from '../base/index.ts';
+import { isBytes, type Value } from '../base/index.ts';
 import { type Classification, classify } from '../sql/index.ts';
 import type { ExtensionParameters } from '../wire/index.ts';
 import { placementOf } from './placement.ts';
@@ -132,5 +132,5 @@ function fits(parameters: ExtensionParameters | undefined, valueLength: number):
 }
 
 function lengthOf(value: Value): number {
-  return typeof value === 'string' || value instanceof Uint8Array ? value.length : 0;
+  return typeof value === 'string' || isBytes(value) ? value.length : 0;
 }

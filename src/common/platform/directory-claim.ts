@@ -6,6 +6,7 @@ import { codeOf, DiskError, type Logger } from '../base/index.ts';
 import { diskError, urgentCall } from './file-call.ts';
 import { holdSocket, isHeld } from './live-socket.ts';
 import { programName } from './program-name.ts';
+import { clearInterval, performance, setInterval } from './real-timers.ts';
 
 /**
  * Name of a claim file, which marks the directory as in use: the computer's boot id, whether the owner holds the flock,

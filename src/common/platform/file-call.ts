@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { DiskError } from '../base/index.ts';
 import { type FileTask, FileThread } from './file-thread.ts';
+import { performance } from './real-timers.ts';
 import { isNode } from './runtime.ts';
 
 type Done<T> = (error: NodeJS.ErrnoException | null, value?: T) => void;

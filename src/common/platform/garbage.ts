@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import process from 'node:process';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
@@ -38,6 +39,8 @@ const THIS_THREAD = {
  * thread is idle. Call the returned function, which checks the memory, for each message that the thread handles.
  */
 export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => void {
+  // Bun has no V8, and walks its whole heap for these statistics: a query would spend all its time on them.
+  if (process.versions.bun !== undefined) return () => undefined;
   const whileWorking = collector(workingBytes, thread);
   const atRest = collector(RESTING_BYTES, thread);
   let workedMs = thread.workedMs();

@@ -1,5 +1,6 @@
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { type Connection, type ConnectionEvents, formatAddress } from '../base/index.ts';
+import { clearTimeout, nextTick, setTimeout } from './real-timers.ts';
 import { isNode } from './runtime.ts';
 
 /** Idle time after which the system sends TCP keep-alive probes. The same as in dqlite (roles-and-app.md). */
@@ -186,7 +187,7 @@ export class TcpConnection implements Connection {
   start(events: ConnectionEvents): void {
     const isFirst = this.#events === undefined;
     this.#events = events;
-    if (this.#closed) queueMicrotask(() => events.close(this.#reason));
+    if (this.#closed) nextTick(() => events.close(this.#reason));
     else if (isFirst) this.#reading.start(this.#receive);
   }
 

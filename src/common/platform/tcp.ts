@@ -1,14 +1,15 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
-import { setImmediate } from 'node:timers';
 import {
   type Connection,
   formatAddress,
+  isError,
   type Listener,
   type Network,
   parseAddress,
   QuorateError,
 } from '../base/index.ts';
+import { clearTimeout, setImmediate, setTimeout } from './real-timers.ts';
 import { SocketReading, TcpConnection } from './tcp-connection.ts';
 import { isTlsHandshake, isWrongProtocolAlert, WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
 
@@ -61,8 +62,8 @@ export function dialled(
 
 /** If all addresses of a host fail, Node throws an AggregateError with an empty message. This fills the message in. */
 function withText(error: Error): Error {
-  if (!(error instanceof AggregateError) || error.message !== '') return error;
-  const text = error.errors.map((each: unknown) => (each instanceof Error ? each.message : each));
+  if (!('errors' in error && Array.isArray(error.errors)) || error.message !== '') return error;
+  const text = error.errors.map((each: unknown) => (isError(each) ? each.message : each));
   const code = 'code' in error ? { code: error.code } : {};
   const explained = new Error(text.join('; '), { cause: error });
   return Object.assign(explained, code, { syscall: 'connect' });

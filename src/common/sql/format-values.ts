@@ -1,4 +1,4 @@
-import { printable, type Value } from '../base/index.ts';
+import { isBytes, printable, type Value } from '../base/index.ts';
 import { formatBlob, plainIdentifier, realText, sqlValue } from './quote.ts';
 import type { Table } from './table-options.ts';
 
@@ -21,7 +21,7 @@ function withoutFormulas(text: string, separator: string): string {
 /** Formats a value without escaping or rounding. SQL integers arrive as bigint, so a `number` prints as a float. */
 function exactText(value: Value, nullText: string): string {
   if (value === null) return nullText;
-  if (value instanceof Uint8Array) return formatBlob(value);
+  if (isBytes(value)) return formatBlob(value);
   return typeof value === 'number' ? realText(value) : String(value);
 }
 
@@ -81,7 +81,7 @@ export function formatJson({ columns, rows }: Table): string {
 /** Returns a JSON value. Integers keep all digits, and infinities become numbers that overflow, as in SQLite's JSON. */
 function jsonValue(value: Value): string {
   if (typeof value === 'bigint') return value.toString();
-  if (value instanceof Uint8Array) return JSON.stringify(formatBlob(value));
+  if (isBytes(value)) return JSON.stringify(formatBlob(value));
   if (typeof value === 'number') return realText(value).replace('Inf', '9.0e999');
   return JSON.stringify(value);
 }

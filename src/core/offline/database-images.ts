@@ -1,4 +1,4 @@
-import { must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { isBytes, must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { SnapshotDecoder } from '../../common/wire/index.ts';
 import { type DirectoryPicture, openSnapshotContent } from '../log/index.ts';
 import { FILE_FACTOR, type Replay, type StoredDatabase } from './replay.ts';
@@ -54,7 +54,7 @@ async function readChanged(
   const pages = images.length / PAGE_SIZE_BYTES;
   for (let i = 0, run = 1; i < pages; i += run, run = 1) {
     const place = places.get(first + i);
-    if (place instanceof Uint8Array) images.set(place, i * PAGE_SIZE_BYTES);
+    if (isBytes(place)) images.set(place, i * PAGE_SIZE_BYTES);
     else if (place !== undefined) {
       // Pages that were written together are adjacent, so one call reads them all.
       while (i + run < pages && places.get(first + i + run) === place + run * PAGE_SIZE_BYTES) {

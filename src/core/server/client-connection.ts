@@ -3,6 +3,7 @@ import {
   type Connection,
   type ConnectionEvents,
   DecodeError,
+  isError,
   type NodeId,
   STARTING_QUESTION,
   type Timer,
@@ -190,7 +191,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       return;
     }
     this.#options.logger('error', 'a session failed', { error: String(error) });
-    this.#connection.destroy(error instanceof Error ? error : undefined);
+    this.#connection.destroy(isError(error) ? error : undefined);
   }
 
   #greet(): void {

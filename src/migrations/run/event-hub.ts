@@ -1,5 +1,5 @@
 import type { SchemaEvent } from '../../client/index.ts';
-import { messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
+import { isPromise, messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
 
 /** Maximum number of events buffered for a slow reader of `watch`. */
 const KEPT = 1000;
@@ -40,7 +40,7 @@ export class EventHub {
     for (const listener of this.#listeners) {
       try {
         const result = listener(event);
-        if (result instanceof Promise) result.catch((error) => this.#failed(event, error));
+        if (isPromise(result)) result.catch((error) => this.#failed(event, error));
       } catch (error) {
         this.#failed(event, error);
       }

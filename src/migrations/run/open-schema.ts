@@ -5,7 +5,7 @@ import {
   type SchemaOptions,
   schemaAccess,
 } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { isPromise, QuorateError } from '../../common/base/index.ts';
 import { declarationOf, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import { Migrations } from '../define.ts';
 import { asOperator } from '../operate.ts';
@@ -105,7 +105,7 @@ function defined(declared: DeclaredMigrations): Migrations {
   if (declared instanceof Migrations) return declared;
   throw new QuorateError(
     'BAD_MIGRATIONS',
-    declared instanceof Promise
+    isPromise(declared)
       ? 'schema.migrations is a promise: write await migrationsFromFolder(…)'
       : 'schema.migrations must be what defineMigrations returns, or await migrationsFromFolder(…)',
   );

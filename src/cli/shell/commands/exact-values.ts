@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { Value } from '../../../common/base/index.ts';
+import { isBytes, type Value } from '../../../common/base/index.ts';
 import { formatBlob, sqlValue } from '../../../common/sql/index.ts';
 
 /*
@@ -17,7 +17,7 @@ export function exactColumn(column: string): string {
 
 /** Returns SQL for a value that `exactColumn` has selected, with the same type and the same bytes. */
 export function exactLiteral(value: Value): string {
-  if (!(value instanceof Uint8Array)) return sqlValue(value);
+  if (!isBytes(value)) return sqlValue(value);
   const bytes = Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1);
   if (value[0] !== TEXT_MARK.charCodeAt(0)) return formatBlob(bytes);
   return isUtf8(bytes) ? sqlValue(bytes.toString()) : `CAST(${formatBlob(bytes)} AS TEXT)`;

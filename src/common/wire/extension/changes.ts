@@ -1,4 +1,4 @@
-import { DecodeError, type Value } from '../../base/index.ts';
+import { DecodeError, isBytes, type Value } from '../../base/index.ts';
 import type { StatementText } from './value.ts';
 
 /** Result of a transaction that a client ran itself, while the leader lent it the database's write lock. */
@@ -47,7 +47,7 @@ export function readChanges({ sql, parameters }: StatementText): {
   };
   const [turn, epoch, sequence] = [integer(0), integer(1), integer(2)].map(Number);
   const command = values[3] ?? undefined;
-  if (command !== undefined && !(command instanceof Uint8Array)) throw malformed();
+  if (command !== undefined && !isBytes(command)) throw malformed();
   const counters = { lastInsertRowid: integer(4), changes: integer(5), totalChanges: integer(6) };
   return { end, changes: { turn, epoch, sequence, command, counters } };
 }

@@ -1,4 +1,4 @@
-import { DecodeError, PAGE_SIZE_BYTES, type Value } from '../../base/index.ts';
+import { DecodeError, isBytes, PAGE_SIZE_BYTES, type Value } from '../../base/index.ts';
 import type { StatementText } from './value.ts';
 
 /** What a restore does with its source, once the leader has all of it. */
@@ -43,7 +43,7 @@ export function readRestoreStep({ sql, parameters }: StatementText): RestoreStep
   const step = sql.slice(PREFIX.length);
   const [first, replaces, ...names] = parameters.values;
   if (step === 'copy' || step === 'commit') return { step };
-  if (step === 'pages' && first instanceof Uint8Array && first.length % PAGE_SIZE_BYTES === 0) {
+  if (step === 'pages' && isBytes(first) && first.length % PAGE_SIZE_BYTES === 0) {
     return { step, images: first };
   }
   const tables = names.filter((name) => typeof name === 'string');

@@ -4,6 +4,7 @@ import {
   Deadlines,
   failureOf,
   IdTable,
+  isError,
   LIMITS,
   type Limits,
   type Port,
@@ -129,7 +130,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected die(error: unknown): void {
     this.isDead = true;
     this.guard.stopAll('closed');
-    const message = error instanceof Error ? `${error.message}\n${error.stack ?? ''}` : `${error}`;
+    const message = isError(error) ? `${error.message}\n${error.stack ?? ''}` : `${error}`;
     this.port.post({ kind: 'fatal', message });
   }
 

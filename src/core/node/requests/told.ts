@@ -1,3 +1,4 @@
+import { isBytes } from '../../../common/base/index.ts';
 import { type RequestRecorder, SLOW_MS } from '../../../common/metrics/index.ts';
 import type { Answer, RequestEnd } from '../../machine/index.ts';
 import type { NodeRequest, RequestResult } from '../contract.ts';
@@ -6,7 +7,7 @@ import type { NodeRequest, RequestResult } from '../contract.ts';
 
 /** Whether a request ran several SQL statements, and so may have ended one transaction and begun another. */
 export function isOfSeveral(end: RequestEnd): boolean {
-  if (!('results' in end) || end.results instanceof Uint8Array) return false;
+  if (!('results' in end) || isBytes(end.results)) return false;
   // A failed statement adds no result, so in a failed request even one result means that two statements ran.
   return end.results.length > (end.kind === 'failed' ? 0 : 1);
 }
@@ -15,7 +16,7 @@ export function isOfSeveral(end: RequestEnd): boolean {
 export function hasEffect({ end }: Answer): boolean {
   if (end === undefined || !('results' in end)) return false;
   const { results } = end;
-  if (results instanceof Uint8Array) return true;
+  if (isBytes(results)) return true;
   return results.some(({ columns, rowsAffected }) => columns.length === 0 || rowsAffected > 0);
 }
 

@@ -1,5 +1,6 @@
 import {
   fromUtf8,
+  isBytes,
   isNewNameAllowed,
   LIMITS,
   utf8,
@@ -165,7 +166,7 @@ export class PlainDatabase {
   /** Remembers rows affected and last rowid (§8.6). A query's zeroes are ignored: reader threads do not know these. */
   #remember(request: SqlRequest, { results }: Exclude<RequestResult, { kind: 'described' }>): void {
     // `results` is a byte array only for batch requests, which dqlite's protocol does not have.
-    const last = results instanceof Uint8Array ? undefined : results.at(-1);
+    const last = isBytes(results) ? undefined : results.at(-1);
     if (last === undefined) return;
     const { rowsAffected, lastInsertRowid } = last;
     if (isQuery(request) && rowsAffected === 0 && lastInsertRowid === 0n) return;

@@ -1,4 +1,4 @@
-import { assert, DecodeError, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import { assert, DecodeError, isPromise, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import {
   type ClientResponse,
   type DecodedRequest,
@@ -181,7 +181,7 @@ export class PlainSession implements AnswerSink {
         return;
       default: {
         const answer = nodeAnswer(this.#context.services, request, this.#output.isLegacy);
-        if (answer instanceof Promise) answer.then((response) => this.#finish(response));
+        if (isPromise(answer)) answer.then((response) => this.#finish(response));
         else this.#finish(answer);
       }
     }

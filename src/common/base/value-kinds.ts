@@ -1,0 +1,41 @@
+// Recognises JavaScript's built-in objects. `instanceof` does not do that across realms: Jest runs the application in
+// a `vm` context with its own Error, Date and Promise, while Node's modules keep making those of the main context.
+
+/** Returns the name of an object's built-in kind, such as 'Date'; it is the same in every realm. */
+function kindOf(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return '';
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || ['Error', 'DOMException'].includes(kindOf(value));
+}
+
+/** Whether the value is a Uint8Array, which includes a Buffer. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return (
+    ArrayBuffer.isView(value) && (value instanceof Uint8Array || kindOf(value) === 'Uint8Array')
+  );
+}
+
+export function isFloat32Array(value: unknown): value is Float32Array {
+  return ArrayBuffer.isView(value) && kindOf(value) === 'Float32Array';
+}
+
+/** Whether the value is an ArrayBuffer, and not a shared one. */
+export function isArrayBuffer(value: unknown): value is ArrayBuffer {
+  return value instanceof ArrayBuffer || kindOf(value) === 'ArrayBuffer';
+}
+
+export function isDate(value: unknown): value is Date {
+  return value instanceof Date || kindOf(value) === 'Date';
+}
+
+export function isRegExp(value: unknown): value is RegExp {
+  return kindOf(value) === 'RegExp';
+}
+
+/** Whether the value can be awaited like a promise. */
+export function isPromise(value: unknown): value is Promise<unknown> {
+  return typeof value === 'object' && value !== null && 'then' in value && 'catch' in value;
+}
