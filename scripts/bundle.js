@@ -76,13 +76,12 @@ function write(name, code) {
 }
 
 /** Returns the chunks for some entries. `inlined` matches the packages that they contain. */
-async function chunksOf(files, { inlined = /^@noble\/hashes/, plugins, transform, ...output }) {
+async function chunksOf(files, { inlined = /^@noble\/hashes/, transform, ...output }) {
   const input = Object.entries(files).map(([name, file]) => [name, join(source, file)]);
   const bundled = await rolldown({
     input: Object.fromEntries(input),
     platform: 'node',
     external: (id) => !/^(?:\.|\/|[A-Za-z]:)/.test(id) && !inlined.test(id),
-    plugins,
     transform,
   });
   const { output: chunks } = await bundled.generate({ comments: false, ...output });
@@ -127,25 +126,21 @@ async function embedFiles(readerScript, pageFiles) {
   write(EMBEDDED, `module.exports = ${JSON.stringify(Object.fromEntries(encoded), null, 2)};\n`);
 }
 
-/** Makes the application's thread load the embedded files at their first use, in a way that bundlers follow. */
-const embeddedFilesPlugin = {
-  name: 'embedded-files',
-  load: (id) =>
-    id === join(source, 'app', 'embedded-files.ts')
-      ? 'export function embeddedFiles() { return __EMBEDDED_FILES__; }'
-      : undefined,
-};
+/** Adds the function that src/app/shipped-file.ts expects. Bundlers follow its `require`; Node runs it only if called. */
+function withEmbeddedFiles(code) {
+  const loader = `function loadEmbeddedFiles() { return require("./${EMBEDDED}"); }\n`;
+  return code.includes('loadEmbeddedFiles') ? code + loader : code;
+}
 
 /**
  * Writes what applications load. The code is CommonJS, which `require` can load on every version of Node and in Jest.
  * The ES modules only re-export it, so that a process has one instance of each class however it loads the package.
  */
 async function bundleEntries() {
-  const options = { chunkFileNames: sharedNames('quorate'), plugins: [embeddedFilesPlugin] };
-  const chunks = await chunksOf(ENTRIES, options);
+  const chunks = await chunksOf(ENTRIES, { chunkFileNames: sharedNames('quorate') });
   checkChunks(chunks);
   for (const { name, fileName, code, isEntry, exports } of chunks) {
-    const script = asCommonJs(code).replace('__EMBEDDED_FILES__', `require("./${EMBEDDED}")`);
+    const script = withEmbeddedFiles(asCommonJs(code));
     // Compiling finds what only an ES module may have at its top level: `await`, or a name that CommonJS defines.
     compileFunction(script, ['exports', 'require', 'module', '__filename', '__dirname', 'jest'], {
       filename: fileName,

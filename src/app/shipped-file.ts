@@ -1,9 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import nodeModule from 'node:module';
 import process from 'node:process';
-import { Worker, type WorkerOptions } from 'node:worker_threads';
+import { Worker, type WorkerOptions, workerData } from 'node:worker_threads';
 import { QuorateError } from '../common/base/index.ts';
-import { embeddedFiles } from './embedded-files.ts';
 
 type ThreadFile = 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js';
 
@@ -23,6 +22,17 @@ function installed(name: ShippedFile): URL | undefined {
   const own: string | undefined = import.meta.url;
   const file = own === undefined ? undefined : new URL(name, own);
   return file !== undefined && existsSync(file) ? file : undefined;
+}
+
+/** The shipped files by name, each compressed with gzip and encoded as base64. */
+type EmbeddedFiles = Readonly<Partial<Record<ShippedFile, string>>>;
+
+/** Defined by scripts/bundle.js, in the code that applications load. */
+declare const loadEmbeddedFiles: (() => EmbeddedFiles) | undefined;
+
+/** The application's thread loads the embedded files. A node's own thread gets them from the one that started it. */
+function embeddedFiles(): EmbeddedFiles | undefined {
+  return typeof loadEmbeddedFiles === 'function' ? loadEmbeddedFiles() : workerData?.embeddedFiles;
 }
 
 function embedded(name: ShippedFile): Buffer {
@@ -76,6 +86,6 @@ export function startThread(
   if (typeof from !== 'string') return new Worker(from.code, { ...all, eval: true });
   const file = installed(from);
   if (file !== undefined) return new Worker(file, all);
-  const workerData = { ...options.workerData, embeddedFiles: embeddedFiles() };
-  return new Worker(embedded(from).toString(), { ...all, workerData, eval: true });
+  const data = { ...options.workerData, embeddedFiles: embeddedFiles() };
+  return new Worker(embedded(from).toString(), { ...all, workerData: data, eval: true });
 }
