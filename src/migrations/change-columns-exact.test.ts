@@ -4,7 +4,7 @@ import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type MigrationsOptions } from './define.ts';
 import { planMigrations } from './inspect/plan.ts';
 import { type Step, sqlMigration } from './steps.ts';
-import { Copy, story, until } from './testing/copies.ts';
+import { Copy, story, undeclared, until } from './testing/copies.ts';
 
 const ITEM = `create table item (id integer primary key, price real, note text);
   insert into item (price) values (19.99), (0.07)`;
@@ -249,6 +249,83 @@ test('a write that the other column refuses leaves no row half written, whatever
       [19.99, 1999],
       [1, 100],
     ]);
+  });
+});
+
+describe('a client that writes back what SELECT * has given it', () => {
+  const SAVES = [
+    'update item set price = ?1, cents = ?2 where id = 1',
+    'replace into item (id, price, cents) values (1, ?1, ?2)',
+    'insert into item (id, price, cents) values (1, ?1, ?2) on conflict do update set price = excluded.price, cents = excluded.cents',
+  ];
+  const FIRST_ROW = 'select price, cents from item where id = 1';
+
+  test('has the columns of its own release stored, and is refused if that is unknown', async () => {
+    await story(67, async (world) => {
+      const old = await serving(world, ITEM);
+      const fresh = await serving(world, ITEM, changeColumns('0002', CENTS));
+      const tool = undeclared(world);
+      for (const save of SAVES) {
+        // Each saves the same object twice, so that the other side is outdated while its own does not change.
+        for (const price of [2, 2, 3, null]) {
+          await old.database.execute(save, [price, 1999]);
+          expect(await rows(fresh, FIRST_ROW)).toEqual([[price, price && price * 100]]);
+        }
+        for (const cents of [500, 500, 600]) {
+          await fresh.database.transaction(async (tx) => tx.execute(save, [19.99, cents]));
+          expect(await rows(old, FIRST_ROW)).toEqual([[cents / 100, cents]]);
+        }
+        for (const both of [
+          [7, 600],
+          [6, 700],
+          [7, 800],
+        ]) {
+          await expect(tool.execute(save, both)).rejects.toThrow('both written and disagree');
+        }
+        await tool.execute(save, [7, 700]);
+      }
+      await tool.execute('update item set price = 8 where id = 1');
+      await tool.execute('insert into item (cents) values (5)');
+      expect(await rows(old, 'select price, cents from item')).toEqual([
+        [8, 800],
+        [0.07, 7],
+        [0.05, 5],
+      ]);
+    });
+  });
+
+  test('keeps working during the fill, and with a row that it read before the fill', async () => {
+    await story(68, async (world) => {
+      const first = `${ITEM}, (1), (2), (3), (4)`;
+      const old = await serving(world, first);
+      const fresh = start(world, first, slowly(`item.price to cents integer not null ${SETS}`));
+      await until(world, 'the first batch', () => fresh.count('batch') > 0);
+      for (const [i, save] of SAVES.entries()) {
+        for (const cents of [1999, null]) await old.database.execute(save, [i, cents]);
+      }
+      await fresh.schema.ready();
+      expect(await rows(fresh, FIRST_ROW)).toEqual([[2, 200]]);
+      for (const [i, save] of SAVES.entries()) {
+        await old.database.execute(save, [i + 5, null]);
+        expect(await rows(fresh, FIRST_ROW)).toEqual([[i + 5, i * 100 + 500]]);
+      }
+    });
+  });
+
+  test('does not replace another row that has the outdated unique value', async () => {
+    await story(69, async (world) => {
+      const old = await serving(world, ITEM);
+      await serving(
+        world,
+        ITEM,
+        changeColumns('0002', `item.price to cents integer unique ${SETS}`),
+      );
+      for (const save of [SAVES[0].replace('update', 'update or replace'), SAVES[1]]) {
+        await expect(old.database.execute(save, [2, 7])).rejects.toThrow('outdated value');
+        await old.database.execute(save, [3, 1999]);
+      }
+      expect(await rows(old, 'select cents from item order by id')).toEqual([[300], [7]]);
+    });
   });
 });
 

@@ -92,9 +92,9 @@ async function play(world: World, change: OrdinaryChange, oracle: Oracle): Promi
   const ownStatements = schema.turns
     .flatMap(({ statements }) => statements)
     .map((each) => same(each(schema.original)));
-  const writeOld = async (turn: number): Promise<void> => {
+  const writeOld = async (turn: number, isShared = false): Promise<void> => {
     const own = turn % 2 === 0 ? ownStatements.pop() : undefined;
-    await oracle.compare(old, own ?? change.draw('old'));
+    await oracle.compare(old, own ?? change.draw('old', isShared));
   };
   const compareOld = async (): Promise<void> => {
     for (const each of schema.dump) await oracle.compare(old, same(each(schema.original)));
@@ -125,8 +125,8 @@ async function play(world: World, change: OrdinaryChange, oracle: Oracle): Promi
     oracle.replaceNull();
     await compareOld();
     await oracle.compare(fresh, change.dump);
-    if (i % 3 === 0) await writeOld(i / 3);
-    else await oracle.compare(fresh, change.draw('new'));
+    if (i % 3 === 0) await writeOld(i / 3, true);
+    else await oracle.compare(fresh, change.draw('new', true));
   }
   oracle.replaceNull();
   await old.database.close();

@@ -168,6 +168,11 @@ test.each([
     "alter table item rename to a; alter table a rename to b; insert into b values (99, 'z')",
     [-2, 99],
   ],
+  [
+    'renames that end with the first name',
+    `alter table item rename to a; alter table a rename to b; alter table b rename to item; ${LAST}`,
+    [-2, 99],
+  ],
   ['a rename and a drop', 'alter table item rename to a; drop table a', [-2, 'CHANGES_LOST']],
   ['the end of the log', 'drop table __quorate_row', ['CHANGES_LOST']],
 ])('a connected listener goes on or is told after %s', (_, change, expected) =>

@@ -16,6 +16,8 @@ const LABELLED: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
+const COUNTER_LOOKUP = ['OpenRead', 'String8', 'Null', 'Rewind', 'Column', 'Ne'];
+
 /**
  * Returns the program that SQLite compiles for a statement, one line per instruction, without the names of tables and
  * columns. Two statements with the same program do the same. Throws SQLite's errors.
@@ -30,10 +32,15 @@ export function bytecodeOf(on: PlainConnection, sql: string, quotes: DoubleQuote
       const operands = OPERANDS.map((column) => listing.text(column));
       lines.push([opcode, ...operands, LABELLED.has(opcode) ? '' : listing.text(P4)].join(' '));
     }
-    return lines;
+    return lines.map((line, i) => (isCounterName(lines, i) ? 'String8' : line));
   } finally {
     listing.release();
   }
+}
+
+/** Whether an instruction loads the name under which an INSERT seeks its table's counter in `sqlite_sequence`. */
+function isCounterName(lines: readonly string[], at: number): boolean {
+  return COUNTER_LOOKUP.every((opcode, i) => lines[at - 1 + i]?.startsWith(`${opcode} `));
 }
 
 /** Whether a CREATE or DROP statement has anything to do. With IF [NOT] EXISTS it may not. */

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { EnginePair, one, rows } from '../../../test/support/engine-pair.ts';
-import { QuorateError, utf8 } from '../../common/base/index.ts';
+import { QuorateError, randomBelow, SeededRandom, utf8 } from '../../common/base/index.ts';
 import type { Rename } from '../../common/sql/index.ts';
 import { ordinarySchema, type SpelledSql } from '../../migrations/testing/ordinary-schemas.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
@@ -118,11 +118,72 @@ describe('a release that lacks a rename (E10, M24)', () => {
   });
 });
 
+describe('a renamed table with AUTOINCREMENT', () => {
+  const TICKET = `create table ticket (id integer primary key autoincrement, code unique);
+    create table request (code); create trigger opens after insert on request begin
+      insert into ticket (code) values (new.code); end;
+    insert into ticket (code) values ('a'), ('b'); delete from ticket where id = 2`;
+  const WRITES = [
+    'insert into @ (code) values (null) returning id',
+    "insert into @ (code) values ('a')",
+    "insert or ignore into @ (code) values ('a')",
+    "insert or fail into @ (code) values (null), ('a')",
+    "insert into @ (code) values (null), ('a')",
+    'insert into @ (id) select max(id) + 10 from @',
+    'insert into request values (null)',
+    'delete from @ where id > 1',
+    'select last_insert_rowid(), changes()',
+  ];
+
+  it.each([1, 2, 3])('has one counter for all callers: seed %i', (seed) => {
+    const { old, either } = renamed(`${TICKET}; alter table ticket rename to issue`, [
+      { from: 'ticket', to: 'issue' },
+    ]);
+    const plain = pair.engine.open(new PageStore(new SlotArena()));
+    plain.pinPolicy = 'head';
+    plain.execute(TICKET);
+    const random = new SeededRandom(seed);
+    const pick = <T>(from: readonly T[]): T => from[randomBelow(random, from.length)];
+    for (let turn = 0; turn < 40; turn++) {
+      const on = pick([old, either, pair.writer]);
+      const writes = ['insert into @ default values', pick(WRITES), pick(WRITES), pick(WRITES)];
+      const end = pick(['', '', 'commit', 'rollback']);
+      for (const sql of end === '' ? writes : ['begin', ...writes, end]) {
+        const found = answer(on, sql.replaceAll('@', on === pair.writer ? 'issue' : 'ticket'));
+        const expected = answer(plain, sql.replaceAll('@', 'ticket'));
+        if (typeof expected === 'string') expect(found, sql).toMatch(/UNIQUE/);
+        else expect(found, sql).toEqual(expected);
+      }
+      expect(rows(pair.writer, 'select * from issue')).toEqual(rows(plain, 'select * from ticket'));
+      expect(rows(pair.writer, 'select * from sqlite_sequence')).toEqual(
+        rows(plain, "select 'issue', seq from sqlite_sequence"),
+      );
+    }
+  });
+
+  it('commits nothing for a refused INSERT, and lets the older release reset the counter, but not query it', () => {
+    const { old } = renamed(`${TICKET}; alter table ticket rename to issue`, [
+      { from: 'ticket', to: 'issue' },
+    ]);
+    const { change } = pair.store.head;
+    expect(answer(old, "insert into ticket (code) values ('a')")).toMatch(/UNIQUE/);
+    expect(pair.store.head.change).toBe(change);
+    expect(answer(old, 'select seq from sqlite_sequence')).toMatch(/^RENAMED: .*ticket to issue/);
+    rows(old, "update sqlite_sequence set seq = 50 where name = 'ticket'");
+    expect(one(pair.writer, 'insert into issue default values returning id')).toBe(51);
+  });
+});
+
 describe('a caller of an unknown release', () => {
   it.each([
     ['select name from user', ['name'], ['Ada']],
     ['select full_name from user', ['full_name'], ['Ada']],
     ['select upper(full_name) from user', ['upper(full_name)'], ['ADA']],
+    ['select * from user', ['id', 'full_name', 'name'], [1, 'Ada', 'Ada']],
+    ['update user set id = 1 returning *', ['id', 'full_name', 'name'], [1, 'Ada', 'Ada']],
+    ["select * from user where name = 'Ada'", ['id', 'name'], [1, 'Ada']],
+    ["select * from user where full_name = 'Ada'", ['id', 'full_name'], [1, 'Ada']],
+    ['select * from pet', ['owner', 'full_name', 'name'], [1, 'Rex the First', 'Rex']],
     ['select full_name from pet', ['full_name'], ['Rex the First']],
     [
       'select u.full_name a, p.full_name b from user u, pet p',
@@ -198,7 +259,7 @@ it.each(Array.from({ length: SCHEMAS }, (_, i) => i + 1))(
   (seed) => {
     const schema = ordinarySchema(seed, { without: ['fts5 external content'] });
     const { original } = schema;
-    const table = seed % 2 === 0 || schema.features.has('autoincrement') ? original.table : 'moved';
+    const table = seed % 2 === 0 ? original.table : 'moved';
     const spellings = { old: original, new: { table, column: 'title' } };
     const alter = [`alter table ${original.table} rename column ${original.column} to title`];
     const undone: Rename[] = [

@@ -1,10 +1,13 @@
 import { must, QuorateError, SQLITE, utf8 } from '../../common/base/index.ts';
 import { createsFromQuery, find, firstKeyword, wordsOf } from '../../common/sql/index.ts';
+import { ACTION, type AuthorizerQuestion } from './authorizer.ts';
 import { changesSchema } from './bytecode.ts';
+import { EARLIER_ROW_QUERY, rowQueryWithOldNames } from './earlier-row-reader.ts';
 import type { DoubleQuotes } from './exact-names.ts';
-import { type Naming, STORED_NAMES } from './naming.ts';
+import { hasOldNames, type Naming, STORED_NAMES } from './naming.ts';
 import { NestedQuery } from './nested-query.ts';
 import { OldSchema } from './old-schema.ts';
+import type { RenamedSequence } from './old-sequences.ts';
 import { type Compile, orSqlError, type PlainConnection } from './plain-connection.ts';
 import type { Statement, WrittenAs } from './statement.ts';
 import { NO_DEFINITION, type Translation, Translator } from './translator.ts';
@@ -36,12 +39,25 @@ export class CallerNames {
 
   /** Whether statements are compiled as they are written. */
   get areStored(): boolean {
-    return this.#naming === STORED_NAMES;
+    return !hasOldNames(this.#naming);
+  }
+
+  /** Whether the authorizer is asked about one of the caller's `nullColumns`. */
+  readsAsNull({ action, first, second }: AuthorizerQuestion): boolean {
+    const { nullColumns } = this.#naming;
+    return (
+      action === ACTION.READ && nullColumns.length > 0 && nullColumns.includes(`${first}.${second}`)
+    );
   }
 
   /** The renames by which the names that SQLite uses now differ from those in `sqlite_schema`, the newest first. */
   undoneNow(): Naming['undone'] {
     return this.#older?.schema.undoneNow() ?? [];
+  }
+
+  /** The AUTOINCREMENT counters that SQLite now seeks under another name than the stored one. */
+  sequencesNow(): readonly RenamedSequence[] {
+    return this.#older?.schema.sequencesNow() ?? [];
   }
 
   /** Whether `use` can switch to a naming without loading another schema. */
@@ -89,6 +105,14 @@ export class CallerNames {
 
   /** Compiles a statement of the caller. Throws SQLite's errors, and RENAMED if the names cannot be served exactly. */
   prepare(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
+    const statement = this.#prepare(compile, quotes);
+    if (statement?.sql !== EARLIER_ROW_QUERY) return statement;
+    const { undone, alternatives } = this.#naming;
+    const sql = rowQueryWithOldNames(alternatives.at(-1) ?? undone);
+    return this.#standIn(sql, release(statement), quotes);
+  }
+
+  #prepare(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
     const older = this.#older;
     if (older === undefined) return this.#withEitherNames(compile, quotes);
     if (!older.schema.isLoaded()) {
@@ -96,6 +120,7 @@ export class CallerNames {
       if (!older.schema.isLoaded()) return this.#withLostNames(older, compile, quotes);
     }
     const statement = compile(this.#connection, quotes);
+    if (statement?.usesSequences === true && statement.readonly) this.#refuseSequences(statement);
     if (statement === undefined || !writesSchema(statement)) return statement;
     // The text of the schema must never be written through old names: it would not fit the rest.
     const written = release(statement);
@@ -108,6 +133,16 @@ export class CallerNames {
     }
     older.schema.unload();
     return compile(this.#connection, quotes);
+  }
+
+  /** A query cannot lend the AUTOINCREMENT counters their old names, as a write does (`old-sequences.ts`). */
+  #refuseSequences(query: Statement): void {
+    const [table] = this.sequencesNow();
+    if (table === undefined || query.isExplain) return;
+    query.release();
+    throw renamed(
+      `this query reads sqlite_sequence, where a newer release has renamed ${table.old} to ${table.stored}: run it from that release`,
+    );
   }
 
   /** Serves an older release while SQLite has the stored names, as in a transaction that has changed the schema. */
@@ -147,11 +182,42 @@ export class CallerNames {
         return this.#translated(translator, sql, found);
       }
       if (statement === undefined) throw asIs;
+      const withBoth = this.#withBothNames(statement, compile, quotes);
+      if (withBoth !== undefined) return withBoth;
       isKept = true;
       return statement;
     } finally {
       if (!isKept) statement?.release();
     }
+  }
+
+  /**
+   * A statement that spells neither name of a column may come from any release. So its `*` gives the column under the
+   * oldest name, and once more after the last column under each later one. Undefined = it has no such column.
+   */
+  #withBothNames(
+    statement: Statement,
+    compile: Compile,
+    quotes: DoubleQuotes,
+  ): Statement | undefined {
+    const { sql, tail, columns } = statement;
+    if (!sql.includes('*')) return undefined;
+    const spellings = [columns.names];
+    for (const translator of this.#alternatives?.translators ?? []) {
+      if (!columns.names.some((name) => translator.words.isNewName(name))) continue;
+      const found = translator.translate(compile, quotes);
+      if (found instanceof QuorateError || found?.sql !== sql) continue;
+      spellings.unshift(found.written.columnNames);
+    }
+    const columnNames = [...spellings[0]];
+    const sources = columnNames.map((_, i) => i);
+    for (const [i, name] of spellings.flatMap((names) => [...names.entries()])) {
+      if (columnNames.includes(name)) continue;
+      columnNames.push(name);
+      sources.push(i);
+    }
+    if (columnNames.every((name, i) => name === columns.names[i])) return undefined;
+    return this.#standIn(sql, { sql, tail, columnNames, sources }, quotes);
   }
 
   /** The translator does not see what the open transaction has dropped, so it cannot know that a CREATE is needless. */

@@ -20,6 +20,10 @@ const VIEWS = `select name from main.sqlite_schema where type = 'view' and name 
 const PAGE = "select rootpage from main.sqlite_schema where type = 'table' and name = ?";
 const NAME = "select name from main.sqlite_schema where type = 'table' and rootpage = ?";
 const RELABEL = `update main.${ROW_LOG} set name = ?2 where name = ?1 collate nocase`;
+/** Lets the markers of earlier renames point to the table's newest name. That of the name itself no longer ends it. */
+const REDIRECT = `
+  update main.${ROW_LOG} set old = iif(name = '${LOGGED}' || ?2 collate nocase, null, json_object('renamedTo', ?2))
+  where iif(name glob '${LOGGED}*', old ->> 'renamedTo', null) = ?1 collate nocase`;
 const LAST_MARKER = `
   select json_array(cast(number as text), json(old)) from main.${ROW_LOG}
   where name = ? collate nocase order by number desc limit 1`;
@@ -80,6 +84,7 @@ export class LoggedSchemaChange {
     }
     const [name] = this.#run(NAME, page);
     this.#run(`create view if not exists main.${quoteIdentifier(LOGGED + name)} as select 1`);
+    this.#run(REDIRECT, table, name);
     // Readers will ask for the entries that are already in the log under the new name.
     this.#run(RELABEL, table, name);
     this.#run(RELABEL, LOGGED + table, LOGGED + name);

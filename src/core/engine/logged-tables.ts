@@ -52,7 +52,7 @@ export function loggedTables(connection: RawConnection, undone: readonly Rename[
 }
 
 /** Returns the name that a table had before the renames, and the renames of its columns, the oldest first. */
-function beforeRenames(
+export function beforeRenames(
   name: string,
   undone: readonly Rename[],
 ): { readonly parsedName: string; readonly columnRenames: readonly Rename[] } {

@@ -139,20 +139,30 @@ export class NestedQuery {
     return this.#library.exports.sqlite3_column_int64(this.#at, column);
   }
 
-  /** Returns the first column of the current row to SQLite as the result of a function or virtual table. */
-  answer(context: Pointer): void {
+  /** Returns a column of the current row to SQLite as the result of a function or virtual table. */
+  answer(context: Pointer, column = 0): void {
     const { exports } = this.#library;
     const at = this.#at;
-    const type = exports.sqlite3_column_type(at, 0);
-    if (type === COLUMN_TYPE.integer) exports.sqlite3_result_int64(context, this.integer());
+    const type = exports.sqlite3_column_type(at, column);
+    if (type === COLUMN_TYPE.integer) exports.sqlite3_result_int64(context, this.integer(column));
     else if (type === COLUMN_TYPE.float) {
-      exports.sqlite3_result_double(context, exports.sqlite3_column_double(at, 0));
+      exports.sqlite3_result_double(context, exports.sqlite3_column_double(at, column));
     } else if (type === COLUMN_TYPE.text) {
-      const text = exports.sqlite3_column_text(at, 0);
-      exports.sqlite3_result_text(context, text, exports.sqlite3_column_bytes(at, 0), TRANSIENT);
+      const text = exports.sqlite3_column_text(at, column);
+      exports.sqlite3_result_text(
+        context,
+        text,
+        exports.sqlite3_column_bytes(at, column),
+        TRANSIENT,
+      );
     } else if (type === COLUMN_TYPE.blob) {
-      const blob = exports.sqlite3_column_blob(at, 0);
-      exports.sqlite3_result_blob(context, blob, exports.sqlite3_column_bytes(at, 0), TRANSIENT);
+      const blob = exports.sqlite3_column_blob(at, column);
+      exports.sqlite3_result_blob(
+        context,
+        blob,
+        exports.sqlite3_column_bytes(at, column),
+        TRANSIENT,
+      );
     }
   }
 }

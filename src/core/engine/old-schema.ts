@@ -8,6 +8,8 @@ import {
   type Version,
 } from '../pages/index.ts';
 import { type Execution, LOCK } from './execution.ts';
+import { SqlError } from './nested-query.ts';
+import { type RenamedSequence, renamedSequences } from './old-sequences.ts';
 import { executeUnchecked, type PlainConnection } from './plain-connection.ts';
 import { sqliteError } from './sqlite-library.ts';
 
@@ -30,6 +32,7 @@ export class OldSchema {
   readonly #more: readonly string[];
   /** Schema cookie of the version for which the old names were loaded; undefined = they are known to be lost. */
   #loadedFor: number | undefined;
+  #sequences: readonly RenamedSequence[] = [];
 
   /** `more` are further statements that change the schema of the fork. */
   constructor(
@@ -56,6 +59,11 @@ export class OldSchema {
   /** The renames that are undone in the schema which SQLite has now. Unlike `isLoaded`, this changes nothing. */
   undoneNow(): readonly Rename[] {
     return this.#loadedFor !== undefined && hasMarker(this.#connection) ? this.#undone : [];
+  }
+
+  /** The AUTOINCREMENT counters that SQLite now seeks under another name than the stored one. */
+  sequencesNow(): readonly RenamedSequence[] {
+    return this.#sequences.length > 0 && this.undoneNow().length > 0 ? this.#sequences : [];
   }
 
   #isCurrent(): boolean {
@@ -99,6 +107,7 @@ export class OldSchema {
     const helper = this.#connection.openHelper(fork);
     try {
       helper.library.configure(helper.db, DBCONFIG_DEFENSIVE, 0);
+      this.#sequences = renamedSequences(helper, this.#undone);
       const steps = [
         // With a writable schema, ALTER TABLE passes over a broken view instead of failing.
         'pragma writable_schema = on',
@@ -113,6 +122,7 @@ export class OldSchema {
       ];
       executeUnchecked(helper, steps.join(';\n'));
     } catch (error) {
+      if (error instanceof SqlError) throw helper.errorOf(error.code);
       // ALTER TABLE then also accepts a name that is taken. SQLite calls the resulting schema of the fork corrupt.
       const isTaken = error instanceof QuorateError && error.code === 'SQLITE_CORRUPT';
       throw isTaken ? sqliteError(SQLITE.ERROR, error.message) : error;

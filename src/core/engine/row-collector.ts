@@ -34,7 +34,9 @@ export class RowCollector implements SavepointListener {
   /** Why a row could not be collected. The hook cannot fail the statement, so the error waits for `entries`. */
   #failure: unknown;
   /** True if SQLite has gone back to the outermost savepoint. Without one of the caller, that is the statement's own. */
-  isAllUndone = false;
+  #isAllUndone = false;
+  /** Whether the hook has reported a row of any table. */
+  #hasWritten = false;
 
   constructor(execution: Execution, setup: CollectorSetup) {
     this.#execution = execution;
@@ -46,6 +48,11 @@ export class RowCollector implements SavepointListener {
     return this.#buffer.isEmpty && this.#failure === undefined;
   }
 
+  /** Whether the statement has written no row, or SQLite has undone all of them. */
+  get keepsNothing(): boolean {
+    return this.#isAllUndone || !this.#hasWritten;
+  }
+
   /** Sets the tables whose rows are collected. */
   watch(tables: readonly LoggedTable[]): void {
     this.#closeVirtualColumns();
@@ -55,6 +62,7 @@ export class RowCollector implements SavepointListener {
 
   /** The pre-update hook. `action` is SQLITE_INSERT, SQLITE_UPDATE or SQLITE_DELETE. */
   changed(action: number, schema: string, name: string): void {
+    this.#hasWritten = true;
     const position = this.#positions.get(name);
     if (position === undefined || schema !== 'main' || this.#failure !== undefined) return;
     const table = this.#tables[position];
@@ -93,7 +101,7 @@ export class RowCollector implements SavepointListener {
 
   rollBackTo(level: number): void {
     this.#buffer.cutBackTo(this.#savepoints.get(level) ?? 0);
-    this.isAllUndone ||= level === 0;
+    this.#isAllUndone ||= level === 0;
   }
 
   /** Yields what was collected, in order. Throws if a changed row could not be collected. */
@@ -109,7 +117,8 @@ export class RowCollector implements SavepointListener {
   clear(): void {
     this.#buffer.clear();
     this.#savepoints.clear();
-    this.isAllUndone = false;
+    this.#isAllUndone = false;
+    this.#hasWritten = false;
     this.#failure = undefined;
   }
 

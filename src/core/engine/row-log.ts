@@ -1,24 +1,29 @@
-import { QuorateError, SQLITE } from '../../common/base/index.ts';
+import { SQLITE } from '../../common/base/index.ts';
 import type { Rename } from '../../common/sql/index.ts';
+import { mayBeFail } from './conflicts.ts';
 import type { Execution } from './execution.ts';
 import { KeptQueries } from './kept-queries.ts';
 import { hasRowLog, LoggedSchemaChange } from './logged-schema.ts';
 import { loggedTables } from './logged-tables.ts';
 import { SqlError } from './nested-query.ts';
+import { type RenamedSequence, useOldSequences, useStoredSequences } from './old-sequences.ts';
 import { RowCollector } from './row-collector.ts';
 import { RowEntries } from './row-entries.ts';
 import type { RowHooks } from './row-hooks.ts';
 import { WATCH_SAVEPOINTS } from './savepoint-table.ts';
 
-const CONSTRAINT = 19;
-/** SQLITE_CONSTRAINT_FOREIGNKEY and SQLITE_CONSTRAINT_DATATYPE, the violations to which no conflict clause applies. */
-const ALWAYS_ABORT: ReadonlySet<number> = new Set([787, 3091]);
+/** How the names that SQLite has parsed differ from the stored ones, for a connection with old names. */
+export interface ParsedNames {
+  undoneNow(): readonly Rename[];
+  sequencesNow(): readonly RenamedSequence[];
+}
 
 /** What the authorizer has found out about a statement. */
 export interface LoggedTraits {
   readonly changesObjects: boolean;
   readonly changesLoggedRows: boolean;
   readonly droppedTable: string | undefined;
+  readonly usesSequences: boolean;
 }
 
 /** One execution of a statement that concerns the row log. */
@@ -31,44 +36,56 @@ export interface LoggedRun {
 /**
  * Logs the rows that the statements of one connection change. They are collected while a statement runs, and appended
  * to the log after it, in the same transaction. If that fails, the whole transaction is rolled back, because it must
- * not commit rows without their entries (E11). Methods throw QuorateError.
+ * not commit rows without their entries (E11). The same wrapping lends AUTOINCREMENT counters their old names
+ * (`old-sequences.ts`). Methods throw QuorateError.
  */
 export class RowLog {
   readonly #execution: Execution;
   readonly #hooks: RowHooks;
-  readonly #undoneRenames: () => readonly Rename[];
+  readonly #names: ParsedNames;
   readonly #queries: KeptQueries;
   /** Undefined until a statement may change a logged table. */
   #collector: RowCollector | undefined;
   /** How often WATCH_SAVEPOINTS had been recompiled when the collector got its tables; undefined = it needs them anew. */
   #compilation: number | undefined;
+  /** The counters that have their old names while a statement runs. */
+  #lent: readonly RenamedSequence[] = [];
 
-  /** `undoneRenames` tells whether the connection uses old names (`old-schema.ts`). The log has the stored ones. */
-  constructor(execution: Execution, hooks: RowHooks, undoneRenames: () => readonly Rename[]) {
+  constructor(execution: Execution, hooks: RowHooks, names: ParsedNames) {
     this.#execution = execution;
     this.#hooks = hooks;
-    this.#undoneRenames = undoneRenames;
+    this.#names = names;
     this.#queries = new KeptQueries(execution);
   }
 
   /** Call this before the first step of a statement. Returns undefined if the statement does not concern the log. */
-  begin({ changesObjects, changesLoggedRows, droppedTable }: LoggedTraits): LoggedRun | undefined {
+  begin(traits: LoggedTraits): LoggedRun | undefined {
+    const { changesObjects, changesLoggedRows, droppedTable, usesSequences } = traits;
     const ownsTransaction = !this.#inTransaction();
     try {
-      if (changesObjects ? !hasRowLog(this.#execution) : !changesLoggedRows) return undefined;
+      const sequences = usesSequences && !changesObjects ? this.#names.sequencesNow() : [];
+      const isLogged = changesObjects ? hasRowLog(this.#execution) : changesLoggedRows;
+      if (!isLogged && sequences.length === 0) return undefined;
       // Compile the rollback now, since it may be needed because memory has run out.
       this.#queries.get('rollback');
       if (ownsTransaction) this.#queries.run('begin immediate');
       const schemaChange = changesObjects
         ? new LoggedSchemaChange(this.#execution, this.#queries, droppedTable)
         : undefined;
+      if (sequences.length > 0) this.#lend(sequences);
       // DROP TABLE may change rows of other tables through foreign keys. No other change of the schema reports rows.
       if (!changesObjects || droppedTable !== undefined) this.#collect(droppedTable);
       this.#hooks.allowCommits(this.#execution.db, false);
       return { ownsTransaction, schemaChange };
     } catch (error) {
-      throw ownsTransaction || changesObjects ? this.#abort(error) : this.#translated(error);
+      const isBegun = ownsTransaction || changesObjects || this.#lent.length > 0;
+      throw isBegun ? this.#abort(error) : this.#translated(error);
     }
+  }
+
+  #lend(sequences: readonly RenamedSequence[]): void {
+    this.#lent = sequences;
+    this.#execution.uncounted(() => useOldSequences(this.#queries, sequences));
   }
 
   /** Starts collecting the changed rows of all logged tables except `dropped`. */
@@ -79,7 +96,7 @@ export class RowLog {
     execution.uncounted(() => watch.run());
     // SQLite recompiles that statement after each change of the schema, including one that was rolled back.
     if (watch.compilation !== this.#compilation || dropped !== undefined) {
-      const tables = loggedTables(execution, this.#undoneRenames());
+      const tables = loggedTables(execution, this.#names.undoneNow());
       collector.watch(tables.filter(({ name }) => name !== dropped));
       this.#compilation = dropped === undefined ? watch.compilation : undefined;
     }
@@ -112,8 +129,9 @@ export class RowLog {
     const execution = this.#execution;
     execution.rememberChanges();
     // SQLite writes the pages of a statement that it has undone, so a commit would make the failure look partly done.
-    const isUndone = failure !== undefined && this.#collector?.isAllUndone === true;
-    if (!this.#inTransaction() || (ownsTransaction && (isUndone || !commitsAfter(failure)))) {
+    const keepsNothing = this.#collector?.keepsNothing === true;
+    const isUndone = failure !== undefined && (keepsNothing || !mayBeFail(failure));
+    if (!this.#inTransaction() || (ownsTransaction && isUndone)) {
       this.#rollBack();
       return;
     }
@@ -129,7 +147,7 @@ export class RowLog {
     }
   }
 
-  /** Stops collecting, and appends what was collected. */
+  /** Stops collecting, appends what was collected, and gives the counters their stored names. */
   #append(): void {
     const collector = this.#collector;
     this.#hooks.detach(this.#execution.db);
@@ -138,6 +156,8 @@ export class RowLog {
       for (const entry of collector.entries()) entries.append(entry);
     }
     collector?.clear();
+    useStoredSequences(this.#queries, this.#lent);
+    this.#lent = [];
   }
 
   /** Rolls the transaction back because of `error`, and returns the error to throw. */
@@ -152,6 +172,7 @@ export class RowLog {
     this.#hooks.detach(execution.db);
     this.#hooks.allowCommits(execution.db, true);
     this.#collector?.clear();
+    this.#lent = [];
     execution.discardChanges();
     if (!this.#inTransaction()) return;
     try {
@@ -175,14 +196,4 @@ export class RowLog {
     this.#collector?.close();
     this.#queries.close();
   }
-}
-
-/**
- * Whether SQLite commits what is left of a statement outside a transaction. After a failure it does so only for the
- * conflict clause FAIL. With ABORT, SQLite has undone the statement, or it had written nothing yet.
- */
-function commitsAfter(failure: unknown): boolean {
-  if (failure === undefined) return true;
-  const code = (failure instanceof QuorateError && failure.rawCode) || SQLITE.ERROR;
-  return (code & 255) === CONSTRAINT && !ALWAYS_ABORT.has(code);
 }

@@ -33,6 +33,8 @@ interface Columns {
 /** A statement as its caller has written it. */
 export interface WrittenAs extends Pick<Statement, 'sql' | 'tail'> {
   readonly columnNames: readonly string[];
+  /** For each of these names, the position of the compiled column that it shows; missing = the same position. */
+  readonly sources?: readonly number[];
 }
 
 /** A compiled statement of one connection. */
@@ -52,6 +54,8 @@ export class Statement {
   readonly changesObjects: boolean;
   /** True if the statement uses last_insert_rowid(), changes() or total_changes(), even in a view or trigger. */
   readonly usesCounters: boolean;
+  /** True if the statement inserts rows or uses `sqlite_sequence`. It is known only for callers with old names. */
+  readonly usesSequences: boolean;
   /** False for a plain INSERT of one row without triggers, which SQLite refuses before it writes anything. */
   readonly mayWriteSeveralRows: boolean;
   /** True if the statement may change a table whose rows are logged, even through a trigger or a foreign key. */
@@ -76,6 +80,7 @@ export class Statement {
   #parameterNames: readonly string[] | undefined;
   #columns: Columns | undefined;
   #writtenNames: readonly string[] | undefined;
+  #sources: WrittenAs['sources'];
 
   constructor(
     execution: Execution & { readonly rowLog: RowLog },
@@ -98,6 +103,7 @@ export class Statement {
     this.definesSchema = traits.definesSchema;
     this.changesObjects = traits.changesObjects;
     this.usesCounters = traits.usesCounters;
+    this.usesSequences = traits.usesSequences;
     this.changesLoggedRows = traits.changesLoggedRows;
     this.droppedTable = traits.droppedTable;
     this.mayWriteSeveralRows = traits.mayWriteSeveralRows;
@@ -108,11 +114,17 @@ export class Statement {
   }
 
   /** Makes this statement, which must not be cached, appear as the one of which it is a translation. */
-  standFor({ sql, tail, columnNames }: WrittenAs): void {
+  standFor({ sql, tail, columnNames, sources }: WrittenAs): void {
     assert(this.cacheKey === undefined, 'a cached statement stands for another');
     this.sql = sql;
     this.tail = tail;
     this.#writtenNames = columnNames;
+    this.#sources = sources;
+  }
+
+  /** Returns the position that a result column has in the compiled statement. */
+  #source(column: number): number {
+    return this.#sources === undefined ? column : this.#sources[column];
   }
 
   /** True for EXPLAIN and EXPLAIN QUERY PLAN. */
@@ -129,7 +141,7 @@ export class Statement {
   }
 
   get columnCount(): number {
-    return this.#exports.sqlite3_column_count(this.#pointer());
+    return this.#sources?.length ?? this.#exports.sqlite3_column_count(this.#pointer());
   }
 
   get compilation(): number {
@@ -142,7 +154,9 @@ export class Statement {
     const { compilation } = this;
     if (this.#columns?.compilation === compilation) return this.#columns;
     const texts = (read: (at: Pointer, column: number) => Pointer): readonly string[] =>
-      Array.from({ length: this.columnCount }, (_, i) => this.#library.text(read(at, i)));
+      Array.from({ length: this.columnCount }, (_, i) =>
+        this.#library.text(read(at, this.#source(i))),
+      );
     const names = texts(this.#exports.sqlite3_column_name);
     this.#columns = {
       compilation,
@@ -272,8 +286,9 @@ export class Statement {
   #begin(): void {
     this.#checkVectors();
     this.#execution.begin(this);
-    const mayBeLogged = (this.changesObjects || this.changesLoggedRows) && !this.isExplain;
-    this.#logged = mayBeLogged ? this.#rowLog.begin(this) : undefined;
+    const mayBeWrapped =
+      this.changesObjects || this.changesLoggedRows || (this.usesSequences && !this.readonly);
+    this.#logged = mayBeWrapped && !this.isExplain ? this.#rowLog.begin(this) : undefined;
   }
 
   /** Logs the changes of a statement with RETURNING. If that fails, ends the statement and its transaction. */
@@ -369,42 +384,42 @@ export class Statement {
 
   /** Returns the SQLite type of a column in the current row, as one of `COLUMN_TYPE`. */
   type(column: number): number {
-    return this.#exports.sqlite3_column_type(this.#at, column);
+    return this.#exports.sqlite3_column_type(this.#at, this.#source(column));
   }
 
   /** Returns a column of the current row as a double. A large integer is rounded. */
   double(column: number): number {
-    return this.#exports.sqlite3_column_double(this.#at, column);
+    return this.#exports.sqlite3_column_double(this.#at, this.#source(column));
   }
 
   /** Returns an integer column of the current row with all of its 64 bits. */
   bigint(column: number): bigint {
-    return this.#exports.sqlite3_column_int64(this.#at, column);
+    return this.#exports.sqlite3_column_int64(this.#at, this.#source(column));
   }
 
   /** Returns an integer as a number if it is safe, otherwise as a bigint. */
   integer(column: number): number | bigint {
-    const value = this.#library.columnDoubleOfInteger(this.#at, column);
+    const value = this.#library.columnDoubleOfInteger(this.#at, this.#source(column));
     return Number.isSafeInteger(value) ? value : this.bigint(column);
   }
 
   /** Returns the UTF-8 bytes of a text as a view of the WASM heap, which is valid until the next call of the engine. */
   textBytes(column: number): Uint8Array {
-    const at = this.#exports.sqlite3_column_text(this.#at, column);
-    const length = this.#exports.sqlite3_column_bytes(this.#at, column);
+    const at = this.#exports.sqlite3_column_text(this.#at, this.#source(column));
+    const length = this.#exports.sqlite3_column_bytes(this.#at, this.#source(column));
     return this.#library.bytes.subarray(at, at + length);
   }
 
   /** Returns a blob as a view of the WASM heap, which is valid until the next call of the engine. */
   blobBytes(column: number): Uint8Array {
-    const at = this.#exports.sqlite3_column_blob(this.#at, column);
-    const length = this.#exports.sqlite3_column_bytes(this.#at, column);
+    const at = this.#exports.sqlite3_column_blob(this.#at, this.#source(column));
+    const length = this.#exports.sqlite3_column_bytes(this.#at, this.#source(column));
     return this.#library.bytes.subarray(at, at + length);
   }
 
   text(column: number): string {
-    const at = this.#exports.sqlite3_column_text(this.#at, column);
-    const length = this.#exports.sqlite3_column_bytes(this.#at, column);
+    const at = this.#exports.sqlite3_column_text(this.#at, this.#source(column));
+    const length = this.#exports.sqlite3_column_bytes(this.#at, this.#source(column));
     if (length < SHORT_TEXT_BYTES) {
       const { bytes } = this.#library;
       let text = '';

@@ -19,6 +19,7 @@ export const NO_TRAITS = {
   acts: false,
   checksIntegrity: false,
   hasInsert: false,
+  usesSequences: false,
   mayWriteSeveralRows: false,
 };
 
@@ -42,4 +43,16 @@ export function noteTraits(
   ) {
     traits.checksIntegrity ||= isIntegrityCheck(library.text(first));
   }
+}
+
+/** Notes whether a statement may use `sqlite_sequence`. The authorizer is not told when an INSERT does so. */
+export function noteSequences(
+  traits: Traits,
+  action: number,
+  first: Pointer,
+  library: SqliteLibrary,
+): void {
+  const isAccess = action === ACTION.READ || action === ACTION.UPDATE || action === ACTION.DELETE;
+  traits.usesSequences ||=
+    action === ACTION.INSERT || (isAccess && library.text(first) === 'sqlite_sequence');
 }

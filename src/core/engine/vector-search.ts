@@ -6,7 +6,6 @@ import type { SqliteLibrary } from './sqlite-library.ts';
 import { findVectorIndex } from './vector-index.ts';
 import type { Vectors } from './vectors.ts';
 
-const CONSTRAINT = 19;
 /** SQLITE_VTAB_INNOCUOUS: allowed in views. */
 const INNOCUOUS = 2;
 /** SQLITE_INDEX_CONSTRAINT_EQ. */
@@ -25,6 +24,8 @@ export class VectorSearch {
   readonly #module: Pointer;
   /** Running queries by cursor. A cursor without a query has reached its end. */
   readonly #queries = new Map<Pointer, NestedQuery>();
+  /** For each running query, one row with its parameters. They are the values of the hidden columns. */
+  readonly #parameters = new Map<Pointer, NestedQuery>();
 
   constructor(library: SqliteLibrary, vectors: Vectors) {
     this.#library = library;
@@ -64,9 +65,11 @@ export class VectorSearch {
       ),
       call('ii', (cursor) => this.#reporting(cursor, () => this.#advance(cursor))),
       call('ii', (cursor) => (this.#queries.has(cursor) ? 0 : 1)),
-      call('iiii', (cursor, context, column) =>
-        column === PARAMETERS ? void row(cursor).answer(context) : undefined,
-      ),
+      call('iiii', (cursor, context, column) => {
+        if (column === PARAMETERS) row(cursor).answer(context);
+        else must(this.#parameters.get(cursor)).answer(context, column);
+        return undefined;
+      }),
       call('iii', (cursor, out) => {
         const rowid = row(cursor).integer();
         library.buffer.writeBigInt64LE(rowid, out);
@@ -87,20 +90,24 @@ export class VectorSearch {
   #plan(table: Pointer, plan: number): number {
     const { words, bytes } = this.#library;
     const [conditions, first, , , usage] = words.subarray(plan, plan + 5);
-    let given = 0;
+    const given = new Set<number>();
+    let hasUnknown = false;
     for (let i = 0; i < conditions; i++) {
       const condition = first + 12 * i;
       const column = words[condition >> 2];
       const [operator, isKnown] = bytes.subarray(condition + 4);
       if (column < 0 || column >= PARAMETERS || operator !== EQUAL) continue;
-      if (isKnown === 0) return CONSTRAINT;
-      given++;
+      hasUnknown ||= isKnown === 0;
+      // SQLite itself checks a second condition on a parameter, such as `WHERE k = 3`.
+      if (isKnown === 0 || given.has(column)) continue;
+      given.add(column);
       words[(usage >> 2) + 2 * i] = column + 1;
       // Set `omit`, so that SQLite does not check this constraint against the returned rows.
       bytes[usage + 8 * i + 4] = 1;
     }
-    if (given === PARAMETERS) return SQLITE.OK;
-    const message = `got ${given} parameters, expected ${PARAMETERS}`;
+    if (given.size === PARAMETERS) return SQLITE.OK;
+    if (hasUnknown) return SQLITE.CONSTRAINT;
+    const message = `got ${given.size} parameters, expected ${PARAMETERS}`;
     return this.#fail(table, new SqlError(`vector index(search): ${message}`));
   }
 
@@ -126,8 +133,10 @@ export class VectorSearch {
   }
 
   #end(cursor: Pointer): void {
-    this.#queries.get(cursor)?.end();
-    this.#queries.delete(cursor);
+    for (const queries of [this.#queries, this.#parameters]) {
+      queries.get(cursor)?.end();
+      queries.delete(cursor);
+    }
   }
 
   /** Begins a search, and moves to its first row. */
@@ -157,6 +166,10 @@ export class VectorSearch {
     const column = quoteIdentifier(index.column);
     const sql = `select ${key}, vector_distance_${metric}(${column}, ?) from main.${quoteIdentifier(table)}
       where ${column} is not null and (${where ?? 1}) order by 2 nulls last, 1 limit ${BigInt(count)}`;
+    const parameters = new NestedQuery({ library, db }, 'select ?, ?, ?', []);
+    this.#parameters.set(cursor, parameters);
+    for (const [i, value] of [name, vector, k].entries()) parameters.bindValue(i + 1, value);
+    parameters.step();
     this.#queries.set(cursor, new NestedQuery({ library, db }, sql, [bytes]));
     try {
       this.#advance(cursor);

@@ -97,6 +97,12 @@ describe('a vector index', () => {
       [2, 2],
       [3, 3],
     ]);
+    expect(rows(db, `select id, k, idx from ${top} where k = 2`)).toEqual([
+      [3, 2, 'near'],
+      [2, 2, 'near'],
+    ]);
+    expect(rows(db, `select id from ${top} where k = 3`)).toEqual([]);
+    expect(rows(db, "select id from vector_top_k('near', '[0,1]') where k = 1")).toEqual([[3]]);
     pair.write(`create view top as select id from ${top}`);
     expect(rows(pair.open(), 'select * from top')).toEqual([[3], [2]]);
   });

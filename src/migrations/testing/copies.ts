@@ -58,6 +58,19 @@ export class Copy {
   }
 }
 
+/** Opens a database as a tool does, which declares no migrations. */
+export function undeclared(world: World, database = 'app'): Database {
+  const { scheduler: clock, network, fleet } = world;
+  const random = world.stream('undeclared');
+  const client = createClient({
+    network: network.at('tool'),
+    clock,
+    random,
+    servers: fleet.addresses,
+  });
+  return client.database(database);
+}
+
 /** A cluster of three nodes on a calm network. */
 export async function formed(seed: number): Promise<World> {
   platform ??= { module: loadSqlite(), hash: sha256, turn };

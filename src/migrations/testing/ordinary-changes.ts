@@ -28,8 +28,8 @@ export interface OrdinaryChange {
   readonly replacement: string;
   /** The query with which the new release reads the whole table. */
   readonly dump: Twins;
-  /** Returns the next statement of a release. */
-  draw(release: 'old' | 'new'): Twins;
+  /** Returns the next statement of a release. `isShared` = the table has both the old and the new columns. */
+  draw(release: 'old' | 'new', isShared?: boolean): Twins;
 }
 
 /** Features that rule out a change with a second column. */
@@ -171,12 +171,23 @@ export function ordinaryChange(seed: number, operation: Operation): OrdinaryChan
     ? `${table}.${column} to ${column} ${type} not null set ${column} = ${filler}`
     : `${table}.${old.join(', ')} to ${definitions.join(', ')} set ${sets(fresh, there(old))}, ${sets(old, conversion.back(fresh))}`;
 
-  const draw = (release: 'old' | 'new'): Twins => {
+  const draw = (release: 'old' | 'new', isShared = false): Twins => {
     const id = 1 + randomBelow(random, 9);
     const isNew = release === 'new';
     const value = pick(VALUES[type].filter((each) => !(isNew && isRequire && each === 'null')));
     const values = [value, ...old.slice(1).map(() => (value === 'null' ? value : pick(SUFFIXES)))];
     const form = pick(FORMS.slice(isNew && isRequire ? 1 : 0));
+    // A write-back also sets the other release's columns, to what `SELECT *` gave at some earlier time.
+    const stale = [pick(VALUES[type].slice(0, -3)), ...old.slice(1).map(() => pick(SUFFIXES))];
+    // An INSERT that gives the new columns their defaults is taken for one that omits them.
+    const isDefault = ['null', "'none'", '5', '5.0'].includes(value);
+    const writesBack =
+      isShared &&
+      !isRequire &&
+      index !== 'unique' &&
+      !hasKey &&
+      !(isNew && isDefault) &&
+      chance(0.3);
     const spell = (columns: readonly string[], given: readonly string[], read: readonly string[]) =>
       form({
         table,
@@ -187,7 +198,9 @@ export function ordinaryChange(seed: number, operation: Operation): OrdinaryChan
         read: read.join(', '),
       });
     const plain = spell(old, values, isNew ? there(old) : old);
-    return { sql: isNew ? spell(fresh, there(values), fresh) : plain, plain };
+    if (!writesBack) return { sql: isNew ? spell(fresh, there(values), fresh) : plain, plain };
+    const both = isNew ? [...stale, ...there(values)] : [...values, ...there(stale)];
+    return { sql: spell([...old, ...fresh], both, isNew ? fresh : old), plain };
   };
   const dumpOf = (read: readonly string[]): string =>
     `select id, org, note, edits, ${read.join(', ')} from ${table} order by id`;

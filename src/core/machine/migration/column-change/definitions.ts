@@ -14,7 +14,7 @@ import { follow } from './sync-triggers.ts';
 /** A table with one row, in which the old and the new column definitions are tried side by side. */
 const PROBE = `${CHANGE_PREFIX}probe`;
 
-type Comparison = Pick<ChangeRecord, 'defaults' | 'required'>;
+type Comparison = Pick<ChangeRecord, 'defaults' | 'oldDefaults' | 'required'>;
 
 /** Throws PRECHECK_FAILED unless the table exists, has rowids, and has the old columns as ordinary columns. */
 export function checkTable(sql: SchemaSql, change: NamedChange): void {
@@ -70,7 +70,11 @@ export function compareDefinitions(sql: SchemaSql, change: NamedChange): Compari
     const mayBeOmitted = required.length === 0 || all.some((each) => defaultOf(each) !== 'NULL');
     checkExpressions(sql, change);
     if (mayBeOmitted) checkDefaults(sql, change, old);
-    return { defaults: change.fresh.map(defaultOf), required: required.map(({ name }) => name) };
+    return {
+      defaults: change.fresh.map(defaultOf),
+      oldDefaults: old.map(defaultOf),
+      required: required.map(({ name }) => name),
+    };
   });
 }
 

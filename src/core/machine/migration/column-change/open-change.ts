@@ -15,6 +15,8 @@ export interface ChangeRecord {
   readonly line: string;
   /** The default value of each new column as an SQL literal, in the order of the line. */
   readonly defaults: readonly string[];
+  /** The same for the old columns. */
+  readonly oldDefaults: readonly string[];
   /** The old and new NOT NULL columns without a default. Each release omits some of them from its INSERTs. */
   readonly required: readonly string[];
 }
@@ -27,6 +29,13 @@ export interface OpenChange extends ColumnChange, ChangeRecord {
   /** True until the existing rows are filled. Only the old columns can be written meanwhile. */
   readonly isFilling: boolean;
 }
+
+/**
+ * The columns of a change's view that tell its triggers who is writing. Each is 1, but reads as NULL for one kind of
+ * caller (`Naming.nullColumns`): a release that does not know the change, or a caller that declares no migrations. So
+ * the newer release, a migration and plain SQLite are all the same writer.
+ */
+export const WRITER_COLUMNS = { older: 'is_newer', undeclared: 'is_declared' } as const;
 
 /** Like `changeObjectName`, in quotes. */
 export function objectSql(change: ColumnChange, suffix?: string): string {
@@ -45,7 +54,8 @@ export function expressionOf({ values }: ColumnChange, column: string): string {
 
 /** Returns the statement that stores the record of a change. */
 export function recordSql(change: ColumnChange, record: ChangeRecord): string {
-  return `create view ${objectSql(change)} as select ${quoteText(JSON.stringify(record))} as record`;
+  const writers = Object.values(WRITER_COLUMNS).map((column) => `1 as ${column}`);
+  return `create view ${objectSql(change)} as select ${quoteText(JSON.stringify(record))} as record, ${writers.join(', ')}`;
 }
 
 /** Returns the column changes that are open in a database, in a fixed order. */

@@ -48,7 +48,9 @@ export function beginChange({ store, program, entry }: Applying, line: string): 
     refuseOverlap(named, openChanges(sql));
     checkTable(sql, named);
     const isReplaced = named.kind === 'replace';
-    const compared = isReplaced ? compareDefinitions(sql, named) : { defaults: [], required: [] };
+    const compared = isReplaced
+      ? compareDefinitions(sql, named)
+      : { defaults: [], oldDefaults: [], required: [] };
     const record = { namespace, migration: entry.name, line, ...compared };
     const change: OpenChange = { ...named, ...record, isFilling: true };
     if (isReplaced) addColumns(sql, change);

@@ -1,6 +1,6 @@
 import type { ColumnChange } from '../../../../common/migration-rules/index.ts';
 import { quoteIdentifier, quoteText } from '../../../../common/sql/index.ts';
-import { changedColumns, expressionOf, type OpenChange, objectSql } from './open-change.ts';
+import { expressionOf, type OpenChange, objectSql, WRITER_COLUMNS } from './open-change.ts';
 
 /*
  * The SQL that keeps the old and the new columns of a table in step. It is ordinary SQL, so any SQLite can run it.
@@ -11,6 +11,9 @@ import { changedColumns, expressionOf, type OpenChange, objectSql } from './open
  * - While the row is updated, `…_sync` is not empty. That switches the table's own UPDATE triggers off.
  * - A statement's OR IGNORE or OR FAIL also applies to the INSERTs and UPDATEs of its triggers, and would leave a row
  *   with only one side written. A DELETE has no such clause to pass on, so a conflict aborts the statement.
+ *
+ * A client that writes back what `SELECT *` has given it sets both sides, and those of the other release may be
+ * outdated. The values cannot tell which side is meant, so the writer's own columns count (`WRITER_COLUMNS`).
  */
 
 /** The triggers that a change needs on its table. */
@@ -74,7 +77,10 @@ export function requiredTableSql(change: OpenChange): string {
 export function syncTriggers(change: OpenChange): SyncTriggers {
   if (change.kind === 'require') return { before: [], after: replacingNull(change) };
   if (change.isFilling) return { before: [], after: notingStaleRows(change) };
-  return { before: refusingNull(change), after: copyingValues(change) };
+  return {
+    before: [...refusingNull(change), ...refusingFalseConflicts(change)],
+    after: copyingValues(change),
+  };
 }
 
 /** For a column that becomes NOT NULL: replaces the NULL that older code writes, or leaves that to the fill. */
@@ -97,23 +103,77 @@ function notingStaleRows(change: OpenChange): string[] {
   const refuse = `select raise(abort, ${quoteText(why)})`;
   // An outdated value is removed, because a foreign key or a unique index would still act on it.
   const outdate = `${ask(change, "'reset'")} ${markStale(change)}`;
-  const onInsert = `${refuse} where not ${omitsNewColumns(change)}; ${outdate}`;
+  const isOlder = writerIs(change, 'older');
+  const onInsert = `${refuse} where not ${omitsNewColumns(change)} and not ${isOlder}; ${outdate}`;
+  const isOutdated = `${hasChanged(change.old)} or (${hasChanged(fresh)} and ${isOlder})`;
+  // If the older release has also set its own columns, the new ones were reset before this trigger fires.
+  const isMeant = `not ${isOlder} or (not ${atDefaults(change, 'new.')} and ${isAsWritten(change, fresh)})`;
+  const isEarly = `${hasChanged(fresh)} and ${notSyncing(change)}`;
   return [
     trigger(change, 'insert', 'after insert', '1', onInsert),
-    trigger(change, 'update', updateOf(change.old), hasChanged(change.old), outdate),
-    trigger(change, 'early', updateOf(fresh), notSyncing(change), `${refuse};`),
+    trigger(change, 'early', updateOf(fresh), isEarly, `${refuse} where ${isMeant}; ${outdate}`),
+    trigger(change, 'update', updateOf(change.old), isOutdated, outdate),
   ];
 }
 
-/** After the fill, each write computes the columns of the other release. If it sets both, the new columns count. */
+/**
+ * After the fill, each write computes the columns of the other release. A trigger knows that one side is set, but not
+ * whether the other is. So three handle an UPDATE, and fire in the reverse order of the list: the older release has set
+ * its columns; else the new columns are set; else the old ones.
+ */
 function copyingValues(change: OpenChange): string[] {
-  const all = changedColumns(change);
-  const onInsert = `case when ${omitsNewColumns(change)} then 'to new' else 'to old' end`;
-  const onUpdate = `case when ${hasChanged(newNames(change))} then 'to old' else 'to new' end`;
-  const isNews = `${hasChanged(all)} and ${notSyncing(change)}`;
+  const { old } = change;
+  const fresh = newNames(change);
+  const isOlder = writerIs(change, 'older');
+  const [changesOld, changesNew] = [hasChanged(old), hasChanged(fresh)];
+  const isNews = `(${changesOld} or ${changesNew}) and ${notSyncing(change)}`;
+  const givesBoth = `not ${omitsNewColumns(change)} and not ${have('new.', old, change.oldDefaults)}`;
+  const onInsert = `case when ${insertsOldColumns(change)} then 'to new' else 'to old' end`;
+  const newCount = `not ${isOlder} or (not ${changesOld} and ${isAsWritten(change, fresh)})`;
+  const oldCount = `${changesOld} and not ${changesNew} and ${notSyncing(change)} and not ${isOlder} and ${isAsWritten(change, old)}`;
+  const onOwn = refuseAmbiguous(change, changesNew) + ask(change, "'to new'", isOlder);
+  const onNew = refuseAmbiguous(change, changesOld) + ask(change, "'to old'", newCount);
   return [
-    trigger(change, 'insert', 'after insert', '1', ask(change, onInsert)),
-    trigger(change, 'update', updateOf(all), isNews, ask(change, onUpdate)),
+    trigger(
+      change,
+      'insert',
+      'after insert',
+      '1',
+      refuseAmbiguous(change, givesBoth) + ask(change, onInsert),
+    ),
+    trigger(change, 'update_old', updateOf(old), oldCount, ask(change, "'to new'")),
+    trigger(change, 'update_new', updateOf(fresh), isNews, onNew),
+    trigger(change, 'update_older', updateOf(old), isNews, onOwn),
+  ];
+}
+
+/** Returns a statement that refuses a write of both sides if they disagree and the writer's release is unknown. */
+function refuseAmbiguous(change: OpenChange, givesBoth: string): string {
+  const fresh = newNames(change);
+  const agree = inRow(change, `(${follow(change, fresh)} or ${follow(change, change.old)})`);
+  const why = `${change.table}.${change.old.join(', ')} and ${fresh.join(', ')} are both written and disagree, while ${change.migration} is changing the one into the other: write only one side, or open the database with its migrations (option schema)`;
+  return `select raise(abort, ${quoteText(why)}) where ${givesBoth} and ${writerIs(change, 'undeclared')} and not ${agree}; `;
+}
+
+/**
+ * SQLite checks a unique index before an outdated value is corrected. If the older release writes back one that another
+ * row has by now, OR REPLACE would delete that row, and OR IGNORE would skip the write.
+ */
+function refusingFalseConflicts(change: OpenChange): string[] {
+  const unique = change.fresh
+    .filter(({ index }) => index === 'unique index')
+    .map(({ name }) => name);
+  if (unique.length === 0) return [];
+  const isTaken = unique.map(quoteIdentifier).map((each) => `${each} = new.${each}`);
+  const isSame = change.old.map(quoteIdentifier).map((each) => `${each} is new.${each}`);
+  const conflicts = (row: string): string =>
+    `${writerIs(change, 'older')} and ${notSyncing(change)} and exists (select 1 from ${quoteIdentifier(change.table)}
+    where (${isTaken.join(' or ')}) and rowid <> ${row}.rowid and not (${isSame.join(' and ')}))`;
+  const why = `${change.table}.${unique.join(', ')} is written with an outdated value that another row has: leave that column out, or read the row again`;
+  const refuse = `select raise(abort, ${quoteText(why)});`;
+  return [
+    trigger(change, 'insert_taken', 'before insert', conflicts('new'), refuse),
+    trigger(change, 'update_taken', updateOf(unique, 'before'), conflicts('old'), refuse),
   ];
 }
 
@@ -132,13 +192,24 @@ function refusingNull(change: OpenChange): string[] {
     const body = `insert into ${objectSql(change, 'required')} values (${values.join(', ')}); select raise(ignore);`;
     return trigger(change, suffix, event, `${when} and (${hasNull})`, body);
   };
-  const all = changedColumns(change);
-  const isOfOld = omitsNewColumns(change);
+  const fresh = newNames(change);
+  const isOfOld = insertsOldColumns(change);
+  const newCount = `not (${writerIs(change, 'older')} and ${notSyncing(change)})`;
   return [
     refusal('old_null', 'before insert', isOfOld, change.old),
-    refusal('new_null', 'before insert', `not ${isOfOld}`, newNames(change)),
-    refusal('set_null', updateOf(all, 'before'), '1', all),
+    refusal('new_null', 'before insert', `not ${isOfOld}`, fresh),
+    refusal('set_old_null', updateOf(change.old, 'before'), '1', change.old),
+    refusal('set_new_null', updateOf(fresh, 'before'), newCount, fresh),
   ].flat();
+}
+
+function writerIs(change: OpenChange, writer: keyof typeof WRITER_COLUMNS): string {
+  return `((select ${WRITER_COLUMNS[writer]} from ${objectSql(change)}) is null)`;
+}
+
+/** Returns a condition that is true if the old columns of an INSERT count. */
+function insertsOldColumns(change: OpenChange): string {
+  return `(${omitsNewColumns(change)} or ${writerIs(change, 'older')})`;
 }
 
 /**
@@ -151,10 +222,25 @@ function omitsNewColumns(change: OpenChange): string {
 
 /** Returns a condition that is true if the new columns have their defaults. `row` is 'new.' in a trigger, else ''. */
 export function atDefaults(change: OpenChange, row: 'new.' | ''): string {
-  const tests = newNames(change).map(
-    (each, i) => `${row}${quoteIdentifier(each)} collate binary is ${change.defaults[i]}`,
+  return have(row, newNames(change), change.defaults);
+}
+
+function have(row: 'new.' | '', columns: readonly string[], values: readonly string[]): string {
+  const tests = columns.map(
+    (each, i) => `${row}${quoteIdentifier(each)} collate binary is ${values[i]}`,
   );
   return `(${tests.join(' and ')})`;
+}
+
+/** Returns a condition that is true if no earlier trigger has replaced what the statement wrote to `columns`. */
+function isAsWritten(change: OpenChange, columns: readonly string[]): string {
+  const written = columns.map((each) => `new.${quoteIdentifier(each)}`);
+  return inRow(change, have('', columns, written));
+}
+
+/** Returns a condition that tests the current row as it is stored now. */
+function inRow({ table }: OpenChange, condition: string): string {
+  return `exists (select 1 from ${quoteIdentifier(table)} where rowid = new.rowid and ${condition})`;
 }
 
 function hasChanged(columns: readonly string[]): string {
@@ -165,9 +251,9 @@ function hasChanged(columns: readonly string[]): string {
 }
 
 /** Returns the statements that have `…_sync` update the current row. `request` is an SQL expression for a `Request`. */
-function ask(change: OpenChange, request: string): string {
+function ask(change: OpenChange, request: string, when = '1'): string {
   const sync = objectSql(change, 'sync');
-  return `insert into ${sync} values (new.rowid, ${request}); delete from ${sync};`;
+  return `insert into ${sync} select new.rowid, ${request} where ${when}; delete from ${sync};`;
 }
 
 function markStale(change: OpenChange): string {

@@ -1,5 +1,12 @@
-import type { Program } from '../../../../common/migration-rules/index.ts';
-import { eitherNames, type Naming, oldNames, STORED_NAMES } from '../../../engine/index.ts';
+import { changeObjectName, type Program } from '../../../../common/migration-rules/index.ts';
+import {
+  eitherNames,
+  type Naming,
+  oldNames,
+  STORED_NAMES,
+  withNullColumns,
+} from '../../../engine/index.ts';
+import { openChanges, WRITER_COLUMNS } from '../column-change/open-change.ts';
 import type { SchemaSql } from '../sql.ts';
 import { appliedRenames, renamesAfter } from './applied-renames.ts';
 import { olderReleases, renamedNamespaces } from './older-releases.ts';
@@ -10,8 +17,23 @@ import { olderReleases, renamedNamespaces } from './older-releases.ts';
  */
 export function namingOf(sql: SchemaSql, programs: readonly Program[]): Naming {
   const knows = new Map(programs.map(({ manifest, max }) => [manifest.namespace, max]));
+  return withNullColumns(namesOf(sql, knows), writerColumns(sql, knows));
+}
+
+/** Returns the columns that tell each open column change that this caller is not the newer release. */
+function writerColumns(sql: SchemaSql, knows: ReadonlyMap<string, number>): string[] {
+  return openChanges(sql).flatMap((change) => {
+    const { kind, namespace, migration } = change;
+    const known = knows.get(namespace);
+    const version = sql.count`select version from __quorate_schema_history where ns = ${namespace} and name = ${migration}`;
+    if (kind !== 'replace' || (known !== undefined && known >= version)) return [];
+    return `${changeObjectName(change)}.${WRITER_COLUMNS[known === undefined ? 'undeclared' : 'older']}`;
+  });
+}
+
+function namesOf(sql: SchemaSql, knows: ReadonlyMap<string, number>): Naming {
   const lacksRename =
-    programs.length > 0 &&
+    knows.size > 0 &&
     renamedNamespaces(sql).some(({ namespace, renamed = 0 }) => {
       return renamed > (knows.get(namespace) ?? renamed);
     });
