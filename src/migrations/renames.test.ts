@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
-import { createClient, type Database } from '../client/index.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type Migrations, type MigrationsOptions } from './define.ts';
 import { planMigrations } from './inspect/plan.ts';
 import { type SqlStep, type Step, sqlMigration } from './steps.ts';
-import { Copy, story, until } from './testing/copies.ts';
+import { Copy, story, undeclared, until } from './testing/copies.ts';
 
 const PLAIN = { rows: 'plain' } as const;
 const expand = (name: string, sql: string): SqlStep => sqlMigration(name, sql, { kind: 'expand' });
@@ -21,18 +20,6 @@ async function started(world: World, id: string, migrations: Migrations): Promis
   const copy = new Copy(world, id, migrations);
   await copy.schema.ready();
   return copy;
-}
-
-function undeclared(world: World): Database {
-  const { scheduler: clock, network, fleet } = world;
-  const random = world.stream('undeclared');
-  const client = createClient({
-    network: network.at('tool'),
-    clock,
-    random,
-    servers: fleet.addresses,
-  });
-  return client.database('app');
 }
 
 function users({ database }: Pick<Copy, 'database'>, table = 'user'): Promise<unknown> {
@@ -107,6 +94,9 @@ test('a caller that declares nothing has the old name only while an older releas
     const tool = undeclared(world);
     const read = (): Promise<unknown> => tool.query('select full_name from user', [], PLAIN);
     expect(await read()).toEqual([{ full_name: 'Ada' }]);
+    expect(await users({ database: tool })).toEqual([
+      { id: 1, full_name: 'Ada', nick: 'a', name: 'Ada' },
+    ]);
     await one.database.close();
     await expect(read()).rejects.toThrow('no such column: full_name');
     await started(world, 'back', list(USER));
@@ -130,12 +120,12 @@ test.each([
     NAME.sql,
     /view v uses the new name/,
   ],
-  [
-    'create table t (id integer primary key autoincrement)',
-    'alter table t rename to u',
-    /AUTOINCREMENT/,
-  ],
   ["create virtual table f using fts5 (full_name, content='user')", NAME.sql, /virtual table f/],
+  [
+    'select 1',
+    `${NAME.sql}; create virtual table f using fts5 (name, content='user')`,
+    /virtual table f reads a new name/,
+  ],
   [
     'select 1',
     'alter table user rename to p; alter table p rename nick to n; alter table p rename to q; alter table q rename full_name to nick',
@@ -240,6 +230,24 @@ test.each([
       const one = await started(world, 'one', list(doc));
       const [two, why] = await blocked(world, list(doc, renamed, index));
       expect(why).toMatch(/before 0002_rename: the vector index near uses a new name/);
+      await one.database.close();
+      await two.schema.ready();
+    });
+  },
+);
+
+test.each([
+  ['table', 'rename to person', "full_name, content='person'"],
+  ['column', 'rename column full_name to name', "name, content='user'"],
+])(
+  'a full-text index that reads a renamed %s waits for the release that lacks the name',
+  async (_, rename, columns) => {
+    await story(56, async (world) => {
+      const renamed = expand('0002_rename', `alter table user ${rename}`);
+      const index = expand('0003_index', `create virtual table search using fts5 (${columns})`);
+      const one = await started(world, 'one', list(USER));
+      const [two, why] = await blocked(world, list(USER, renamed, index));
+      expect(why).toMatch(/before 0002_rename: the virtual table search reads a new name/);
       await one.database.close();
       await two.schema.ready();
     });

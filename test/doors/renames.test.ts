@@ -92,10 +92,8 @@ function renameOf(seed: number, { table, column }: Spelling): [sql: string, rena
 }
 
 /** Whether the rename has to wait for the end of the older release. */
-function mustWait({ features }: OrdinarySchema, { table }: Spelling): boolean {
-  return (
-    features.has('fts5 external content') || (table === 'moved' && features.has('autoincrement'))
-  );
+function mustWait({ features }: OrdinarySchema): boolean {
+  return features.has('fts5 external content');
 }
 
 /** Opens a release in the node's process or through a socket, which have different ways to run a statement. */
@@ -143,7 +141,7 @@ test.concurrent.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
     await old.schema?.ready();
     for (const sql of schema.dump) await old.execute(sql(schema.original));
     const fresh = release(name, [schema.sql, rename], seed % 2 === 1);
-    if (mustWait(schema, renamed)) {
+    if (mustWait(schema)) {
       for await (const event of fresh.schema?.watch() ?? []) {
         if (event.kind === 'blocked' && /cannot keep the old names/.test(event.error.message))
           break;

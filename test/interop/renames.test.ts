@@ -138,3 +138,61 @@ it('a rename that the earlier version began in three steps is finished in three 
   ]);
   expect(await fresh.query("select name from sqlite_schema where type = 'trigger'")).toEqual([]);
 });
+
+it("the earlier version's client gets changed rows with the old name, and a table's rename waits for it", async () => {
+  const port = await freePort();
+  const servers = [`127.0.0.1:${port}`];
+  await start(port, []);
+  const old = release(earlier, servers, []);
+  await old.schema?.ready();
+  const undeclared = earlier.connect({ servers, database: 'app' });
+  clients.push(undeclared);
+  const feeds = [old, undeclared].map((client) => client.changes({ rows: ['user'], after: 0 }));
+  for (const feed of feeds) await feed.next();
+  const renames = [
+    ...app.changeColumns('0002_name', 'user.full_name to name'),
+    app.sqlMigration('0003_title', 'alter table user rename name to title', { kind: 'expand' }),
+  ];
+  const fresh = release(app, servers, renames);
+  await fresh.schema?.ready();
+  await fresh.execute("update user set title = 'Eve' || char(10)");
+  for (const feed of feeds) {
+    const { value } = await feed.next();
+    expect(value).toMatchObject({
+      old: { full_name: 'Ada' },
+      new: { id: 1, full_name: 'Eve\n', title: 'Eve\n' },
+    });
+    await feed.return?.();
+  }
+
+  const waits: string[] = [];
+  const moved = app.sqlMigration('0004_person', 'alter table user rename to person', {
+    kind: 'expand',
+  });
+  release(app, servers, [...renames, moved], waits);
+  await eventually('the wait', async () =>
+    waits.find((why) => /feeds do not follow a renamed table/.test(why)),
+  );
+});
+
+it('after a rename in one step, the earlier version serves the release before it, and refuses the one that has it', async () => {
+  const port = await freePort();
+  const servers = [`127.0.0.1:${port}`];
+  await start(port, []);
+  const change = ['0002_name', 'user.full_name to name text not null'] as const;
+  await release(app, servers, app.changeColumns(...change)).schema?.ready();
+  const before = release(earlier, servers, []);
+  await before.schema?.ready();
+  expect(await before.query('select * from user', [], PLAIN)).toEqual([
+    { id: 1, full_name: 'Ada' },
+  ]);
+  const same = release(earlier, servers, earlier.changeColumns(...change));
+  await expect(same.schema?.ready()).rejects.toMatchObject({ code: 'SCHEMA_DIVERGED' });
+  // The remedy of the manual: the statement in place of the line.
+  const statement = 'alter table "user" rename column "full_name" to "name";';
+  const spelled = release(earlier, servers, [
+    earlier.sqlMigration('0002_name', statement, { kind: 'expand' }),
+  ]);
+  await spelled.schema?.ready();
+  expect(await spelled.query('select * from user', [], PLAIN)).toEqual([{ id: 1, name: 'Ada' }]);
+});

@@ -31,6 +31,9 @@ const PARTICIPANT = objectOf({ id: ID, kind: oneOf('node', 'client'), boot: ID, 
 /** Identifies the program that sends a request. */
 export type ParticipantClaim = Shaped<typeof PARTICIPANT>;
 
+/** Repeatable SQL to run in the migration's own transaction. An earlier version ignores it. */
+const WITH_REPEATABLE = { repeatable: optional(SQL) };
+
 const CLAIM = {
   namespace: WORD,
   name: WORD,
@@ -42,7 +45,8 @@ const CLAIM = {
   release: REMARK,
 };
 
-export type MigrationClaim = ShapedObject<typeof CLAIM>;
+export type MigrationClaim = ShapedObject<typeof CLAIM> &
+  Partial<ShapedObject<typeof WITH_REPEATABLE>>;
 
 /** A check before or after a migration: a query that must return no row, or only 0. The error quotes any other row. */
 const CHECK = objectOf({ sql: SQL, message: REMARK });
@@ -163,6 +167,8 @@ const REQUESTS = {
     pretend: FLAG,
     statements: optional(STATEMENTS),
     databases: optional(WORD),
+    /** Whether the client's change feeds follow a renamed table. Those of earlier versions would fall silent. */
+    followsRenames: FLAG,
   },
   /** Reports statements that an application has just begun to use, ahead of its next `register`. Nothing is written. */
   sent: { participant: PARTICIPANT, declaration: WORD, statements: STATEMENTS },
@@ -176,7 +182,7 @@ const REQUESTS = {
   presence: {},
   /** Asks which statements the participants' releases have sent lately. Nothing is written. */
   statements: {},
-  migrate: { ...CLAIM, ...OPTIONS, sql: SQL },
+  migrate: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, sql: SQL },
   /**
    * Applies the first step of a column change, which the leader derives from the line `change`. It is no `migrate`
    * request, because an earlier version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
@@ -185,16 +191,17 @@ const REQUESTS = {
   change: {
     ...CLAIM,
     ...OPTIONS,
+    ...WITH_REPEATABLE,
     sql: SQL,
     change: SQL,
     rehearsal: optional(objectOf({ failure: REMARK })),
   },
-  batch: { ...CLAIM, ...OPTIONS, batch: BATCH },
+  batch: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, batch: BATCH },
   /**
    * Begins the write transaction of a migration that is a function rather than SQL. The program then sends the
    * function's statements in this session. `checksum` is '' if the program sends none.
    */
-  begin: { ...CLAIM, ...OPTIONS, checksum: REMARK },
+  begin: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, checksum: REMARK },
   end: { run: WORD },
   /**
    * Reports why a migration that is a function failed. The function runs in the program, so only the program knows the

@@ -24,6 +24,11 @@ export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant
   isClosed(): boolean;
   /** Aborted when the program closes and does not wait any longer. */
   readonly signal: AbortSignal;
+  /**
+   * True if requests may already be waiting for the migration that lets this code serve. The repeatable SQL then runs
+   * in the same transaction, so that none of them finds the new tables without their triggers and views.
+   */
+  readonly repeatsAtOnce?: boolean | undefined;
 }
 
 interface Applied {
@@ -68,7 +73,13 @@ export async function applyMigration(
   step: Step,
 ): Promise<boolean> {
   const { participant, random, onEvent } = applier;
-  const claim = claimOf(migrations, step.name, participant, runId(random));
+  const { program, repeatable } = migrations;
+  const repeats =
+    applier.repeatsAtOnce && repeatable !== '' && program.ordinal(step.name) === program.min;
+  const claim = {
+    ...claimOf(migrations, step.name, participant, runId(random)),
+    repeatable: repeats ? repeatable : undefined,
+  };
   const { namespace, name } = claim;
   const result = await run(applier, migrations, step, claim);
   if (!result.complete) return false;

@@ -19,12 +19,17 @@ interface Mark {
   readonly contracts: string;
   /** Checksum of the repeatable SQL that ran last, and fingerprint of the schema that it left; '' if none has run. */
   readonly repeatable: string;
+  /** The running releases that lack a rename, and the copy of the template's list (`renames/older-releases.ts`). */
+  readonly olderReleases: string | null;
+  readonly templateReleases: string | null;
 }
 
 export type Marks = readonly Mark[];
 
 const MARKS = `select ns, version, chain, ifnull(json_extract(x, '$.contracts'), '{}') as contracts,
-  ifnull((select value from __quorate_schema_control c where c.ns = s.ns and key = 'repeatable'), '') as repeatable
+  ifnull((select value from __quorate_schema_control c where c.ns = s.ns and key = 'repeatable'), '') as repeatable,
+  (select value from __quorate_schema_control c where c.ns = '' and key = 'older-releases') as olderReleases,
+  (select value from __quorate_schema_control c where c.ns = '' and key = 'template-releases') as templateReleases
   from __quorate_schema_state s order by ns`;
 const IS_DECLARED = 'select 1 from __quorate_schema_declaration where id = ?';
 const HAS_PAGES = 'select 1 from pragma_page_count where page_count > 0';
@@ -77,17 +82,27 @@ export async function followTemplate(
       const marks = await marksOf(observer, signal);
       const isDeclared =
         (await observer.first(IS_DECLARED, [goal.declaration], call)) !== undefined;
-      if (isDeclared && template.migrations.every((each) => hasReached(each, marks, goal))) {
+      const isMigrated = template.migrations.every((each) => hasReached(each, marks, goal));
+      if (isDeclared && isMigrated && hasOlderReleases(marks, goal)) {
         return { declaration: goal.declaration, isUsable: true };
       }
     } else if ((await observer.first(HAS_PAGES, [], call)) === undefined) {
       const why = `there is no database ${name}: check the name, or create it by opening it once with the option schema`;
       throw new QuorateError('DATABASE_NOT_FOUND', why);
     }
-    return await migrate(template, platform, observer, goal);
+    const followed = await migrate(template, platform, observer, goal);
+    if (followed.error !== undefined || hasOlderReleases(await marksOf(observer, signal), goal))
+      return followed;
+    const why = 'the new leader does not know the template of this database yet';
+    return { ...followed, error: new QuorateError('MIGRATION_BLOCKED', why, { retryable: true }) };
   } finally {
     await observer.close();
   }
+}
+
+/** Whether a database keeps old names for the same releases as its template. The leader copies them at a registration. */
+function hasOlderReleases([own]: Marks, { marks: [wanted] }: Goal): boolean {
+  return own === undefined || own.templateReleases === (wanted?.olderReleases ?? null);
 }
 
 function markIn(marks: Marks, { namespace }: Migrations): Mark | undefined {
@@ -152,6 +167,7 @@ async function migrate(
     // As a client, so that migrations stop waiting for it by themselves if the process dies.
     participant: { id: `${id}-${boot}`, kind: 'client', boot, release },
     mode: repeats ? 'coordinate' : 'wait',
+    repeatsAtOnce: repeats,
     history: new RecordedHistory(observer),
     outlook: { look: () => Promise.resolve(notReady('it follows a template')) },
     onEvent: (event: SchemaEvent) => {

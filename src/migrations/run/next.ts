@@ -178,8 +178,31 @@ function onMigrationError(draft: Draft, task: MigrateTask, error: QuorateError):
     forgetFailure(draft, keyOf(task));
     setRound(draft, { blocked: [...blocked, problem] });
     draft.events.push({ kind: 'blocked', ...problem });
+    if (error.code === 'MIGRATION_BLOCKED') holdRenameBehind(draft, task, error);
   } else if (!isRepaired) noteFailure(draft, problem);
   migrateNext(draft);
+}
+
+/**
+ * Keeps a rename from overtaking a blocked contract that uses the old names. If the last older instance left just now,
+ * the leader would apply the rename, and the contract could never run.
+ */
+function holdRenameBehind(draft: Draft, contract: MigrateTask, cause: QuorateError): void {
+  const { queue, blocked } = draft.state.round;
+  const { namespace, program } = contract.migrations;
+  const rename = queue.find((each): each is MigrateTask => {
+    if (each.kind !== 'migrate' || each.migrations !== contract.migrations) return false;
+    return program.entry(each.step.name)?.renames?.after.includes(contract.step.name) === true;
+  });
+  if (rename === undefined) return;
+  const { name } = rename.step;
+  const why = `${name} waits for ${contract.step.name}, which uses the old names. ${cause.message}`;
+  const problem = { namespace, name, error: new QuorateError(cause.code, why, { cause }) };
+  setRound(draft, {
+    queue: queue.filter((each) => each !== rename),
+    blocked: [...blocked, problem],
+  });
+  draft.events.push({ kind: 'blocked', ...problem });
 }
 
 // ---- repeat ----

@@ -196,3 +196,61 @@ test('tasks are refused, since they would run for the template alone', async () 
     expect(() => new Service(world, 'old', migrations)).toThrow('the task 0002_cache cannot run');
   });
 });
+
+test('callers without migrations may use an old name in every database while the older release runs', async () => {
+  await story(48, async (world) => {
+    const old = await oldService(world);
+    const body = sqlMigration('0002_body', 'alter table note rename column text to body', {
+      kind: 'expand',
+    });
+    const migrations = defineMigrations({ entries: [NOTE, body] });
+    const fresh = new Service(world, 'fresh', migrations);
+    await until(world, 'readiness', () => fresh.schema.readiness.state === 'serving');
+    await fresh.create('customer-new', migrations);
+    const tool = instance(world, 'tool');
+    const names = [...CUSTOMERS, 'customer-new'];
+    for (const name of names) {
+      await tool.database(name).execute(INSERT);
+      const all = await tool.database(name).query('select * from note', [], { rows: 'plain' });
+      expect(all).toEqual([{ id: 1, text: 'call', body: 'call' }]);
+    }
+    await old.client.close();
+    for (const name of names) {
+      const hasOldName = () =>
+        tool
+          .database(name)
+          .query('select text from note')
+          .then(
+            () => true,
+            () => false,
+          );
+      while (await hasOldName()) await world.sleep(500);
+    }
+  });
+});
+
+test('no request comes between the migration of a database and its repeatable SQL', async () => {
+  await story(49, async (world) => {
+    const old = await oldService(world);
+    await old.client.close();
+    const trigger = `drop trigger if exists starred;
+      create trigger starred after insert on note begin update note set star = 5 where id = new.id; end`;
+    const fresh = new Service(
+      world,
+      'fresh',
+      defineMigrations({ entries: [NOTE, STAR], repeatable: [trigger] }),
+    );
+    const writes = [];
+    while (fresh.schema.readiness.state !== 'serving' || writes.length < 40) {
+      writes.push(fresh.everywhere(INSERT));
+      await world.sleep(10);
+    }
+    await Promise.all(writes);
+    for (const name of CUSTOMERS) {
+      const stars = await fresh.client
+        .database(name)
+        .query('select distinct star from note', [], { rows: 'plain' });
+      expect(stars).toEqual([{ star: 5 }]);
+    }
+  });
+});

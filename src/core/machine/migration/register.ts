@@ -55,7 +55,11 @@ export function report(sql: SchemaSql, program: Program, presence: Presence): Na
  */
 export function register(
   sql: SchemaSql,
-  { participant, manifests }: Pick<Register, 'participant' | 'manifests'>,
+  {
+    participant,
+    manifests,
+    followsRenames = true,
+  }: Pick<Register, 'participant' | 'manifests'> & Partial<Register>,
   presence: Presence,
   nowMs: number,
 ) {
@@ -68,6 +72,8 @@ export function register(
     digests[program.manifest.namespace] = program.digest;
     if (enter(sql, participant, program, nowMs)) changed = true;
   }
+  sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
+    where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
   const declaration = declarationOf(digests);
   if (SchemaStore.declaration(sql, declaration.id) === undefined) {
     sql.put('declaration', { id: declaration.id, body: JSON.stringify(declaration.manifests) });

@@ -25,7 +25,7 @@ const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
  */
 export function repeat(
   sql: SchemaSql,
-  { namespace, sql: text, by, again }: SchemaRequest<'repeat'>,
+  { namespace, sql: text, by, again }: Omit<SchemaRequest<'repeat'>, 'op'>,
   presence: Presence,
 ): { readonly outcome: 'applied' | 'already' } {
   const store = new SchemaStore(sql, namespace);

@@ -15,6 +15,7 @@ const SHOP = `
   create table purchase (id integer primary key, customer_id integer references customer (id) on delete cascade, status text, total real);
   create index purchase_status on purchase (status);
   create table archive (id integer, customer_id integer, status text, total real);
+  create table task (state text check (state in ('new', 'done')));
   create view open_purchase as select id, customer_id from purchase where status = 'open';`;
 
 /** Rebuilds a table as the tools of Prisma, Drizzle and Django do. */
@@ -150,7 +151,7 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
   [
     "insert into purchase (customer_id, status, total) values (?, 'open', ?)",
     `create trigger check_total before insert on purchase when new.total is null begin select raise(abort, 'no total'); end`,
-    '',
+    'the trigger check_total, which is new, may refuse it',
   ],
   [
     'update purchase set status = ? where id = ?',
@@ -159,7 +160,17 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
       "id integer primary key, customer_id integer, status text check (status in ('open', 'paid')), total real",
       'id, customer_id, status, total',
     ),
-    '',
+    "purchase may refuse it with the new CHECK (status in ('open', 'paid'))",
+  ],
+  [
+    'select count(*) from open_purchase',
+    "drop view open_purchase; create view open_purchase as select id, customer_id from purchase where status = 'Open'",
+    'it reads the view open_purchase, which has another query now',
+  ],
+  [
+    'update purchase set total = ?',
+    'alter table purchase add column discount real default 0 check (discount <= total)',
+    'the new CHECK (discount <= total)',
   ],
 ];
 
@@ -187,14 +198,47 @@ const HARMLESS_STATEMENTS = [
   'select cast(total as decimal(10, 2)) from purchase order by 1',
 ];
 
-test('of 20 old statements beside migrations that break them, at least 18 are found', () => {
-  const found = BREAKING.map(([statement, migration]) => judged(statement, migration));
-  expect(found.map((reason) => reason ?? '')).toEqual(
-    BREAKING.map(([, , reason]) => (reason === '' ? '' : expect.stringContaining(reason))),
+test('each old statement beside a migration that breaks it is found', () => {
+  expect(BREAKING.map(([statement, migration]) => judged(statement, migration))).toEqual(
+    BREAKING.map(([, , reason]) => expect.stringContaining(reason)),
   );
-  expect(BREAKING).toHaveLength(20);
-  expect(found.filter((reason) => reason !== undefined).length).toBeGreaterThanOrEqual(18);
 });
+
+test.each([
+  [
+    'select id from open_purchase',
+    "drop view open_purchase; create view open_purchase as select total, id, customer_id from purchase where status = 'open'",
+  ],
+  [
+    'insert into purchase (total) values (?)',
+    'alter table purchase add column note text check (length(note) < 9)',
+  ],
+  [
+    'update purchase set status = ?',
+    'alter table purchase add column discount real check (discount <= total)',
+  ],
+  [
+    'update purchase set status = ?',
+    "create trigger t before update of total on purchase begin select raise(abort, 'no'); end",
+  ],
+  [
+    'insert into task (state) values (?)',
+    rebuilt('task', "state text CHECK (\"state\" IN ('new', 'late', 'done'))", 'state'),
+  ],
+])(
+  '%s does not wait for a view, CHECK or trigger that leaves it as it was: %s',
+  (statement, migration) => {
+    expect(judged(statement, migration)).toBeUndefined();
+  },
+);
+
+test.each(["state in ('new')", "state in ('new', 'done') and state <> 'new'"])(
+  'a CHECK that becomes %s is new',
+  (check) => {
+    const migration = rebuilt('task', `state text check (${check})`, 'state');
+    expect(judged('insert into task (state) values (?)', migration)).toContain('the new CHECK');
+  },
+);
 
 test('a REPLACE may leave a new column to a trigger', () => {
   const migration = `alter table customer add column label text;

@@ -5,6 +5,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { type Catalog, readCatalog } from './older-statements/catalog.ts';
 import { capturedNames, changedResult } from './older-statements/changed-reads.ts';
+import { changedRules } from './older-statements/changed-rules.ts';
 import { changedWrites } from './older-statements/changed-writes.ts';
 import type { Comparison, Reasons, SchemaChange } from './older-statements/comparison.ts';
 import { type Compiled, compile, whileCompiling } from './older-statements/compile.ts';
@@ -64,7 +65,8 @@ function compare(change: SchemaChange, compiled: ReadonlyMap<string, Compiled>):
     else reasons.set(statement, reason);
   }
   const writes = changedWrites(change, comparisons);
-  return new Map([...writes, ...capturedNames(change, comparisons), ...reasons]);
+  const rules = changedRules(change, comparisons);
+  return new Map([...rules, ...writes, ...capturedNames(change, comparisons), ...reasons]);
 }
 
 /** Returns the names and keywords of a statement, of its result, and of the views and triggers that it uses. */

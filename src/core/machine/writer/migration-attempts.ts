@@ -33,8 +33,9 @@ import {
 import type { Connection } from '../../engine/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import { readiness } from '../migration/readiness.ts';
-import { waitForLockOut } from '../migration/renames/lock-out.ts';
+import { findEarlierClient, waitForLockOut } from '../migration/renames/lock-out.ts';
 import type { LockOut } from '../migration/renames/rename-watch.ts';
+import { repeat } from '../migration/repeat.ts';
 import { SchemaSql } from '../migration/sql.ts';
 import { SchemaStore } from '../migration/store.ts';
 import {
@@ -194,19 +195,28 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
  * database are registered only in the template, so only there can a migration wait for them.
  */
 function refuseAheadOfTemplate(work: SchemaWork, { store, program, entry }: Turn): void {
+  forEachTemplate(work, (sql, name) => {
+    const template = new SchemaStore(sql, store.namespace);
+    const isUsed = template.participants().length > 0;
+    if (!isUsed || isApplied(program, template.state(), entry.name)) return;
+    const why = `${entry.name} waits until it is applied to ${name}, the template of this database`;
+    throw new QuorateError('MIGRATION_BLOCKED', why);
+  });
+}
+
+/** Calls `look` for each template with migrations that running instances use for the request's database. */
+export function forEachTemplate(
+  work: SchemaWork,
+  look: (template: SchemaSql, name: string) => void,
+): void {
   for (const name of work.participants.templatesOf(work.database.name)) {
     const connection = work.state.database(name).openPrivate();
     try {
       const sql = new SchemaSql(connection);
-      if (!SchemaStore.exist(sql)) continue;
-      const template = new SchemaStore(sql, store.namespace);
-      const isUsed = template.participants().length > 0;
-      if (!isUsed || isApplied(program, template.state(), entry.name)) continue;
+      if (SchemaStore.exist(sql)) look(sql, name);
     } finally {
       connection.close();
     }
-    const why = `${entry.name} waits until it is applied to ${name}, the template of this database`;
-    throw new QuorateError('MIGRATION_BLOCKED', why);
   }
 }
 
@@ -249,7 +259,13 @@ function turnOf(
     const broken = waitForLockOut(turn, lockOut, presence);
     if (broken !== undefined) throw new BreaksOlderCode(name, broken);
   };
-  return { ...turn, beforeLockOut };
+  const { repeatable, by } = request;
+  const afterRecord = (): void => {
+    if (repeatable !== undefined)
+      repeat(sql, { namespace, sql: repeatable, by, again: false }, presence);
+  };
+  const earlierClient = renames && findEarlierClient(store, entry, presence);
+  return { ...turn, beforeLockOut, afterRecord, earlierClient };
 }
 
 /**

@@ -7,6 +7,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { baseline, control } from '../migration/control.ts';
 import { forget, leave, programUpTo, register, report } from '../migration/register.ts';
+import { inheritOlderReleases } from '../migration/renames/older-releases.ts';
 import { repeat } from '../migration/repeat.ts';
 import type { SchemaSql } from '../migration/sql.ts';
 import { SchemaStore } from '../migration/store.ts';
@@ -17,6 +18,7 @@ import {
   batch,
   begin,
   beginColumnChange,
+  forEachTemplate,
   migrate,
   noteFailure,
   reasonOf,
@@ -201,11 +203,8 @@ type Registration = Pick<SchemaRequest<'register'>, 'participant' | 'manifests'>
   Partial<SchemaRequest<'register'>>;
 
 /** Registers a running program, with its migrations and its recent SQL. With `pretend`, nothing is stored. */
-function answerRegistration(
-  { state, participants, database }: SchemaWork,
-  sql: SchemaSql,
-  request: Registration,
-) {
+function answerRegistration(work: SchemaWork, sql: SchemaSql, request: Registration) {
+  const { state, participants, database } = work;
   const { participant, manifests, statements, pretend } = request;
   SchemaStore.create(sql);
   if (!pretend) participants.hear(participant.id);
@@ -214,6 +213,9 @@ function answerRegistration(
   const nowMs = state.clock.wallMs();
   const { declaration, namespaces, changed } = register(sql, request, presence, nowMs);
   if (changed) forget(sql, presence, nowMs, state.limits.schemaClients);
+  forEachTemplate(work, (template) => {
+    if (inheritOlderReleases(sql, template)) SchemaStore.touch(sql);
+  });
   const all = namespaces.flatMap(({ namespace }) => new SchemaStore(sql, namespace).participants());
   participants.setTemplate(database.name, participant.id, request.databases);
   const isComplete = participants.statements.add(

@@ -2,6 +2,7 @@ import {
   ATTEMPTS_MAX,
   type BrokenCode,
   counts,
+  type ManifestEntry,
   mayBreakOlderCode,
   olderParticipants,
   type Presence,
@@ -32,4 +33,17 @@ export function waitForLockOut(
     .map(({ manifest }) => manifest)
     .filter((digest) => (situation.programs.get(digest)?.max ?? 0) < version);
   return manifests.length === 0 ? undefined : { manifests: [...new Set(manifests)], why };
+}
+
+/** Returns the id of a running instance that lacks a migration, and whose client's feeds do not follow a renamed table. */
+export function findEarlierClient(
+  store: SchemaStore,
+  entry: ManifestEntry,
+  presence: Presence,
+): string | undefined {
+  const earlier = store.sql.texts`select id from __quorate_schema_member
+    where ns = ${store.namespace} and x ->> 'followsRenames' is not 1`.flat();
+  return olderParticipants(store.situation(), entry).find((each) => {
+    return earlier.includes(each.id) && counts(each, presence);
+  })?.id;
 }

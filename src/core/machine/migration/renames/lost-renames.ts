@@ -4,6 +4,7 @@ import { isSqlError } from '../../../engine/index.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { AppliedRenames } from './applied-renames.ts';
 import {
+  derivedColumns,
   isReused,
   namedTables,
   programWords,
@@ -12,6 +13,7 @@ import {
   tentatively,
   undoRenames,
   vectorIndexWords,
+  whyUnreadable,
 } from './schema-names.ts';
 
 /** Earlier renames that cannot be undone any more, the newest first, and why. */
@@ -22,8 +24,8 @@ export interface LostRenames {
 
 /**
  * Checks after a migration's statements whether the renames of earlier migrations can still be undone; undefined = they
- * can. They cannot if it has reused an old name or dropped a new one, or put a new one into a vector index. `own`
- * are the renames of the migration itself.
+ * can. They cannot if it has reused an old name or dropped a new one, or put a new one into a vector index or a
+ * virtual table. `own` are the renames of the migration itself.
  */
 export function lostRenames(
   sql: SchemaSql,
@@ -50,6 +52,7 @@ function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undef
   const before = programWords(sql);
   const indexes = vectorIndexWords(sql);
   const tables = namedTables(sql);
+  const columns = derivedColumns(sql);
   try {
     return tentatively(sql, () => {
       undoRenames(sql, undone);
@@ -60,6 +63,8 @@ function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undef
       // Vectors are checked and searched by the stored definition, whose new names older code does not have.
       const index = firstChanged(indexes, vectorIndexWords(sql));
       if (index !== undefined) return `the vector index ${index} uses a new name`;
+      const unreadable = whyUnreadable(sql, columns);
+      if (unreadable !== undefined) return unreadable;
       redoRenames(sql, undone);
       const object = firstChanged(before, programWords(sql));
       return object && `${object} uses an old name for something else`;

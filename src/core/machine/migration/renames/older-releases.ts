@@ -17,12 +17,35 @@ import { type AppliedRenames, appliedRenames } from './applied-renames.ts';
  * from other tables, and is stored so that the fence needs one short query for a caller that declares nothing.
  */
 const OLDER_RELEASES = 'older-releases';
+/** Key of a copy of the template's list. The instances that use a database with a template are registered only there. */
+const TEMPLATE_RELEASES = 'template-releases';
 
 /** Returns the schema versions of the running releases that lack a rename, by namespace. */
-export function olderReleases(sql: SchemaSql): Map<string, readonly number[]> {
+export function olderReleases(
+  sql: SchemaSql,
+  key = OLDER_RELEASES,
+): Map<string, readonly number[]> {
+  return new Map(JSON.parse(storedList(sql, key)));
+}
+
+function storedList(sql: SchemaSql, key: string): string {
   const [[list] = ['[]']] =
-    sql.texts`select value from __quorate_schema_control where ns = '' and key = ${OLDER_RELEASES}`;
-  return new Map(JSON.parse(list));
+    sql.texts`select value from __quorate_schema_control where ns = '' and key = ${key}`;
+  return list;
+}
+
+function storeList(sql: SchemaSql, key: string, value: string): void {
+  sql.rows`delete from __quorate_schema_control where ns = '' and key = ${key}`;
+  if (value === '[]') return;
+  sql.put('control', { ns: '', key, value, by_operator: '', at_ms: 0, reason: '' });
+}
+
+/** Makes the older releases of a template count as running in a database too. Returns whether that has changed anything. */
+export function inheritOlderReleases(sql: SchemaSql, template: SchemaSql): boolean {
+  const list = storedList(template, OLDER_RELEASES);
+  if (list === storedList(sql, TEMPLATE_RELEASES)) return false;
+  storeList(sql, TEMPLATE_RELEASES, list);
+  return true;
 }
 
 /** Returns the states of the namespaces that still serve code from before a rename. */
@@ -61,14 +84,15 @@ export function dropGoneReleases(sql: SchemaSql, presence: Presence): boolean {
 
 /** Updates what `olderReleases` returns. Call this whenever the history or the participants have changed. */
 export function noteOlderReleases(sql: SchemaSql): void {
-  sql.rows`delete from __quorate_schema_control where ns = '' and key = ${OLDER_RELEASES}`;
   const served = servedRenames(sql);
+  const inherited = olderReleases(sql, TEMPLATE_RELEASES);
   const list: [namespace: string, versions: number[]][] = [];
   for (const { namespace: ns, floor, contracts } of renamedNamespaces(sql)) {
     const own = served.filter(({ namespace }) => namespace === ns);
     const running = sql.texts`select digest, body from __quorate_schema_manifest where digest in (
       select manifest from __quorate_schema_member where ns = ${ns} and state <> 'excluded')`
       .map(([digest, body]) => knownProgram(digest, body).max)
+      .concat(inherited.get(ns) ?? [])
       .filter((max) => max >= floor);
     const kept = own
       .filter(({ until }) => until !== undefined && !Object.hasOwn(contracts, until))
@@ -80,7 +104,5 @@ export function noteOlderReleases(sql: SchemaSql): void {
     const versions = [...new Set(firstLacked)].map((first) => first - 1).sort((a, b) => b - a);
     if (versions.length > 0) list.push([ns, versions]);
   }
-  if (list.length === 0) return;
-  const row = { ns: '', key: OLDER_RELEASES, value: JSON.stringify(list) };
-  sql.put('control', { ...row, by_operator: '', at_ms: 0, reason: '' });
+  storeList(sql, OLDER_RELEASES, JSON.stringify(list));
 }

@@ -4,11 +4,13 @@ import { isSqlError } from '../../../engine/index.ts';
 import type { SchemaSql } from '../sql.ts';
 import {
   derivedColumns,
+  firstUnreadable,
   isReused,
   type NamedTable,
   namedTables,
   programWords,
   renamesBetween,
+  whyUnreadable,
   withOldNames,
 } from './schema-names.ts';
 
@@ -19,7 +21,11 @@ export type OwnRenames = { readonly renames: readonly Rename[] } | { readonly re
  * Reads the schema before a migration that renames. Call the returned function after the migration's statements. It
  * finds out what was renamed, and checks that undoing it gives older code exactly the schema that it knows.
  */
-export function watchOwnRenames(sql: SchemaSql, script: SchemaScript): () => OwnRenames {
+export function watchOwnRenames(
+  sql: SchemaSql,
+  script: SchemaScript,
+  earlierClient: string | undefined,
+): () => OwnRenames {
   const tablesBefore = namedTables(sql);
   const wordsBefore = programWords(sql);
   const columnsBefore = derivedColumns(sql);
@@ -34,21 +40,23 @@ export function watchOwnRenames(sql: SchemaSql, script: SchemaScript): () => Own
     }
     return undefined;
   };
-  const brokenTable = (): string | undefined => {
-    const after = derivedColumns(sql);
-    const [name] = [...after].find(([each, columns]) => !columns && columnsBefore.get(each)) ?? [];
-    return name && `the virtual table ${name} reads the old name, and must be created again`;
-  };
   return () => {
     if (script.legacyAlterTable) return { refusal: 'it sets PRAGMA legacy_alter_table' };
     const tables = namedTables(sql);
     const renames = renamesBetween(tablesBefore, tables);
     if (renames === undefined) return { refusal: 'it drops a table or column' };
+    if (earlierClient !== undefined && renames.some(({ table }) => table === undefined)) {
+      return {
+        refusal: `${earlierClient} uses an earlier version of Quorate, whose change feeds do not follow a renamed table`,
+      };
+    }
+    const columnsAfter = derivedColumns(sql);
+    const broken = firstUnreadable(columnsBefore, columnsAfter);
     try {
       const refusal =
         renames.map((each) => refusalOf(sql, each, [...tables.values()])).find(Boolean) ??
-        brokenTable() ??
-        withOldNames(sql, renames, changedByUndoing);
+        (broken && `the virtual table ${broken} reads the old name, and must be created again`) ??
+        withOldNames(sql, renames, () => changedByUndoing() ?? whyUnreadable(sql, columnsAfter));
       return refusal === undefined ? { renames } : { refusal };
     } catch (error) {
       if (!isSqlError(error)) throw error;
@@ -67,10 +75,8 @@ function refusalOf(
   if (isReused(rename, tables)) return `the name ${from} now means something else`;
   const definitions = sql.texts`select sql from main.sqlite_schema
     where tbl_name = ${table ?? to} and type in ('table', 'index') and sql is not null`;
-  const has = (word: string): boolean =>
-    definitions.some(([definition]) => find(wordsOf(definition), [word]) >= 0);
-  if (table === undefined && has('autoincrement')) {
-    return `SQLite keeps the AUTOINCREMENT counter of ${from} under the table's name`;
-  }
-  return has('libsql_vector_idx') ? `${table ?? from} has a vector index` : undefined;
+  const hasVectorIndex = definitions.some(([definition]) => {
+    return find(wordsOf(definition), ['libsql_vector_idx']) >= 0;
+  });
+  return hasVectorIndex ? `${table ?? from} has a vector index` : undefined;
 }

@@ -30,6 +30,8 @@ export interface RenameTurn {
   readonly program: Program;
   /** The migration, with the kind that applies now (`effectiveEntry`). */
   readonly entry: ManifestEntry;
+  /** An older instance whose change feeds would fall silent if a table were renamed. */
+  readonly earlierClient?: string | undefined;
   /** Called before older code is locked out. Throwing aborts the migration. */
   readonly beforeLockOut?: ((lockOut: LockOut) => void) | undefined;
 }
@@ -44,11 +46,12 @@ export class RenameWatch {
 
   /** Call this before the migration's statements. No `script` = it is code. */
   constructor(turn: RenameTurn, script: SchemaScript | undefined) {
-    const { store, entry } = turn;
+    const { store, entry, earlierClient } = turn;
     this.#turn = turn;
     this.#script = script;
     const keepsNames = entry.renames !== undefined && entry.kind === 'expand';
-    this.#findOwn = keepsNames && script ? watchOwnRenames(store.sql, script) : undefined;
+    this.#findOwn =
+      keepsNames && script ? watchOwnRenames(store.sql, script, earlierClient) : undefined;
   }
 
   /** Like `watchStatements`, but compiles the statements of each release with the names that it knows. */

@@ -77,8 +77,10 @@ function plainWords(text: string): string {
   return JSON.stringify(wordsOf(text).map(({ written }) => written.toLowerCase()));
 }
 
-/** Returns the columns of each view and virtual table; undefined for one that cannot be read. */
-export function derivedColumns(sql: SchemaSql): Map<string, readonly string[] | undefined> {
+/** The columns of each view and virtual table; undefined for one that cannot be read. */
+export type DerivedColumns = ReadonlyMap<string, readonly string[] | undefined>;
+
+export function derivedColumns(sql: SchemaSql): DerivedColumns {
   const all = sql.texts`select name, type from main.sqlite_schema where type in ('view', 'table') and rootpage = 0`;
   const columnsOf = (name: string, type: string): readonly string[] | undefined => {
     try {
@@ -91,6 +93,17 @@ export function derivedColumns(sql: SchemaSql): Map<string, readonly string[] | 
     }
   };
   return new Map(all.map(([name, type]) => [name, columnsOf(name, type)]));
+}
+
+/** Returns a view or virtual table that could be read before, and cannot be read any more. */
+export function firstUnreadable(before: DerivedColumns, after: DerivedColumns): string | undefined {
+  return [...after].find(([name, columns]) => !columns && before.get(name))?.[0];
+}
+
+/** Call this while renames are undone. SQLite renames nothing in the arguments of a virtual table, such as `content=`. */
+export function whyUnreadable(sql: SchemaSql, withNewNames: DerivedColumns): string | undefined {
+  const name = firstUnreadable(withNewNames, derivedColumns(sql));
+  return name && `the virtual table ${name} reads a new name`;
 }
 
 /** Undoes renames in the open transaction. Throws SQLite's error if that is impossible. */

@@ -1,0 +1,140 @@
+import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
+import {
+  isAt,
+  partsIn,
+  quoteIdentifier,
+  type Word,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
+import { bytecodeOf } from '../../../engine/index.ts';
+import { addedColumns, type Catalog, type SchemaObject } from './catalog.ts';
+import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
+import { inSavepoint, refusalIn } from './compile.ts';
+
+/** A new CHECK, trigger or query of a view, and the statements that it concerns. */
+interface Rule {
+  readonly reason: string;
+  concerns(comparison: Comparison): boolean;
+}
+
+/**
+ * Finds the statements that a new CHECK or a new trigger may refuse, and those that read a view with another query.
+ * Whether it really refuses them depends on their values, which the leader does not know.
+ */
+export function changedRules(change: SchemaChange, comparisons: readonly Comparison[]): Reasons {
+  const rules = change.after.objects.flatMap((object): Rule[] => {
+    const old = objectIn(change.before, object);
+    if (
+      old !== undefined &&
+      spelling(wordsOf(old.definition)) === spelling(wordsOf(object.definition))
+    )
+      return [];
+    if (object.type === 'trigger') return refusingTrigger(object, old);
+    if (old === undefined) return [];
+    if (object.type === 'view') return otherQuery(change, object, old);
+    return object.type === 'table' ? newChecks(change, object, old) : [];
+  });
+  return new Map(
+    comparisons.flatMap((comparison) => {
+      const rule = rules.find((each) => each.concerns(comparison));
+      return rule === undefined ? [] : [[comparison.statement, rule.reason]];
+    }),
+  );
+}
+
+function objectIn({ objects }: Catalog, { type, name }: SchemaObject): SchemaObject | undefined {
+  return objects.find((each) => each.type === type && each.name === name);
+}
+
+/** Returns a text that is equal for two lists of tokens if they differ only in quotes, case and white space. */
+function spelling(words: readonly Word[]): string {
+  return JSON.stringify(
+    words.map(({ kind, written }) => (kind === 'text' ? written : written.toLowerCase())),
+  );
+}
+
+/** A trigger without RAISE only does what the migration asks for, such as keeping a new column up to date. */
+function refusingTrigger(
+  { name, definition }: SchemaObject,
+  old: SchemaObject | undefined,
+): Rule[] {
+  // A column change adds triggers that keep the old rules, and a condition to the table's own.
+  const isOfChange =
+    name.startsWith(CHANGE_PREFIX) || (old !== undefined && definition.includes(CHANGE_PREFIX));
+  const raises = wordsOf(definition).some((_, at, words) => isAt(words, at, 'raise', '('));
+  if (isOfChange || !raises) return [];
+  const reason = `the trigger ${name}, which is ${old === undefined ? 'new' : 'changed'}, may refuse it (RAISE)`;
+  return [{ reason, concerns: ({ after }) => after.sources.has(name) }];
+}
+
+function newChecks(
+  { before, after }: SchemaChange,
+  { name: table, definition }: SchemaObject,
+  old: SchemaObject,
+): Rule[] {
+  const columns = after.tables.get(table)?.columns ?? new Map();
+  const added = addedColumns(table, before, after);
+  const known = checksOf(old.definition);
+  return checksOf(definition).flatMap((check) => {
+    if (known.some((each) => implies(each, check))) return [];
+    const used = check
+      .map(({ written }) => written.toLowerCase())
+      .filter((word) => columns.has(word));
+    const isComputed = used.some((column) => columns.get(column)?.isGenerated);
+    // Older code leaves a new column at its default.
+    if (!isComputed && used.every((column) => added.includes(column))) return [];
+    const concerns = ({ before: { inserts, updates } }: Comparison): boolean =>
+      inserts.has(table) ||
+      [...(updates.get(table) ?? [])].some((column) => isComputed || used.includes(column));
+    const text = definition.slice(check[0].start, check.at(-1)?.end);
+    return { reason: `${table} may refuse it with the new CHECK (${text})`, concerns };
+  });
+}
+
+/** Returns the expressions of a table's CHECK constraints. No pragma lists them. */
+function checksOf(definition: string): (readonly Word[])[] {
+  const words = wordsOf(definition);
+  return words.flatMap((_, at) => (isAt(words, at, 'check', '(') ? partsIn(words, at + 1) : []));
+}
+
+/** Whether a new CHECK evidently accepts all that an old one does: it is the same, or `column IN (…)` with more values. */
+function implies(old: readonly Word[], fresh: readonly Word[]): boolean {
+  if (spelling(old) === spelling(fresh)) return true;
+  const [few, many] = [old, fresh].map(listedValues);
+  if (few === undefined || many === undefined) return false;
+  return spelling([old[0]]) === spelling([fresh[0]]) && few.every((each) => many.includes(each));
+}
+
+/** Returns the values of an expression that is nothing but `column IN (…)`. */
+function listedValues(check: readonly Word[]): string[] | undefined {
+  const values = isAt(check, 1, 'in', '(') ? partsIn(check, 2) : [];
+  // After the first three tokens, each value is followed by a comma or the closing parenthesis.
+  const length = values.reduce((sum, value) => sum + value.length + 1, 3);
+  return values.length > 0 && length === check.length ? values.map(spelling) : undefined;
+}
+
+/** A view may get more columns. Its old ones are unchanged if SQLite reads them with the same program as before. */
+function otherQuery({ sql }: SchemaChange, { name }: SchemaObject, old: SchemaObject): Rule[] {
+  const { connection } = sql;
+  const view = `main.${quoteIdentifier(name)}`;
+  // The instruction that begins a transaction has the schema's version, which the experiment changes.
+  const programOf = (query: string): string =>
+    bytecodeOf(connection, query, 'names')
+      .filter((line) => !line.startsWith('Transaction '))
+      .join('\n');
+  try {
+    const [query, program] = inSavepoint(sql, () => {
+      connection.execute(`drop view ${view}`);
+      connection.execute(old.definition, 'names-and-texts');
+      const columns = sql.texts`select name from pragma_table_info(${name}, 'main')`.flat();
+      const select = `select ${columns.map(quoteIdentifier).join(', ')} from ${view}`;
+      return [select, programOf(select)];
+    });
+    if (programOf(query) === program) return [];
+  } catch (error) {
+    // One of the two queries does not compile, so they are not the same.
+    refusalIn(error);
+  }
+  const reason = `it reads the view ${name}, which has another query now`;
+  return [{ reason, concerns: ({ before }) => before.sources.has(name) }];
+}
