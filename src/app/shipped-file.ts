@@ -48,13 +48,8 @@ function embedded(name: ShippedFile): Buffer {
   return zlib.gunzipSync(Buffer.from(text, 'base64'));
 }
 
-/** Returns the location of a file of the dashboard. */
-export function shippedFile(name: ShippedFile): URL {
-  return new URL(name, import.meta.url);
-}
-
 /** Returns the content of a file of the package. Throws QuorateError SQLITE_MISSING. */
-export function readShippedFile(name: ShippedFile): Buffer {
+export function shippedFile(name: ShippedFile): Buffer {
   const file = installed(name);
   return file === undefined ? embedded(name) : readFileSync(file);
 }
@@ -70,7 +65,7 @@ const resourceLimits = { maxYoungGenerationSizeMb: 6 };
  * thread with the new code would not understand the shared memory of the threads that are already running.
  */
 export function readThreadCode(name: 'reader-thread.cjs'): string {
-  return readShippedFile(name).toString();
+  return shippedFile(name).toString();
 }
 
 /** Starts a shipped file, or the result of `readThreadCode`, on a thread of its own. */

@@ -1,6 +1,7 @@
 import {
   type Clock,
   type Deadlines,
+  isError,
   type Limited,
   onAbort,
   QuorateError,
@@ -66,7 +67,7 @@ export class Call implements Limited {
   /** Ends the call with TIMEOUT. Called when the deadline has passed. */
   expire(): void {
     const last = this.lastFailure;
-    const failure = last instanceof Error ? `; last: ${last.message}` : '';
+    const failure = isError(last) ? `; last: ${last.message}` : '';
     const reasons = [this.explain?.() ?? '', this.obstacle?.() ?? ''].filter(Boolean);
     const text = [`no result within ${this.#timeoutMs} ms${failure}`, ...reasons].join('; ');
     this.end(

@@ -4,7 +4,13 @@ import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { waitWhile } from '../client/index.ts';
-import { codeOf, formatAddress, parseAddress, QuorateError } from '../common/base/index.ts';
+import {
+  codeOf,
+  formatAddress,
+  isError,
+  parseAddress,
+  QuorateError,
+} from '../common/base/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
 import { changesService } from './changes.ts';
@@ -57,8 +63,8 @@ export interface HttpServerOptions extends HttpOptions, NodeAccess {
   readonly secure: SecureContextOptions | undefined;
   /** Host names under which clients may reach this server, each given as HOST, HOST:PORT or a URL. */
   readonly names: readonly string[];
-  /** Returns the location of a file of the dashboard page. */
-  readonly pageFile: (name: string) => URL;
+  /** Returns the content of a file of the dashboard page. */
+  readonly pageFile: (name: string) => Uint8Array;
 }
 
 /** The HTTP port of a node: services that answer requests, and WebSockets. */
@@ -231,7 +237,7 @@ export class HttpServer {
       const status = MISTAKES.has(error.code) ? 400 : 503;
       return new HttpError(status, error.code, error.message);
     }
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const text = isError(error) ? (error.stack ?? error.message) : String(error);
     this.#context.logger('error', `a request over HTTP has failed: ${text}`);
     return new HttpError(500, 'INTERNAL', 'internal error');
   }

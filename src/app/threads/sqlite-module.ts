@@ -1,10 +1,10 @@
 import { compileSqlite } from '../../core/engine/index.ts';
-import { readShippedFile } from '../shipped-file.ts';
+import { shippedFile } from '../shipped-file.ts';
 
 let compiled: WebAssembly.Module | undefined;
 
 /** Returns SQLite's WebAssembly module, which ships with the package. A thread compiles it on its first call. */
 export function sqliteModule(): WebAssembly.Module {
-  compiled ??= compileSqlite(readShippedFile('sqlite3.wasm'));
+  compiled ??= compileSqlite(shippedFile('sqlite3.wasm'));
   return compiled;
 }

@@ -1,6 +1,7 @@
 import {
   type Clock,
   DecodeError,
+  isError,
   QuorateError,
   type Timer,
   type Value,
@@ -111,7 +112,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   end(result: FinalResponse | Error): void {
     this.#grace?.cancel();
     this.call.listeners.delete(this);
-    if (result instanceof Error) {
+    if (isError(result)) {
       const wasSeen = !(result instanceof Goodbye);
       this.#answer.reject(new NotAnswered(result.message, wasSeen, this.call.ended, result));
     } else this.#answer.resolve(result);

@@ -1,7 +1,5 @@
 import { isError } from './value-kinds.ts';
 
-export * from './value-kinds.ts';
-
 export function messageOf(error: unknown): string {
   return isError(error) ? error.message : String(error);
 }

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../common/base/index.ts';
 import { HttpError } from '../http-error.ts';
 import type { Endpoint, Service } from '../service.ts';
@@ -41,8 +40,8 @@ const toPage: Endpoint = {
   answer: async (exchange) => exchange.send(302, { location: ROOT }, ''),
 };
 
-/** Serves the static files of the dashboard. `locate` returns the location of the file with a given name. */
-export function pageService(locate: (name: string) => URL): Service {
+/** Serves the static files of the dashboard. `read` returns the content of the file with a given name. */
+export function pageService(read: (name: string) => Uint8Array): Service {
   const cache = new Map<string, Uint8Array>();
   return (method, path) => {
     if (method !== 'GET') return undefined;
@@ -52,7 +51,7 @@ export function pageService(locate: (name: string) => URL): Service {
     return {
       needs: 'public',
       answer: async (exchange) => {
-        const bytes = cache.get(name) ?? (await load(locate, name));
+        const bytes = cache.get(name) ?? load(read, name);
         cache.set(name, bytes);
         exchange.send(200, { ...HEADERS, 'content-type': TYPES[name] }, bytes);
       },
@@ -60,9 +59,9 @@ export function pageService(locate: (name: string) => URL): Service {
   };
 }
 
-async function load(locate: (name: string) => URL, name: string): Promise<Uint8Array> {
+function load(read: (name: string) => Uint8Array, name: string): Uint8Array {
   try {
-    return await readFile(locate(`${name}.gz`));
+    return read(`${name}.gz`);
   } catch (error) {
     throw new HttpError(404, 'NOT_FOUND', `the dashboard was not installed: ${messageOf(error)}`);
   }

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { WebSocket } from 'ws';
 import { type SingleNode, startSingleNode } from '../../../test/support/single-node.ts';
 import { type Client, type Cluster, createClient } from '../../client/index.ts';
@@ -109,7 +110,7 @@ export class TestPort {
       readiness: async () => SERVING,
       measurements: () => Promise.reject(new Error('nothing is measured')),
       names: [],
-      pageFile: (name) => new URL(name, PAGE),
+      pageFile: (name) => readFileSync(new URL(name, PAGE)),
       nodeAddress: () => node.listening,
       startingWork: async () => undefined,
       ...options,
