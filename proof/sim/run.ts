@@ -175,7 +175,8 @@ class Run {
     // A run that is long enough to find something continues until something has happened.
     for (let more = 0; durationMs >= LONG_MS && more < ROUNDS_MORE; more++) {
       const { history, acknowledged } = world.mix;
-      const writes = world.profile.only === 'upgrades' ? acknowledged : history.count('ok');
+      const hasOwnHistory = world.profile.only === 'upgrades' || world.profile.only === 'gauges';
+      const writes = hasOwnHistory ? acknowledged : history.count('ok');
       if (writes >= ENOUGH_WRITES) break;
       await world.advance(durationMs / 2);
     }

@@ -7,6 +7,7 @@ import { memory } from './memory.js';
 import { node } from './node.js';
 import { pages } from './pages.js';
 import { raft } from './raft.js';
+import { reads } from './reads.js';
 import { schema } from './schema.js';
 import { turns } from './turns.js';
 
@@ -28,6 +29,7 @@ export const MUTANTS = [
   ...raft,
   ...log,
   ...node,
+  ...reads,
   ...memory,
   ...pages,
   ...turns,

@@ -80,21 +80,15 @@ export const raft = [
     patches: [
       [
         'core/raft/state.ts',
-        'this.noVoteUntil = mayHaveAnswered ? start.now + this.hurriedMs : start.now;',
-        'this.noVoteUntil = mayHaveAnswered ? start.now : start.now;',
+        'this.noVoteUntil = start.now + noVoteMs;',
+        'this.noVoteUntil = start.now;',
       ],
     ],
   },
   {
     name: 'lease-from-the-answers',
     rule: 'M7',
-    patches: [
-      [
-        'core/raft/read-rounds.ts',
-        'until: begunAt + raft.leaseMs',
-        'until: raft.now + raft.leaseMs',
-      ],
-    ],
+    patches: [['core/raft/read-rounds.ts', 'begunAt + raft.leaseMs', 'raft.now + raft.leaseMs']],
     directed: [
       'core/raft/lease.long.test.ts',
       'begins with the start of the confirmed round, not with its answers',
@@ -103,7 +97,7 @@ export const raft = [
   {
     name: 'lease-while-a-timeout-now-is-on-its-way',
     rule: 'M7',
-    patches: [['core/raft/raft.ts', 'if (leadership.timeoutNow.size > 0) return undefined;', '']],
+    patches: [['core/raft/raft.ts', 'leadership.timeoutNow.size === 0 && ', '']],
     directed: ['core/raft/lease.long.test.ts', 'an order to start an election may be in transit'],
   },
   {
@@ -121,7 +115,7 @@ export const raft = [
   {
     name: 'lease-of-a-leader-that-is-no-voter',
     rule: 'M7',
-    patches: [['core/raft/raft.ts', 'if (!this.isVoter) return undefined;', '']],
+    patches: [['core/raft/raft.ts', ' && this.isVoter;', ';']],
     directed: ['core/raft/lease.long.test.ts', 'never belongs to a leader that is not a voter'],
   },
   {
@@ -157,8 +151,8 @@ export const raft = [
     patches: [
       [
         'core/raft/raft.ts',
-        'if (lease.configurationIndex !== configurations.index) return undefined;',
-        '',
+        'lease?.configurationIndex !== this.configurations.index',
+        'lease === undefined',
       ],
     ],
     directed: ['core/raft/lease.long.test.ts', 'does not outlast a change of the configuration'],
@@ -166,8 +160,8 @@ export const raft = [
   {
     name: 'lease-with-a-c-node',
     rule: 'M7',
-    patches: [['core/node/read-index.ts', 'if (!otherMembers.allQuorate) return undefined;', '']],
-    directed: ['core/node/cluster.long.test.ts', 'no member may be a C node'],
+    patches: [['core/node/reads/read-state-writer.ts', 'otherMembers.allQuorate', 'true']],
+    directed: ['core/node/reads/read-lease.test.ts', 'no member may be a C node'],
   },
   {
     name: 'memory-lets-go-of-what-is-not-durable',

@@ -88,8 +88,8 @@ export const turns = [
     patches: [
       [
         'core/pages/fork-store.ts',
-        'if (change !== this.#known) version.change++;',
-        'version.change = change;',
+        'if (change !== this.#known) {\n      version.change++;',
+        '{\n      version.change = change;',
       ],
     ],
     fallback: [file, 'reads nothing again of a transaction before it that was rolled back'],

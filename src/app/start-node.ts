@@ -100,7 +100,7 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
       options.threads === false
         ? (await import('./node-server/inline-node-server.ts')).startInline
         : startThreaded;
-    const handle = await start(nodeServer, sink, listener);
+    const handle = await start(nodeServer, sink, listener, network);
     if (signal?.aborted === true) {
       await handle.close();
       throw signal.reason;

@@ -107,8 +107,8 @@ export interface ResultSet<R = Row> {
 /**
  * What a read is guaranteed to see:
  * - 'linearizable': every write that was acknowledged before the read began
- * - 'lease': the same, provided that clocks drift by at most 10% and the leader's virtual machine is never paused. A
- *   leader that has heard from a majority within the last 45 ms answers without asking the followers
+ * - 'lease': the same, provided that clocks drift by at most 10% and no virtual machine is paused. A node that holds a
+ *   read lease answers without asking another one; in a cluster of three voters, each of them can hold one
  * - 'session': the writes of this session, and never an older state than it has seen before
  * - 'local': the current state of the replica, which may be stale
  */

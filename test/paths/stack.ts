@@ -167,7 +167,16 @@ export class Stack {
     const shared = { module: sqlite, clock, random };
     const arena = new SlotArena({ poison: true });
     const faults = this.#faultsOn('sql');
-    const { directory } = new Machine({ ...shared, port: machineEnd, arena, forcedPaths, faults });
+    // A query in a write transaction may return several huge values, which the default limit would refuse.
+    const limits = { bufferedResultBytes: 2 ** 30 };
+    const { directory } = new Machine({
+      ...shared,
+      port: machineEnd,
+      arena,
+      forcedPaths,
+      faults,
+      limits,
+    });
     new Reader({ ...shared, port: readerEnd, directory, faults: this.#faultsOn('reader') });
     const { engineBytes } = LIMITS;
     const published = { ...shared, module: () => sqlite, directory: () => directory, engineBytes };
@@ -209,6 +218,7 @@ export class Stack {
       acceptRaft: (connection, peer, from, rest) => node.acceptRaft(connection, peer, from, rest),
     });
     await network.listen(address, (connection) => server.accept(connection));
+    const own = this.#network.at(`application-${id}`);
     const application = {
       ...published,
       faults: this.#faultsOn('application'),
@@ -216,8 +226,8 @@ export class Stack {
       forcedPaths,
       statementMs: 0,
       ask: node.confirm.bind(node),
+      network: own,
     };
-    const own = this.#network.at(`application-${id}`);
     const client = createClient({
       network: own,
       clock,

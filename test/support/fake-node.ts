@@ -6,7 +6,12 @@ import {
   type Role,
   term,
 } from '../../src/common/base/index.ts';
-import type { WhoAnswer, WhoQuestion } from '../../src/common/wire/index.ts';
+import type {
+  ConfirmAnswer,
+  ConfirmQuestion,
+  WhoAnswer,
+  WhoQuestion,
+} from '../../src/common/wire/index.ts';
 import type {
   AnswerSink,
   DatabaseImage,
@@ -210,6 +215,9 @@ export class FakeNode implements NodeServices {
   async readIndex(timeoutMs: number): Promise<LogIndex> {
     await this.#change(`read-index ${timeoutMs}`);
     return logIndex(41);
+  }
+  confirmVoter({ wantsLease }: ConfirmQuestion): ConfirmAnswer {
+    return { term: term(7), commit: logIndex(41), promiseMs: wantsLease ? 300 : 0 };
   }
   add(id: NodeId, address: string): Promise<void> {
     return this.#change(`add ${id} ${address}`);

@@ -11,6 +11,7 @@ import type { Recovered } from '../../../src/core/log/index.ts';
 import { hashEntry, mix } from './entry-hash.ts';
 import { EntryPages } from './entry-pages.ts';
 import { LeaderAnswers, type Moment } from './leader-answers.ts';
+import { ReadLeases } from './read-leases.ts';
 import { ReferenceState } from './reference-state.ts';
 import { Violation } from './violation.ts';
 
@@ -50,6 +51,7 @@ export class Invariants {
   readonly #configurations = new Map<LogIndex, string>();
   readonly #holders = new Map<NodeId, Holder>();
   readonly answers = new LeaderAnswers();
+  readonly leases = new ReadLeases();
   #highestCommitted = 0 as LogIndex;
   checks = 0;
   /** Called for each command when it is first applied, in the order of indexes. */

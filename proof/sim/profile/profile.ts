@@ -58,6 +58,7 @@ export const PROFILE_NAMES = [
   'migrations',
   'old-disks',
   'two-clusters',
+  'reads',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -159,6 +160,32 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
       const nodes = pick(1, 3, 3, 5);
       return { ...profile, ...quiet, ...still, nodes, addresses: nodes, secondCluster: true };
     }
+    case 'reads':
+      return {
+        ...profile,
+        only: 'gauges',
+        nodes: 3,
+        addresses: 4,
+        clients: 8,
+        thinkMs: pick(300, 600),
+        ...timersOf({
+          electionTimeoutMs: profile.electionTimeoutMs,
+          heartbeatMs: pick(50, undefined),
+        }),
+        churnEveryMs: pick(0, 0, 1500),
+        damageShare: 0,
+        faultEveryMs: pick(500, 1500),
+        downMs: pick(20, 500),
+        partitionMs: pick(300, 1500),
+        faultWeights: weights(
+          'partition',
+          'isolate-leader',
+          'pause',
+          'transfer',
+          'kill',
+          'disk-slow',
+        ),
+      };
     case 'clock':
       return { ...profile, ...still, clockSkew: pick(0.05, 0.3, 0.6), wallJumpMs: YEAR_MS };
   }

@@ -14,6 +14,7 @@ import { Coordination } from './coordination.ts';
 import { Counter } from './counter.ts';
 import { Elements } from './elements.ts';
 import { Foreign } from './foreign.ts';
+import { Gauges } from './gauges.ts';
 import { Ledger } from './ledger.ts';
 import { Lists } from './lists.ts';
 import { Registers } from './registers.ts';
@@ -55,6 +56,7 @@ export class Mix {
       [new Connections(), [0, 0, 0.1]],
       [new Coordination(), [0, 0, 0.2]],
       [new Ledger(), [0, 0.2, 0.5]],
+      [new Gauges(), [0, 0.2]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);

@@ -36,7 +36,13 @@ import {
   type ToMachine,
   type ToReader,
 } from '../../../src/core/machine/index.ts';
-import { type ConsensusWatch, FoundDirectory, Node } from '../../../src/core/node/index.ts';
+import {
+  type ConsensusWatch,
+  FoundDirectory,
+  Node,
+  SHARED_READ_STATE_BYTES,
+  SharedReadState,
+} from '../../../src/core/node/index.ts';
 import { SlotArena } from '../../../src/core/pages/index.ts';
 import { Server } from '../../../src/core/server/index.ts';
 import type { Invariants } from '../invariants/invariants.ts';
@@ -52,6 +58,9 @@ import { watchedServices } from './watched-services.ts';
 
 /** Codes with which a node refuses a damaged directory. */
 const DAMAGE: ReadonlySet<string> = new Set(['LOG_DAMAGED', 'FORMAT_UNSUPPORTED']);
+
+/** Greatest error of a clock's speed for which read leases are made. With worse clocks, nodes here grant none. */
+const LEASE_SKEW = 0.2;
 
 /** The surroundings that all processes of a run share. */
 export interface Environment {
@@ -105,7 +114,7 @@ export class SimulatedProcess {
   #clock: ProcessClock | undefined;
   #node: Node | undefined;
   /** Database pages that programs in the process see, also after the node has died. */
-  published: Published | undefined;
+  published: (Published & { readonly reads: SharedReadState }) | undefined;
   /** At the last crash: highest index that a leader of this node's term had counted as stored here. */
   #counted: LogIndex = logIndex(0);
   /** Whether the machine was removed with its disk, so that it never starts again. */
@@ -268,6 +277,7 @@ export class SimulatedProcess {
     this.#clock?.kill();
     this.#clock = undefined;
     this.#node = undefined;
+    this.#environment.invariants.leases.stopped(this.id);
     this.#trouble = undefined;
     this.#excuse = undefined;
     this.#environment.network.kill(this.address, !power);
@@ -335,7 +345,12 @@ export class SimulatedProcess {
       directory: () => directory,
       engineBytes: LIMITS.engineBytes,
     };
-    this.published = published;
+    const readMemory = new SharedArrayBuffer(SHARED_READ_STATE_BYTES);
+    const reads = new SharedReadState(clock, readMemory);
+    this.published = { ...published, reads };
+    const grantsLeases = this.#environment.clockSkew <= LEASE_SKEW;
+    if (grantsLeases)
+      this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
     const forks = hasShortReader ? Forks.short(published) : undefined;
     const disk = this.disk.mount();
     const port = this.#watched(nodeEnd);
@@ -352,6 +367,8 @@ export class SimulatedProcess {
         logger: log,
         machine: port,
         recorder,
+        sharedReads: new SharedReadState(clock, readMemory),
+        promiseMs: grantsLeases ? undefined : 0,
         readers: [readerPort],
         shortReader: forks && new ShortReader(forks),
         forks,
@@ -415,7 +432,10 @@ export class SimulatedProcess {
         if (clock.alive && mode === 'resume') this.#checkRecovered(recovered);
       },
       stepped: (input, output, raft) => {
-        if (clock.alive) witness.stepped(input, output, raft);
+        if (!clock.alive) return;
+        witness.stepped(input, output, raft);
+        const { invariants } = this.#environment;
+        this.#guard(() => invariants.leases.check(invariants.highestCommitted));
       },
       sends: (envelopes, raft) => {
         if (clock.alive) witness.sends(envelopes, raft);

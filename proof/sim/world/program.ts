@@ -7,13 +7,22 @@ import type {
 import {
   type LogIndex,
   logIndex,
+  type Network,
   type NodeId,
   type Random,
 } from '../../../src/common/base/index.ts';
 import { Latency } from '../../../src/common/metrics/index.ts';
 import type { Grant } from '../../../src/common/wire/index.ts';
 import type { Statement } from '../../../src/core/engine/index.ts';
-import { type Fork, Forks, type Published, ShortReader } from '../../../src/core/machine/index.ts';
+import {
+  type Fork,
+  Forks,
+  type Published,
+  type ShortRead,
+  ShortReader,
+} from '../../../src/core/machine/index.ts';
+import { ApplicationReads } from '../../../src/core/node/index.ts';
+import { Violation } from '../invariants/violation.ts';
 import { around } from '../profile/fault-plan.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -26,9 +35,19 @@ const BEHIND_MS = 200;
 const FREEZE_EVERY_MS = 10_000;
 const FREEZE_MS = 2_000;
 
+/** What a program needs of the world. */
+export interface Surroundings {
+  readonly scheduler: Scheduler;
+  readonly network: Network;
+  readonly random: Random;
+  readonly invariants: { readonly highestCommitted: LogIndex };
+  failed(error: unknown): void;
+}
+
 /** The program's view of one life of its node. */
 interface Life {
   readonly published: Published;
+  readonly confirmations: ApplicationReads;
   readonly reader: ShortReader;
   readonly forks: Forks;
   /** Whether a transaction has ended that may have kept its turn. Turns of an earlier life are gone. */
@@ -44,12 +63,15 @@ export class HostingProgram implements InProcessNode {
   readonly reads = new Latency();
   readonly clock: ProcessClock;
   readonly #member: SimulatedProcess;
+  readonly #world: Surroundings;
   readonly #random: Random;
   readonly #pages: number;
   #life: Life | undefined;
 
-  constructor(member: SimulatedProcess, scheduler: Scheduler, random: Random) {
+  constructor(member: SimulatedProcess, world: Surroundings) {
+    const { scheduler, random } = world;
     this.#member = member;
+    this.#world = world;
     this.#random = random;
     this.clock = new ProcessClock(scheduler);
     this.#pages = [4, 64, 1e6][random.uint32() % 3];
@@ -78,7 +100,20 @@ export class HostingProgram implements InProcessNode {
   }
 
   confirm(...[question, done]: Parameters<InProcessNode['confirm']>): void {
-    this.#ask(question, done);
+    const life = this.#member.node && this.#current;
+    if (typeof question === 'number' || life === undefined) {
+      this.#ask(question, done);
+      return;
+    }
+    const committed = this.#world.invariants.highestCommitted;
+    life.confirmations.confirm(question, (index) => {
+      if (question === 'linearizable' && index !== undefined && index < committed) {
+        const text = `a read on ${this.id} is confirmed at ${index}, but ${committed} was committed`;
+        this.#world.failed(new Violation('READ', text));
+      }
+      // The read would run on the pages of the next life, which may not have applied the index yet.
+      done(life === this.#current ? index : undefined);
+    });
   }
 
   #ask(question: Question, done: (index: LogIndex | undefined) => void): void {
@@ -98,7 +133,15 @@ export class HostingProgram implements InProcessNode {
         budget: { progress: 8, pages: this.#pages },
       });
       const reader = new ShortReader(Forks.short(published));
-      this.#life = { published, reader, forks, mayResume: false };
+      this.#life?.confirmations.close();
+      const confirmations = new ApplicationReads({
+        shared: published.reads,
+        network: this.#world.network,
+        clock: this.clock,
+        applied: () => this.applied,
+        ask: (question, done) => this.#ask(question, done),
+      });
+      this.#life = { published, confirmations, reader, forks, mayResume: false };
     }
     return this.#life;
   }
@@ -107,10 +150,19 @@ export class HostingProgram implements InProcessNode {
     database: string,
     declaration: string,
     query: LocalQuery,
-  ): ReturnType<InProcessNode['read']> {
+  ): ShortRead<LocalResult> | undefined {
     if (this.#member.node === undefined) return undefined;
     const take = (statement: Statement): LocalResult => takeValues(statement, query);
     return this.#current?.reader.read(database, declaration, query.sql, take);
+  }
+
+  readLeased(
+    database: string,
+    declaration: string,
+    query: LocalQuery,
+  ): ReturnType<InProcessNode['readLeased']> {
+    const life = this.#member.node && this.#current;
+    return life?.confirmations.leased(database, () => this.read(database, declaration, query));
   }
 
   begin(database: string, grant: Grant): LocalTransaction | undefined {

@@ -28,6 +28,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     openSession: (options) => watchedSession(node.openSession(options), arrives),
     execute: (request, sink) => node.execute(request, watchedSink(request, sink, arrives)),
     readIndex: (timeoutMs) => node.readIndex(timeoutMs),
+    confirmVoter: (question) => node.confirmVoter(question),
     add: (id, address) => node.add(id, address),
     assign: (id, role) => node.assign(id, role),
     remove: (id) => node.remove(id),

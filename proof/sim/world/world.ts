@@ -256,7 +256,14 @@ export class World {
     const random = this.stream(`program ${host}`);
     const { processes } = this.fleet;
     const member = processes[randomBelow(random, processes.length)];
-    const program = new HostingProgram(member, this.scheduler, random);
+    const program = new HostingProgram(member, {
+      scheduler: this.scheduler,
+      // Its questions to other voters cross partitions, and reach the nodes of another cluster.
+      network: this.network.at(host),
+      random,
+      invariants: this.invariants,
+      failed: (error) => this.fail(error),
+    });
     const pause = (durationMs: number): void => {
       const until = this.scheduler.now() + durationMs;
       this.note(`stands still for ${durationMs.toFixed()} ms`, host);

@@ -1,4 +1,4 @@
-import { type Connection, must } from '../../common/base/index.ts';
+import { type Connection, must, type Network } from '../../common/base/index.ts';
 import { localPorts, PageFileReader } from '../../common/platform/index.ts';
 import {
   type FromMachine,
@@ -32,6 +32,7 @@ export async function startInline(
   options: NodeServerOptions,
   log: LogSink,
   listener: (event: NodeEvent) => void,
+  network: Network,
 ): Promise<NodeServerHandle> {
   const { temporary, memoryBytes, limits } = options;
   // In-memory test nodes allow long statements: all members share this thread, so none can start an election.
@@ -80,5 +81,5 @@ export async function startInline(
   };
   const directory = (): SqlSide['directory'] => must(machine).directory;
   const access = { module: sqliteModule, directory, freshness, statementMs };
-  return handleOf({ ...server, dial }, options, access);
+  return handleOf({ ...server, dial }, options, network, access);
 }

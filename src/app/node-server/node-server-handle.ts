@@ -3,11 +3,12 @@ import {
   AssertionError,
   type Connection,
   IdTable,
+  type Network,
   QuorateError,
   type Resolvers,
   withResolvers,
 } from '../../common/base/index.ts';
-import { PageFileReader, ThreadPort } from '../../common/platform/index.ts';
+import { PageFileReader, TcpNetwork, ThreadPort } from '../../common/platform/index.ts';
 import { type DirectoryMessage, SharedDirectory } from '../../core/machine/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import { HostedNode } from '../in-process/hosted-node.ts';
@@ -40,6 +41,7 @@ type DialledServer = Omit<NodeServerHandle, 'pages' | 'inProcess'>;
 export function handleOf(
   server: DialledServer,
   options: NodeServerOptions,
+  network: Network,
   access: Pick<NodePagesOptions, 'module' | 'directory' | 'freshness' | 'statementMs'>,
 ): NodeServerHandle {
   const published = {
@@ -47,6 +49,8 @@ export function handleOf(
     ...sqliteOptions(options),
     engineBytes: options.limits.engineBytes,
     ask: server.confirm,
+    // The connections of a temporary node must not keep the process alive.
+    network: options.temporary ? new TcpNetwork(undefined, false) : network,
   };
   const pages = new NodePages(published);
   const inProcess = new HostedNode(server.id, server.address, published);
@@ -63,6 +67,7 @@ export async function startThreaded(
   options: NodeServerOptions,
   log: LogSink,
   listener: (event: NodeEvent) => void,
+  network: Network,
 ): Promise<NodeServerHandle> {
   const { port1: hostDirectory, port2: directoryPort } = new MessageChannel();
   const freshness = new SharedFreshness();
@@ -107,7 +112,7 @@ export async function startThreaded(
   };
   const statementMs = options.limits.transactionTotalMs;
   const access = { module: () => module, directory: openDirectory, freshness, statementMs };
-  return handleOf(server, options, access);
+  return handleOf(server, options, network, access);
 }
 
 /** Starts the consensus thread and makes calls to it. */

@@ -36,6 +36,13 @@ class Neighbour implements InProcessNode {
     else done(this.current);
   }
 
+  /** Whether the node holds a read lease. */
+  isLeased = false;
+
+  readLeased(database: string, declaration: string, query: LocalQuery) {
+    return this.isLeased ? this.read(database, declaration, query) : ('unconfirmed' as const);
+  }
+
   read(_database: string, _declaration: string, query: LocalQuery) {
     this.queries.push(query);
     if (this.declines) return undefined;

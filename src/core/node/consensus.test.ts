@@ -51,6 +51,7 @@ function consensusOf(
     raft,
     log,
     transport: { send },
+    lease: { stepped: nothing },
     effect: nothing,
     stored: nothing,
     fatal: (error: unknown) => {

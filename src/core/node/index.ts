@@ -11,6 +11,7 @@ export {
   timersOf,
 } from './options.ts';
 export { checkNotCloned } from './peers/clone-check.ts';
+export { ApplicationReads, type ApplicationReadsOptions } from './reads/application-reads.ts';
 export {
   adjustRoles,
   handoverRole,
@@ -18,3 +19,4 @@ export {
   type RoleChange,
   type RoleTargets,
 } from './role-rules.ts';
+export { SHARED_READ_STATE_BYTES, SharedReadState } from './shared-reads/shared-read-state.ts';

@@ -8,6 +8,7 @@ import type {
 import { hasQuorum } from './configuration-history.ts';
 import type { Peer } from './contract.ts';
 import { becomeFollower, becomeLeader } from './leadership.ts';
+import { mayVoteAt } from './read-leases.ts';
 import { type Candidacy, NOBODY, type RaftState } from './state.ts';
 
 /** A node does not campaign during a log write or snapshot install: its disk is slow, or its log about to change. */
@@ -23,7 +24,8 @@ export function mayCampaign(raft: RaftState): boolean {
 
 export function onElectionTimeout(raft: RaftState): void {
   raft.redrawElection();
-  if (mayCampaign(raft)) campaign(raft, false);
+  // A candidate votes for itself, which a lease from before the restart may forbid.
+  if (raft.now >= raft.noVoteUntil && mayCampaign(raft)) campaign(raft, false);
 }
 
 /** Starts an election. `disrupt` means that the leader ordered it (TimeoutNow), so the pre-vote is skipped. */
@@ -136,6 +138,12 @@ export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote)
       raft.hurryElection();
   }
   if (granted && !request.preVote) {
+    // The candidate seldom has to wait: the same request ends the holder's lease, and the holder's vote is enough.
+    const at = mayVoteAt(raft, request.candidate);
+    if (raft.now < at) {
+      raft.deferredVote = { from, request, at };
+      return;
+    }
     if (raft.vote !== request.candidate) raft.setTerm(raft.term, request.candidate);
     raft.calmElection();
   }

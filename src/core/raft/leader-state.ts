@@ -33,6 +33,17 @@ export class Leadership {
   }
 }
 
+/** Lets the leader lease last until `until`, unless it already lasts longer under that configuration. */
+export function extendLease(
+  leadership: Leadership,
+  until: number,
+  configurationIndex: LogIndex,
+): void {
+  const { lease } = leadership;
+  if (lease?.configurationIndex === configurationIndex && lease.until >= until) return;
+  leadership.lease = { until, configurationIndex };
+}
+
 /** A read round: asks the voters whether this node still leads. It serves all reads waiting when it was sent. */
 export interface Round {
   readonly number: number;

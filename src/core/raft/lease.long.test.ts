@@ -1,108 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { assert, SeededRandom } from '../../common/base/index.ts';
-import type { RaftEvent } from './contract.ts';
+import { LEASE_MS, Leased } from './testing/leased-cluster.ts';
 import { statusOf } from './testing/status.ts';
 import type { Packet, VirtualNode } from './testing/virtual-cluster.ts';
-import { parseConfiguration, VirtualCluster } from './testing/virtual-cluster.ts';
-
-const LEASE_MS = 900;
-const ELECTION_MS = 1000;
-
-/** A cluster with fast messages and disks, in which only chosen nodes tick. */
-class Leased {
-  readonly cluster: VirtualCluster;
-  readonly leader: VirtualNode;
-
-  constructor(seed: number, members = '1,2,3', leaseMs?: number) {
-    const random = new SeededRandom(seed);
-    this.cluster = new VirtualCluster({ random, electionTimeoutMs: ELECTION_MS, leaseMs });
-    const configuration = parseConfiguration(members);
-    for (const { id } of configuration.members) this.cluster.add(id, configuration);
-    // A node with an empty disk, to be added later.
-    this.cluster.add(9n);
-    for (const node of this.nodes()) this.cluster.start(node);
-    const leader = this.elected();
-    assert(leader !== undefined, 'nobody is elected');
-    this.leader = leader;
-    this.pass(200);
-    this.settle();
-  }
-
-  nodes(): VirtualNode[] {
-    return [...this.cluster.nodes.values()];
-  }
-
-  elected(): VirtualNode | undefined {
-    for (let i = 0; i < 100 && this.cluster.leaders().length === 0; i++) {
-      this.pass(50);
-      this.settle();
-    }
-    return this.cluster.leaders()[0];
-  }
-
-  /** Advances the time; `asleep` does not notice. */
-  pass(ms: number, asleep?: VirtualNode): void {
-    this.cluster.now += ms;
-    for (const node of this.nodes()) {
-      if (node !== asleep && node.nextTick <= this.cluster.now) this.step(node, { kind: 'tick' });
-    }
-  }
-
-  step(node: VirtualNode, input: RaftEvent): void {
-    this.cluster.step(node, input);
-  }
-
-  /** Delivers all packets except those that `holds` keeps back. */
-  settle(holds: (packet: Packet) => boolean = () => false): void {
-    const { packets } = this.cluster;
-    const kept: Packet[] = [];
-    for (;;) {
-      const wrote = this.nodes().some(
-        (node) => node.raft !== undefined && this.cluster.persist(node),
-      );
-      const packet = packets.shift();
-      if (packet === undefined && !wrote) break;
-      if (packet === undefined) continue;
-      if (holds(packet)) kept.push(packet);
-      else this.cluster.deliver(packet);
-    }
-    packets.push(...kept);
-  }
-
-  /** One follower does not hear from the leader for a while; then the others confirm a read. */
-  readWithout(deaf: VirtualNode, waitMs: number): void {
-    const { leader } = this;
-    const cut = ({ from, to }: Packet): boolean =>
-      (from === leader.id && to === deaf.id) || (from === deaf.id && to === leader.id);
-    for (let left = waitMs; left > 0; left -= 50) {
-      this.pass(50);
-      this.settle(cut);
-      this.cluster.packets.length = 0;
-    }
-    this.read();
-    this.settle(cut);
-    expect(this.index).toBeDefined();
-  }
-
-  /** Advances the time for all but the leader, which sleeps and hears nothing. */
-  passWithoutLeader(ms: number): void {
-    const { leader } = this;
-    this.pass(ms, leader);
-    this.settle(({ from, to }) => from === leader.id || to === leader.id);
-  }
-
-  read(): void {
-    this.step(this.leader, { kind: 'read', tag: 1 });
-  }
-
-  get index(): number | undefined {
-    return this.leader.raft?.leasedIndex(this.cluster.now);
-  }
-
-  get others(): VirtualNode[] {
-    return this.nodes().filter((node) => node !== this.leader);
-  }
-}
 
 describe('a lease', () => {
   test('begins with the start of the confirmed round, not with its answers', () => {
@@ -148,12 +48,12 @@ describe('a lease', () => {
     expect(run.index).toBe(run.leader.raft?.commit);
   });
 
-  test('never belongs to a follower, and ends with the leadership', () => {
+  test('of the leader does not belong to a follower, and ends with the leadership', () => {
     const run = new Leased(3);
     run.read();
     run.settle();
     const [other] = run.others;
-    expect(other.raft?.leasedIndex(run.cluster.now)).toBeUndefined();
+    expect(run.indexOf(other)).toBeUndefined();
     const ticket = run.leader.pending[0]?.ticket;
     expect(ticket).toBeUndefined();
     const { term = 0 } = run.leader.raft ?? {};

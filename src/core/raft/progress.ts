@@ -51,8 +51,8 @@ export class Progress implements Follower {
   snapshotHandedAt: number | undefined;
   /** After sending a snapshot to this member has failed, the earliest time for the next attempt. */
   snapshotRetryAt = Number.NEGATIVE_INFINITY;
-  /** Last log index and size of each pipelined AppendEntries that the member has not acknowledged yet. */
-  #inFlight: { readonly last: LogIndex; readonly bytes: number }[] = [];
+  /** Last log index, size and send time of each pipelined AppendEntries that the member has not acknowledged yet. */
+  #inFlight: { readonly last: LogIndex; readonly bytes: number; readonly at: number }[] = [];
   #bytesInFlight = 0;
 
   constructor(id: NodeId, address: string, next: LogIndex) {
@@ -71,6 +71,15 @@ export class Progress implements Follower {
 
   get idle(): boolean {
     return this.#inFlight.length === 0;
+  }
+
+  /**
+   * Returns when the oldest entry that the member has not acknowledged was sent, or `now` if it has the whole log.
+   * Undefined = it is catching up, so that some of the entries that it lacks are not on their way.
+   */
+  lacksEntriesSince(lastIndex: LogIndex, now: number): number | undefined {
+    if (this.state !== 'pipeline' || this.next <= lastIndex) return undefined;
+    return this.match === lastIndex ? now : this.#inFlight[0]?.at;
   }
 
   /** Records that a leadership check is sent to the member, so that its answer can reveal lost entries (`isCutAt`). */
@@ -109,7 +118,7 @@ export class Progress implements Follower {
   /** A message with entries up to `last` was sent in the pipeline. */
   sent(last: LogIndex, bytes: number): void {
     assert(this.state === 'pipeline' && last >= this.next, 'sent outside the pipeline');
-    this.#inFlight.push({ last, bytes });
+    this.#inFlight.push({ last, bytes, at: this.sentAt });
     this.#bytesInFlight += bytes;
     this.next = (last + 1) as LogIndex;
   }

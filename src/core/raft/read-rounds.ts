@@ -1,6 +1,6 @@
 import { assert } from '../../common/base/index.ts';
 import { hasQuorum } from './configuration-history.ts';
-import type { Leadership, ReadRounds, Round } from './leader-state.ts';
+import { extendLease, type Leadership, type ReadRounds, type Round } from './leader-state.ts';
 import { NONCE_BASE } from './nonce.ts';
 import type { Progress } from './progress.ts';
 import { pushCommit, sendQuestion } from './replication.ts';
@@ -91,7 +91,7 @@ export function finishRounds(raft: RaftState, leadership: Leadership): void {
       reads.quick = new Set(quick.map(({ id }) => id));
     }
     const { begunAt, configurationIndex } = round;
-    leadership.lease = { until: begunAt + raft.leaseMs, configurationIndex };
+    extendLease(leadership, begunAt + raft.leaseMs, configurationIndex);
     assert(round.index >= leadership.firstIndex, 'a read before the own term committed');
     raft.effect({ kind: 'leadership-proven', at: begunAt, index: round.index });
     for (const tag of round.tags) {

@@ -5,6 +5,7 @@ import {
   type LogIndex,
   type NodeId,
   type Random,
+  type RequestVote,
   type Term,
 } from '../../common/base/index.ts';
 import { ConfigurationHistory } from './configuration-history.ts';
@@ -43,6 +44,22 @@ export interface Transfer {
   timeoutNowSent: boolean;
 }
 
+/** A read lease that the leader has granted to this follower. It ends early with its term or configuration (M26). */
+export interface FollowerLease {
+  readonly until: number;
+  readonly term: Term;
+  readonly configurationIndex: LogIndex;
+  /** The leader's commit index when it granted the lease. These entries did not wait for this node. */
+  readonly commit: LogIndex;
+}
+
+/** A vote request that is answered at time `at`, when the read leases that this node has granted have ended (R12). */
+export interface DeferredVote {
+  readonly from: Peer;
+  readonly request: RequestVote;
+  readonly at: number;
+}
+
 const NONE: readonly never[] = [];
 export const NOBODY: Peer = { id: 0n, address: '' };
 /** Payload of a leader's no-op (barrier) entry when it carries no cluster name: 8 zero bytes, as C nodes write. */
@@ -62,6 +79,7 @@ export class RaftState {
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   readonly leaseMs: number;
+  readonly promiseMs: number;
   readonly tailBytes: number;
   readonly #recentBytes: number;
   quarantined: boolean;
@@ -91,8 +109,15 @@ export class RaftState {
   electionTimeout: number;
   /** Shorter election timeout for when the leader is probably dead. Longer than any remaining lease (M7). */
   readonly hurriedMs: number;
-  /** No vote is granted before this time: a leader may hold a lease that this node backed before restarting (M7). */
+  /** No vote is granted before this time: another node may hold a lease that this one backed before restarting (M7). */
   readonly noVoteUntil: number;
+  /**
+   * The followers to which this node has granted read leases, and when its promise to each ends. A promise outlives the
+   * leadership, and the holder's restart or removal.
+   */
+  readonly leaseHolders = new Map<NodeId, number>();
+  followerLease: FollowerLease | undefined;
+  deferredVote: DeferredVote | undefined;
 
   /** Payload of the no-op entry with which this node begins a term as leader. Set by the `barrier` event. */
   barrier: Uint8Array = PLAIN_BARRIER;
@@ -127,6 +152,7 @@ export class RaftState {
     this.electionTimeoutMs = start.electionTimeoutMs;
     this.heartbeatMs = start.heartbeatMs;
     this.leaseMs = start.leaseMs;
+    this.promiseMs = start.promiseMs ?? 0;
     this.tailBytes = start.tailBytes;
     this.#recentBytes = start.tailBytes / 16;
     this.quarantined = start.quarantined;
@@ -151,12 +177,15 @@ export class RaftState {
       start.electionTimeoutMs,
       Math.max(HURRIED_HEARTBEATS * start.heartbeatMs, HURRIED_LEASES * start.leaseMs),
     );
+    const mayHaveAnswered = this.log.lastIndex > 0 && !this.isOnlyVoter;
+    // The last process may have run with other timers, so wait for the longest promise that it can have made.
+    const noVoteMs = mayHaveAnswered ? Math.max(this.hurriedMs, this.promiseMs) : 0;
+    this.noVoteUntil = start.now + noVoteMs;
     // The first timeout is short, since all members may have started at once. If a leader is alive, it reaches this
     // node before the timeout, or the other nodes refuse the vote.
     this.electionClock = start.now;
-    this.electionTimeout = this.hurriedMs * (1 + this.random.float());
-    const mayHaveAnswered = this.log.lastIndex > 0 && !this.isOnlyVoter;
-    this.noVoteUntil = mayHaveAnswered ? start.now + this.hurriedMs : start.now;
+    this.electionTimeout =
+      Math.max(this.hurriedMs, noVoteMs) + this.hurriedMs * this.random.float();
     this.debt = start.debt ?? NO_DEBT;
     this.forgoVote(this.debt.term);
   }

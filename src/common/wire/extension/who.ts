@@ -25,6 +25,9 @@ export const VECTOR_DEFINITIONS = 16n;
 /** Capability bit: the node serves older releases of an application the old names of renamed tables and columns. */
 export const OLD_NAMES = 64n;
 
+/** Capability bit: the node answers Confirm, with which one voter confirms another's reads or grants it a read lease. */
+export const READ_LEASES = 128n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
@@ -35,7 +38,8 @@ export const ABILITIES =
   LARGE_DATABASES |
   NEW_TRIGGERS |
   VECTOR_DEFINITIONS |
-  OLD_NAMES;
+  OLD_NAMES |
+  READ_LEASES;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

@@ -108,6 +108,15 @@ export class Homes {
     return this.#fences.of(source).naming(declaration);
   }
 
+  /**
+   * Returns the numbers of all pages on which the connection's queries in its pinned version can depend, or undefined if
+   * they are not known. Page 1 stands for the schema, which SQLite keeps across versions.
+   */
+  pagesRead({ source, store }: ForkHome): readonly number[] | undefined {
+    const { read } = store.memory;
+    return read && [1, this.#fences.of(source).page, ...read];
+  }
+
   /** Loads the schema of the version being read with the limits lifted, because a definition may exceed them. */
   loadSchema(home: ForkHome): void {
     const { engineLimits } = this.options;

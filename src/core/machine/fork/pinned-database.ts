@@ -29,6 +29,11 @@ export class PinnedDatabase {
     return this.use(() => this.#homes.refusal(this.#home, declaration, true)) === undefined;
   }
 
+  /** Returns the pages on which the queries so far can depend; undefined = they are not known. */
+  pagesRead(): readonly number[] | undefined {
+    return this.#homes.pagesRead(this.#home);
+  }
+
   /** Runs a query on this version. Throws like `DirectRun.query`, and SNAPSHOT_TOO_OLD if the version is lost. */
   query<T>(sql: string, take: (statement: Statement) => T): T {
     return this.use((connection, run) => run.query(connection, sql, take));

@@ -7,8 +7,16 @@ import { attempt } from '../statement/failure.ts';
 import { resultOf } from '../statement/job.ts';
 import { StatementRun } from '../statement/run.ts';
 import type { Forks } from './forks.ts';
+import type { PinnedDatabase } from './pinned-database.ts';
 
 const NO_COUNTERS = freshCounters();
+
+/** The result of a query, and the version that it has read, which is valid until the next query. */
+export interface ShortRead<T> {
+  readonly index: LogIndex;
+  readonly taken: T;
+  readonly version: Pick<PinnedDatabase, 'pagesRead'>;
+}
 
 /** The complete answer to a request. */
 export interface ShortAnswer {
@@ -36,11 +44,11 @@ export class ShortReader {
     declaration: string,
     sql: string,
     take: (statement: Statement) => T,
-  ): { readonly index: LogIndex; readonly taken: T } | undefined {
+  ): ShortRead<T> | undefined {
     if (classify(sql).kind !== 'select') return undefined;
     return attempt(() => {
       const pin = this.#forks.newest(database, declaration);
-      return { index: logIndex(pin.index), taken: pin.query(sql, take) };
+      return { index: logIndex(pin.index), taken: pin.query(sql, take), version: pin };
     });
   }
 

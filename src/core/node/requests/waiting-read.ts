@@ -40,6 +40,14 @@ export function awaitVersion(
   condition: ReadCondition,
 ): void {
   const { node } = context;
+  const mayLease =
+    condition === 'lease' || (condition === 'leader-index' && read.request.consistency === 'lease');
+  const leased = mayLease ? node.reads.leased() : undefined;
+  if (leased !== undefined) {
+    read.confirmed = true;
+    read.whenApplied(leased);
+    return;
+  }
   switch (condition) {
     case 'none':
       read.confirmed = true;
@@ -56,15 +64,9 @@ export function awaitVersion(
       else awaitNews(context, read);
       return;
     case 'read-round':
-    case 'lease': {
-      const index = condition === 'lease' ? node.reads.leased() : undefined;
-      if (index === undefined) awaitRound(node, read);
-      else {
-        read.confirmed = true;
-        read.whenApplied(index);
-      }
+    case 'lease':
+      awaitRound(node, read);
       return;
-    }
     case 'leader-index':
       node.reads.ask((index) => {
         if (!read.isWaiting) return;

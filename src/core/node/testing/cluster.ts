@@ -83,6 +83,8 @@ export class Cluster {
   snapshot: NodeOptions['snapshot'];
   limits: NodeOptions['limits'];
   heartbeatMs = 20;
+  /** 0 = voters grant each other no read leases. */
+  promiseMs: number | undefined;
   /** Nodes that answer the Hello of our extension as C does. */
   readonly answersAsC = new Set<NodeId>();
   /** Nodes in `answersAsC` that do not answer at all, as C before 1.12. */
@@ -168,6 +170,7 @@ export class Cluster {
           start,
           electionTimeoutMs: 100,
           heartbeatMs: this.heartbeatMs,
+          promiseMs: this.promiseMs,
           snapshot: this.snapshot,
           limits: this.limits,
           segmentBytes: 64 * 1024,

@@ -64,6 +64,7 @@ export interface ClusterOptions {
   readonly random: Random;
   readonly electionTimeoutMs?: number;
   readonly leaseMs?: number | undefined;
+  readonly promiseMs?: number | undefined;
   readonly heartbeatMs?: number;
   readonly tailBytes?: number;
   readonly onEffect?: (node: VirtualNode, effect: RaftEffect) => void;
@@ -138,6 +139,7 @@ export class VirtualCluster {
       electionTimeoutMs: this.#options.electionTimeoutMs ?? 1000,
       heartbeatMs: this.#options.heartbeatMs ?? 100,
       leaseMs: this.#options.leaseMs ?? 0.9 * (this.#options.electionTimeoutMs ?? 1000),
+      promiseMs: this.#options.promiseMs,
       tailBytes: this.#options.tailBytes ?? 1 << 20,
       random: this.#options.random,
       now: this.now,

@@ -1,0 +1,191 @@
+// Deliberate bugs in reads that one other voter confirms, and in read leases.
+
+const leases = 'core/raft/read-leases.ts';
+const writer = 'core/node/reads/read-state-writer.ts';
+const rules = 'core/raft/read-leases.test.ts';
+const profiles = ['reads'];
+
+/** @type {import('./catalogue.js').Mutant[]} */
+export const reads = [
+  {
+    name: 'reads-confirmed-by-a-voter-of-another-term',
+    rule: 'M25',
+    profiles,
+    patches: [
+      [
+        'core/node/reads/other-voter.ts',
+        'answer?.term === quorum.term &&',
+        'answer !== undefined &&',
+      ],
+    ],
+  },
+  {
+    name: 'reads-with-a-term-that-is-published-late',
+    rule: 'M25',
+    profiles,
+    patches: [
+      [
+        writer,
+        'if (!isSame) this.reset();',
+        'if (!isSame) options.clock.after(20, () => this.reset());',
+      ],
+      [
+        writer,
+        'isRead && this.#mayLease ? raft.leasedUntil : NEVER',
+        '!isSame ? this.#until : isRead && this.#mayLease ? raft.leasedUntil : NEVER',
+      ],
+    ],
+  },
+  {
+    name: 'reads-confirmed-before-the-own-term-commits',
+    rule: 'M25',
+    profiles,
+    patches: [[leases, ' && raft.commit >= leadership.firstIndex;', ';']],
+    fallback: [rules, 'has committed nothing in its term'],
+  },
+  {
+    name: 'reads-confirmed-by-two-of-five',
+    rule: 'M25',
+    profiles: ['network'],
+    patches: [[leases, 'configurations.voters.length !== 3', 'configurations.voters.length < 3']],
+    fallback: [rules, 'do not exist among the voters'],
+  },
+  {
+    name: 'reads-confirmed-by-a-demoted-voter',
+    rule: 'M25',
+    profiles,
+    patches: [[leases, "role === 'voter' && id !== raft.id", 'id !== raft.id']],
+    fallback: [rules, 'has not yet heard of its demotion'],
+  },
+  {
+    name: 'reads-before-the-confirmed-index-is-applied',
+    rule: 'M25',
+    profiles,
+    patches: [['core/node/reads/application-reads.ts', 'this.#options.applied() >= index', 'true']],
+  },
+  {
+    name: 'reads-commit-passes-a-holder',
+    rule: 'R11',
+    profiles,
+    patches: [['core/raft/leadership.ts', 'raft.leaseHolders.size > 0', 'false']],
+  },
+  {
+    name: 'reads-holder-is-dropped-with-its-progress',
+    rule: 'R11',
+    profiles,
+    patches: [
+      [
+        'core/raft/replication.ts',
+        'if (!raft.configurations.isMember(id)) progress.delete(id);',
+        'if (!raft.configurations.isMember(id)) { progress.delete(id); raft.leaseHolders.delete(id); }',
+      ],
+    ],
+    fallback: [rules, 'when the holder is removed'],
+  },
+  {
+    name: 'reads-stalled-holder-keeps-its-lease',
+    rule: 'R11',
+    patches: [
+      [
+        leases,
+        'const until = lacksSince + raft.promiseMs;',
+        'const until = raft.now + raft.promiseMs;',
+      ],
+    ],
+    directed: [rules, 'keeps asking with a stalled disk'],
+  },
+  {
+    name: 'reads-old-leader-votes-at-once',
+    rule: 'R12',
+    profiles,
+    patches: [[leases, 'if (id !== candidate) at = Math.max(at, until);', 'void [id, until];']],
+    fallback: [rules, 'delays a handover until it has ended'],
+  },
+  {
+    name: 'reads-restarted-leader-obeys-its-own-order',
+    rule: 'R12',
+    patches: [[leases, 'let at = raft.noVoteUntil;', 'let at = 0;']],
+    directed: [rules, 'restarts in the middle of a handover'],
+  },
+  {
+    name: 'reads-lease-from-the-answer',
+    rule: 'M26',
+    profiles,
+    patches: [
+      ['core/node/reads/read-lease.ts', 'until: now + leaseMs - overMs', 'until: now + leaseMs'],
+    ],
+  },
+  {
+    name: 'reads-lease-without-a-margin-for-clocks',
+    rule: 'M26',
+    profiles,
+    patches: [
+      ['core/node/reads/read-lease.ts', 'const USED_SHARE = 2 / 3;', 'const USED_SHARE = 1;'],
+    ],
+  },
+  {
+    name: 'reads-lease-outlasts-its-term',
+    rule: 'M26',
+    profiles,
+    patches: [['core/raft/raft.ts', 'followerLease?.term === this.term && ', '']],
+  },
+  {
+    name: 'reads-follower-promises-more-than-it-keeps',
+    rule: 'M26',
+    patches: [[leases, 'Math.min(raft.hurriedMs, raft.promiseMs)', 'raft.promiseMs']],
+    directed: [rules, 'find the port of the leader closed'],
+  },
+  {
+    name: 'reads-lease-covers-only-what-is-known-committed',
+    rule: 'M26',
+    profiles,
+    patches: [
+      ['core/raft/raft.ts', 'Math.max(this.commit, acknowledged, ', 'Math.max(this.commit, '],
+    ],
+  },
+  {
+    name: 'reads-lease-forgets-the-commit-index-of-its-grant',
+    rule: 'M26',
+    profiles,
+    patches: [['core/raft/raft.ts', 'this.followerLease?.commit ?? 0', '0']],
+    fallback: [rules, 'that the holder still lacks'],
+  },
+  {
+    name: 'reads-skip-entries-with-their-pages',
+    rule: 'M26',
+    profiles,
+    patches: [
+      [writer, 'this.#shared.listPages(index, command.database, command.pageNumbers);', ';'],
+    ],
+  },
+  {
+    name: 'reads-skip-the-end-of-a-large-transaction',
+    rule: 'M26',
+    profiles,
+    patches: [[writer, ' || isPartOfTransaction(data)', '']],
+  },
+  {
+    name: 'reads-forget-cached-pages',
+    rule: 'M26',
+    profiles,
+    patches: [
+      [
+        'core/pages/fork-store.ts',
+        '    version.pages = pages;\n    version.schema = schema;',
+        '    this.memory.read = [];\n    version.pages = pages;\n    version.schema = schema;',
+      ],
+    ],
+  },
+  {
+    name: 'reads-lease-ignores-the-wall-clock',
+    rule: 'M26',
+    patches: [
+      [
+        'core/node/shared-reads/shared-read-state.ts',
+        ' && this.#clock.wallMs() < state.wallUntil',
+        '',
+      ],
+    ],
+    directed: ['core/node/shared-reads/shared-read-state.test.ts', 'when its host was suspended'],
+  },
+];

@@ -1,0 +1,114 @@
+import { type LogIndex, logIndex, type Timer } from '../../../common/base/index.ts';
+import type { ShortRead } from '../../machine/index.ts';
+import type { ReadQuestion } from '../contract.ts';
+import type { IndexAsker } from '../read-rounds.ts';
+import type { SharedReadState } from '../shared-reads/shared-read-state.ts';
+import { OtherVoter } from './other-voter.ts';
+import { LATE_MS, type LinkPlatform } from './voter-link.ts';
+
+export interface ApplicationReadsOptions extends LinkPlatform {
+  readonly shared: SharedReadState;
+  /** Returns the index up to which all log entries are visible to readers. */
+  applied(): LogIndex;
+  /** Passes a question to the consensus thread (`Node.confirm`). */
+  ask(question: ReadQuestion, done: IndexAsker): void;
+}
+
+/** Reads that wait for another voter's answer. */
+interface Waiting {
+  readonly askedAt: number;
+  /** Has the consensus thread confirm the reads as well. Only the first call has an effect. */
+  fallBack(): void;
+}
+
+/**
+ * Confirms the reads of an application on its own thread: by the node's read lease, or by asking one other voter. The
+ * consensus thread does it whenever neither is possible, or the voter is late.
+ */
+export class ApplicationReads {
+  readonly #options: ApplicationReadsOptions;
+  readonly #voter: OtherVoter;
+  readonly #waiting = new Set<Waiting>();
+  /** One timer serves all waiting reads, since most are answered in less time than it takes to set and cancel one. */
+  #timer: Timer | undefined;
+
+  constructor(options: ApplicationReadsOptions) {
+    this.#options = options;
+    this.#voter = new OtherVoter(options, options.shared);
+  }
+
+  /**
+   * Runs a query under the node's read lease, without any message (M26). Returns 'unconfirmed' if there is no lease, or
+   * if an entry that is not applied yet might change the result.
+   */
+  leased<T>(
+    database: string,
+    read: () => ShortRead<T> | undefined,
+  ): Omit<ShortRead<T>, 'version'> | undefined | 'unconfirmed' {
+    const { shared } = this.#options;
+    shared.wantLease();
+    const lease = shared.leased();
+    if (lease === undefined) return 'unconfirmed';
+    const applied = this.#options.applied();
+    const answer = read();
+    if (answer === undefined) return undefined;
+    const seen = Math.max(applied, answer.index);
+    if (seen < lease.index) {
+      // The query gives the same result after entries that change none of the pages on which it depends.
+      const pages = answer.version.pagesRead();
+      if (pages === undefined || shared.isChanged(lease, seen, database, pages))
+        return 'unconfirmed';
+    }
+    shared.countLeasedRead();
+    return { index: logIndex(seen), taken: answer.taken };
+  }
+
+  /** Calls `done` with a read index once this node has applied it; with undefined if none was obtained (M25). */
+  confirm(level: 'linearizable' | 'lease', done: IndexAsker): void {
+    const { shared, clock, ask } = this.#options;
+    // A leader's commit index is read now: later entries need not be seen, so the reads need not wait for them.
+    const { quorum, index: ownCommit } = shared.read();
+    let isDone = false;
+    const finish: IndexAsker = (index) => {
+      if (isDone) return;
+      isDone = true;
+      done(index);
+    };
+    const waiting: Waiting = {
+      askedAt: clock.now(),
+      fallBack: () => {
+        if (this.#waiting.delete(waiting)) ask(level, finish);
+      },
+    };
+    this.#waiting.add(waiting);
+    const isAsked = this.#voter.ask(quorum, false, (answer) => {
+      if (answer === undefined || quorum === undefined) waiting.fallBack();
+      else if (!isDone) {
+        this.#waiting.delete(waiting);
+        const index = quorum.isLeader ? ownCommit : answer.commit;
+        if (this.#options.applied() >= index) finish(index);
+        else
+          ask({ term: quorum.term, voters: [], index }, (reached) =>
+            finish(reached === undefined ? undefined : logIndex(index)),
+          );
+      }
+    });
+    if (isAsked) this.#timer ??= clock.after(LATE_MS, this.#onTimer);
+    else waiting.fallBack();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#voter.close();
+  }
+
+  readonly #onTimer = (): void => {
+    const { clock } = this.#options;
+    this.#timer = undefined;
+    for (const { askedAt, fallBack } of this.#waiting) {
+      const leftMs = askedAt + LATE_MS - clock.now();
+      if (leftMs < 1) fallBack();
+      else this.#timer ??= clock.after(leftMs, this.#onTimer);
+    }
+  };
+}

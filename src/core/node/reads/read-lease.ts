@@ -1,0 +1,127 @@
+import { type LogIndex, logIndex, type Timer, term } from '../../../common/base/index.ts';
+import type { ConfirmAnswer, ConfirmQuestion } from '../../../common/wire/index.ts';
+import { SharedReadState } from '../shared-reads/shared-read-state.ts';
+import { OtherVoter } from './other-voter.ts';
+import { type ReadStateNode, ReadStateWriter } from './read-state-writer.ts';
+
+/** Length of the promise on which a read lease rests, in ms. A holder that stops answering delays writes this long. */
+export const PROMISE_MS = 300;
+/** The holder uses this share of the promise, so that the two clocks may each run wrong by a fifth. */
+const USED_SHARE = 2 / 3;
+/** A lease is renewed when this share of it is over. */
+const RENEW_SHARE = 1 / 2;
+/** Minimum time between two requests for a lease, in ms. */
+const RETRY_MS = 20;
+/** A lease is renewed for this long after the last read that asked for it, in ms. */
+const KEEP_MS = 1_000;
+
+const REFUSAL: ConfirmAnswer = { term: term(0), commit: logIndex(0), promiseMs: 0 };
+
+/**
+ * The consensus thread's part in reads that one other voter confirms: it answers such questions of other nodes (M25),
+ * and keeps this node's read lease for as long as there are reads at the level `lease` (M26).
+ */
+export class ReadLease {
+  readonly #node: ReadStateNode;
+  readonly #shared: SharedReadState;
+  readonly #writer: ReadStateWriter;
+  readonly #voter: OtherVoter;
+  #readAt = Number.NEGATIVE_INFINITY;
+  /** The time of the next renewal. Set for as long as the lease is wanted. */
+  #timer: Timer | undefined;
+
+  constructor(node: ReadStateNode) {
+    const { options } = node;
+    this.#node = node;
+    this.#shared = options.sharedReads ?? new SharedReadState(options.clock);
+    this.#writer = new ReadStateWriter(node, this.#shared);
+    this.#voter = new OtherVoter(options, this.#shared);
+  }
+
+  /** Called after each Raft step, before anything is sent or answered. */
+  stepped(): void {
+    // No message tells that the application reads. The next step notices it, after a heartbeat interval at the latest.
+    if (this.#timer === undefined && this.#shared.takeWanted()) this.#begin();
+    this.#writer.update(this.#timer !== undefined);
+  }
+
+  /** Called when the software of another member has become known, or this node stops. */
+  reset(): void {
+    this.#writer.reset();
+    this.#writer.update(this.#timer !== undefined);
+  }
+
+  /** Returns the read index if this node holds the lease, which it otherwise tries to get. */
+  index(): LogIndex | undefined {
+    this.#shared.wantLease();
+    if (this.#timer === undefined) this.stepped();
+    const { raft, counters } = this.#node;
+    const index = this.#shared.leased()?.index;
+    // Asking the leader is quicker than waiting for its notice that the entries are committed, which may never come.
+    if (index === undefined || index > raft.commit) return undefined;
+    counters.leasedReads++;
+    return index;
+  }
+
+  /** Adds the reads that the application's thread has run under the lease to the node's counters. */
+  count(): void {
+    this.#node.counters.leasedReads += this.#shared.takeLeasedReads();
+  }
+
+  /** Answers another voter at once. */
+  answer({ asker, voter, cluster, wantsLease }: ConfirmQuestion): ConfirmAnswer {
+    const { raft, consensus, options } = this.#node;
+    const isPartner = this.#shared.read().quorum?.partners.some(({ id }) => id === asker);
+    if (isPartner !== true || voter !== raft.id || this.#node.cluster.differs(cluster))
+      return REFUSAL;
+    if (!wantsLease) return { term: raft.term, commit: raft.commit, promiseMs: 0 };
+    consensus.step({ kind: 'lease-requested', peer: asker });
+    const promiseMs = Math.max(0, Math.floor(raft.promisedUntil(asker) - options.clock.now()));
+    return { term: raft.term, commit: raft.commit, promiseMs };
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.reset();
+    this.#voter.close();
+  }
+
+  #begin(): void {
+    if (this.#node.stopping) return;
+    this.#readAt = this.#node.options.clock.now();
+    this.#renewAfter(0);
+  }
+
+  #renewAfter(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#node.options.clock.after(delayMs, () => this.#renew());
+  }
+
+  #renew(): void {
+    const { options, consensus } = this.#node;
+    const { clock } = options;
+    const askedAt = clock.now();
+    const askedAtWallMs = clock.wallMs();
+    this.count();
+    if (this.#shared.takeWanted()) this.#readAt = askedAt;
+    if (askedAt - this.#readAt > KEEP_MS) {
+      this.#timer = undefined;
+      return;
+    }
+    const { quorum } = this.#shared.read();
+    this.#renewAfter(quorum === undefined ? KEEP_MS / 4 : RETRY_MS);
+    this.#voter.ask(quorum, true, (answer) => {
+      if (answer === undefined || answer.promiseMs === 0 || this.#timer === undefined) return;
+      // The lease counts from the request, since the answer may have been delayed for any time.
+      const now = clock.now();
+      const overMs = Math.max(now - askedAt, clock.wallMs() - askedAtWallMs);
+      const leaseMs = answer.promiseMs * USED_SHARE;
+      consensus.step({
+        kind: 'lease-granted',
+        until: now + leaseMs - overMs,
+        commit: answer.commit,
+      });
+      this.#renewAfter(Math.max(RETRY_MS, leaseMs * RENEW_SHARE - overMs));
+    });
+  }
+}

@@ -1,0 +1,43 @@
+import { assert, ByteReader } from '../../../common/base/index.ts';
+import {
+  encodeField,
+  flag,
+  IDENTIFIER,
+  listOf,
+  STRING,
+  struct,
+  TERM,
+  U64,
+  type Values,
+} from '../../../common/wire/index.ts';
+
+const FIELDS = {
+  term: TERM,
+  id: U64,
+  cluster: IDENTIFIER,
+  isLeader: flag(8),
+  /** The leader, or on the leader the two other voters. */
+  partners: listOf(struct({ id: U64, address: STRING })),
+};
+
+/** A voter of three, and the voters of which any one makes a majority with it that includes the leader (M25). */
+export type ReadQuorum = Values<typeof FIELDS>;
+
+/** Space for an encoded quorum. Two addresses of the greatest length take little more than half of it. */
+export const QUORUM_BYTES = 1024;
+
+const QUORUM = struct(FIELDS);
+const NONE = new Uint8Array(8);
+
+/** Encodes a quorum for shared memory. The term 0 stands for none. */
+export function encodeQuorum(quorum: ReadQuorum | undefined): Uint8Array {
+  if (quorum === undefined) return NONE;
+  assert(quorum.term > 0, 'a quorum without a term');
+  const bytes = encodeField(QUORUM, quorum);
+  // A C leader may have admitted members with longer addresses than Quorate does.
+  return bytes.length <= QUORUM_BYTES ? bytes : NONE;
+}
+
+export function decodeQuorum(bytes: Uint8Array): ReadQuorum | undefined {
+  return TERM.read(new ByteReader(bytes)) === 0 ? undefined : QUORUM.read(new ByteReader(bytes));
+}
