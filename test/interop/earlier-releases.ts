@@ -1,7 +1,19 @@
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { ignore } from '../../src/common/base/index.ts';
 import { runCommand } from './processes.ts';
 
 /** The commit whose formats and protocols are version 1. */
@@ -9,23 +21,62 @@ export const RELEASE_1 = 'afbc95b';
 /** A later commit, which renames a column in three steps and records changed rows with triggers. */
 export const RELEASE_2 = '1076d65c';
 
+export interface Release {
+  readonly commit: string;
+  readonly hasScheduledBackups: boolean;
+  readonly hasEncryption: boolean;
+}
+
+/** Every released commit, oldest first. `released-commits.test.ts` upgrades from each. */
+export const RELEASES: readonly Release[] = [
+  { commit: RELEASE_1, hasScheduledBackups: false, hasEncryption: false },
+  { commit: '3a6550a', hasScheduledBackups: true, hasEncryption: false },
+  { commit: '7972d717', hasScheduledBackups: true, hasEncryption: false },
+  { commit: RELEASE_2, hasScheduledBackups: true, hasEncryption: true },
+];
+
+const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
+const CACHE = join(CHECKOUT, 'build', 'releases');
+/** The parts of a build that tests run. */
+const KEPT = ['package.json', 'bin', 'dist/app', 'dist/dashboard', 'dist/sqlite'];
+
 /**
- * Builds an earlier release from the history of this checkout into `directory`. Its program is then `bin/quorate.js`
- * and its library `dist/app/quorate.js`. Throws where the history is cut off.
+ * Puts the build of an earlier release into `directory`. Its program is then `bin/quorate.js` and its library
+ * `dist/app/quorate.js`. Each release is built once, from the history of this checkout. Throws where that is cut off.
  */
 export async function buildRelease(commit: string, directory: string): Promise<void> {
-  const checkout = fileURLToPath(new URL('../..', import.meta.url));
-  mkdirSync(directory, { recursive: true });
+  // A release is built with the packages of this checkout, so other packages need another build.
+  const packages = createHash('sha256').update(readFileSync(join(CHECKOUT, 'package-lock.json')));
+  const cached = join(CACHE, `${commit}-${packages.digest('hex').slice(0, 8)}`);
+  if (!existsSync(cached)) await buildIntoCache(commit, cached);
+  cpSync(cached, directory, { recursive: true });
+  symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
+}
+
+async function buildIntoCache(commit: string, cached: string): Promise<void> {
+  mkdirSync(CACHE, { recursive: true });
+  const work = mkdtempSync(join(tmpdir(), 'quorate-release-'));
+  const staged = mkdtempSync(`${cached}.partial-`);
+  try {
+    await build(commit, work);
+    for (const part of KEPT.filter((each) => existsSync(join(work, each)))) {
+      cpSync(join(work, part), join(staged, part), { recursive: true });
+    }
+    // Another test file may have built the same release meanwhile.
+    await rename(staged, cached).catch(ignore('ENOTEMPTY', 'EEXIST'));
+  } finally {
+    for (const each of [work, staged]) rmSync(each, { recursive: true, force: true });
+  }
+}
+
+async function build(commit: string, directory: string): Promise<void> {
   const archive = join(directory, 'release.tar');
-  const steps = [
-    ['git', '-C', checkout, 'archive', '--output', archive, commit],
-    ['tar', '-xf', archive, '-C', directory],
-  ];
-  for (const step of steps) await succeed(step);
-  symlinkSync(join(checkout, 'node_modules'), join(directory, 'node_modules'));
-  // Only the bundles are run, and they are made from the sources. But the later bundler also collects declarations.
+  await succeed(['git', '-C', CHECKOUT, 'archive', '--output', archive, commit]);
+  await succeed(['tar', '-xf', archive, '-C', directory]);
+  symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
+  // Only the bundles are run, and they are made from the sources. But later bundlers also collect declarations.
   if (commit !== RELEASE_1) {
-    const compiler = join(checkout, 'node_modules/.bin/tsc');
+    const compiler = join(CHECKOUT, 'node_modules/.bin/tsc');
     await succeed([compiler, '-p', join(directory, 'tsconfig.build.json'), '--noCheck']);
   }
   mkdirSync(join(directory, 'dist/app'), { recursive: true });
@@ -35,6 +86,7 @@ export async function buildRelease(commit: string, directory: string): Promise<v
 }
 
 async function succeed(command: readonly string[]): Promise<void> {
-  const { code, output } = await runCommand(command, { env: { PATH: process.env.PATH } });
+  const options = { env: { PATH: process.env.PATH }, limitMs: 240_000 };
+  const { code, output } = await runCommand(command, options);
   if (code !== 0) throw new Error(`${command.join(' ')} ended with ${code}:\n${output}`);
 }

@@ -1,4 +1,5 @@
 import { connect } from '../../dist/index.js';
+import type { Cluster } from '../../src/index.ts';
 import { eventually } from './processes.ts';
 
 /** As `quorate cluster list --json` shows it. */
@@ -32,5 +33,23 @@ export async function votersAmong(servers: string, count: number): Promise<Liste
     const members = await listMembers(servers);
     const voters = members.filter(({ role }) => role === 'voter');
     return voters.length === count && members.some(({ leader }) => leader) ? members : undefined;
+  });
+}
+
+/** During a rolling upgrade: the member that was replaced last, and the next, which runs the other release if any does. */
+export function oneOfEach(addresses: readonly string[], replaced: number): readonly string[] {
+  return [addresses[replaced], addresses[(replaced + 1) % addresses.length]];
+}
+
+type Leadable = Pick<Cluster, 'members' | 'leader' | 'transfer'>;
+
+/** Makes the member with this address the leader. */
+export async function lead(client: { readonly cluster: Leadable }, address: string): Promise<void> {
+  const { id } = (await client.cluster.members()).find((m) => m.address === address) ?? {};
+  if (id === undefined) throw new Error(`${address} is no member`);
+  await eventually(`${address} leads`, async () => {
+    if ((await client.cluster.leader())?.id === id) return true;
+    await client.cluster.transfer(id);
+    return undefined;
   });
 }

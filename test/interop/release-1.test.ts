@@ -2,18 +2,16 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { QuorateError } from '../../src/common/base/index.ts';
 import * as app from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
 import { buildRelease, RELEASE_1 } from './earlier-releases.ts';
+import { lead, oneOfEach } from './members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
 const { connect } = app;
 
-type Client = ReturnType<typeof connect>;
 type Listener = (event: app.SchemaEvent) => void;
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-release-1-'));
@@ -71,122 +69,8 @@ describe('directories of release 1 open whole', () => {
   });
 });
 
-/** Writes numbered rows until it is stopped, and remembers what it was told about each. */
-class Writer {
-  readonly acknowledged: string[] = [];
-  readonly refused: string[] = [];
-  readonly #client: Client;
-  readonly #name: string;
-  readonly #running: Promise<void>;
-  #stopped = false;
-
-  constructor(client: Client, name: string) {
-    this.#client = client;
-    this.#name = name;
-    this.#running = this.#run();
-  }
-
-  async #run(): Promise<void> {
-    for (let i = 0; !this.#stopped; i++) {
-      const id = `${this.#name} ${i}`;
-      try {
-        await this.#client.execute('insert into t values (?)', [id]);
-        this.acknowledged.push(id);
-      } catch (error) {
-        const { outcome } = error as QuorateError;
-        if (outcome !== 'unknown') this.refused.push(id);
-      }
-      // Without a pause it would take the processor from nodes that start.
-      await delay(5);
-    }
-  }
-
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    await this.#running;
-    await this.#client.close();
-  }
-}
-
-/** Where members get another release in their order: the last that got it, and the next, which has the other release if any has. */
-function oneOfEach(addresses: readonly string[], replaced: number): readonly string[] {
-  return [addresses[replaced], addresses[(replaced + 1) % addresses.length]];
-}
-
-/** Makes the member with this address the leader. */
-async function lead(client: Client, address: string): Promise<void> {
-  const { id } = (await client.cluster.members()).find((m) => m.address === address) ?? {};
-  if (id === undefined) throw new Error(`${address} is no member`);
-  await eventually(`${address} leads`, async () => {
-    if ((await client.cluster.leader())?.id === id) return true;
-    await client.cluster.transfer(id);
-    return undefined;
-  });
-}
-
 describe('beside nodes and clients of release 1', () => {
   beforeAll(() => buildRelease(RELEASE_1, release1));
-
-  it('a cluster is upgraded node by node under load, led by either release on the way', async () => {
-    const old = join(release1, 'bin', 'quorate.js');
-    const ports = [await freePort(), await freePort(), await freePort()];
-    const addresses = ports.map((port) => `127.0.0.1:${port}`);
-    const place = (i: number): string => join(root, `rolling-${i}`);
-    const joins = (i: number): string[] => (i === 0 ? [] : ['--join', addresses[0]]);
-    const nodes: NodeProcess[] = [];
-    for (const [i, port] of ports.entries()) {
-      nodes.push(await start(NodeProcess.inPlace(port, place(i), joins(i), old)));
-    }
-    const client = connect({ servers: addresses, database: 'app' });
-    const voters = async (): Promise<void> => {
-      await eventually('three voters', async () => {
-        const members = await client.cluster.members();
-        return members.filter(({ role }) => role === 'voter').length === 3 || undefined;
-      });
-    };
-    await voters();
-    await client.execute('create table t (id text primary key)');
-    const firsts = Array.from({ length: 100 }, (_, n) => `first ${n}`);
-    const insertAll = (ids: readonly string[]): Promise<unknown> =>
-      client.transaction((tx) => tx.batch(ids.map((id) => ['insert into t values (?)', [id]])));
-    await insertAll(firsts);
-    const again = insertAll([...firsts.map((id) => `again ${id}`), 'first 0']);
-    await expect(again).rejects.toMatchObject({ statementIndex: 100 });
-    const earlier: { connect: typeof connect } = await import(
-      pathToFileURL(join(release1, 'dist/app/quorate.js')).href
-    );
-    const writers = [
-      new Writer(connect({ servers: addresses, database: 'app' }), 'new'),
-      new Writer(earlier.connect({ servers: addresses, database: 'app' }), 'old'),
-    ];
-    const progress = async (): Promise<void> => {
-      const before = writers.map(({ acknowledged }) => acknowledged.length);
-      await eventually('both clients write', async () => {
-        const moved = writers.every(({ acknowledged }, i) => acknowledged.length > before[i] + 20);
-        return moved || undefined;
-      });
-    };
-    for (const [i, node] of nodes.entries()) {
-      await node.stop();
-      nodes[i] = await start(NodeProcess.inPlace(ports[i], place(i)));
-      await voters();
-      for (const address of oneOfEach(addresses, i)) {
-        await lead(client, address);
-        await progress();
-      }
-    }
-    await Promise.all(writers.map((writer) => writer.stop()));
-    const acknowledged = writers.flatMap((writer) => writer.acknowledged);
-    const refused = new Set(writers.flatMap((writer) => writer.refused));
-    for (const address of addresses) {
-      const options = { readFrom: address };
-      const rows = await client.query<{ id: string }>('select id from t', [], options);
-      const stored = new Set(rows.map(({ id }) => id));
-      expect([...firsts, ...acknowledged].filter((id) => !stored.has(id))).toEqual([]);
-      expect([...stored].filter((id) => refused.has(id) || id.startsWith('again'))).toEqual([]);
-    }
-    await client.close();
-  });
 
   it('migrations that release 1 has begun are finished by this one, each once, while both serve', async () => {
     const old = join(release1, 'bin', 'quorate.js');

@@ -1,0 +1,25 @@
+# An image with the command line of Quorate, made from a checkout:
+#
+#   docker build -t quorate .
+#   docker run --name quorate -v quorate:/data -p 127.0.0.1:9001:9001 quorate
+#
+# An application that contains its node needs no image of ours: it installs the package as any other.
+FROM node:24-alpine AS build
+WORKDIR /quorate
+COPY . .
+RUN npm ci --ignore-scripts \
+ && npm run build \
+ && npm pack --ignore-scripts \
+ && npm install --global --omit=dev --prefix /installed ./quorate-*.tgz
+
+FROM node:24-alpine
+COPY --from=build /installed /usr/local
+# The user "node" comes with the image.
+RUN mkdir /data && chown node:node /data
+USER node
+VOLUME /data
+EXPOSE 9001
+# Process 1 is the node itself, without a shell or npm around it: SIGTERM reaches it, and it hands its leadership over.
+ENTRYPOINT ["quorate"]
+# Whoever may reach the port can read and write everything; with --cert and --key instead of --insecure only who has the certificate.
+CMD ["start", "--dir", "/data", "--address", "127.0.0.1:9001", "--bind", "0.0.0.0:9001", "--insecure"]

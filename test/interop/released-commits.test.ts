@@ -1,0 +1,240 @@
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { type Database as Client, connect, type QuorateError } from '../../src/index.ts';
+import { answerOf } from '../process/program.ts';
+import { buildRelease, RELEASES } from './earlier-releases.ts';
+import { lead, oneOfEach, votersAmong } from './members.ts';
+import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
+
+/* The promises of docs/compatibility.md, for each released commit: its data opens, and its nodes work beside ours. */
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-releases-'));
+const keyFile = join(root, 'key');
+writeFileSync(keyFile, 'c4'.repeat(32), { mode: 0o600 });
+const running: NodeProcess[] = [];
+
+afterEach(async () => {
+  await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
+});
+
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+async function start(node: NodeProcess): Promise<NodeProcess> {
+  running.push(node);
+  await node.start();
+  return node;
+}
+
+/** Runs a command of this release, and returns what it has printed. */
+async function succeed(...args: readonly string[]): Promise<string> {
+  const { code, said } = await answerOf(args);
+  if (code !== 0) throw new Error(said);
+  return said;
+}
+
+/** Writes numbered rows until it is stopped, and remembers what it was told about each. */
+class Writer {
+  readonly acknowledged: string[] = [];
+  readonly refused: string[] = [];
+  readonly #client: Client;
+  readonly #name: string;
+  readonly #running: Promise<void>;
+  #stopped = false;
+
+  constructor(client: Client, name: string) {
+    this.#client = client;
+    this.#name = name;
+    this.#running = this.#run();
+  }
+
+  async #run(): Promise<void> {
+    for (let i = 0; !this.#stopped; i++) {
+      const id = `${this.#name} ${i}`;
+      try {
+        await this.#client.execute('insert into t values (?)', [id]);
+        this.acknowledged.push(id);
+      } catch (error) {
+        const { outcome } = error as QuorateError;
+        if (outcome !== 'unknown') this.refused.push(id);
+      }
+      // Without a pause it would take the processor from nodes that start.
+      await delay(5);
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    await this.#running;
+    await this.#client.close();
+  }
+}
+
+function filesIn(directory: string): string[] {
+  return existsSync(directory) ? readdirSync(directory, { recursive: true, encoding: 'utf8' }) : [];
+}
+
+/** Returns the index of the last entry in the log beside scheduled backups. */
+function loggedUpTo(backups: string): number {
+  const ends = filesIn(backups).map((name) => /log-\d+-(\d+)-.*\.gz$/.exec(name)?.[1] ?? 0);
+  return Math.max(0, ...ends.map(Number));
+}
+
+const SCHEMA = [
+  'create table item (id integer primary key, name text unique, weight real, data blob)',
+  'create virtual table search using fts5 (name)',
+  'create trigger indexed after insert on item begin insert into search values (new.name); end',
+  'create table bulk (data blob)',
+];
+
+function item(id: number) {
+  return { id, name: `Zoë ${id}`, weight: id + 0.25, data: id.toString(16).padStart(6000, 'a') };
+}
+
+async function addItems(client: Client, first: number, last: number): Promise<void> {
+  for (let id = first; id <= last; id++) {
+    const { name, weight, data } = item(id);
+    const values = [id, name, weight, Buffer.from(data, 'hex')];
+    await client.execute('insert into item values (?, ?, ?, ?)', values);
+  }
+}
+
+/** Starts this release on a directory, and checks that it has the first `count` items and accepts another. */
+async function expectItems(port: number, dir: string, count: number, flags: string[] = []) {
+  const node = await start(NodeProcess.inPlace(port, dir, flags));
+  const client = connect({ servers: [node.address], database: 'app' });
+  const rows = await client.query('select id, name, weight, lower(hex(data)) as data from item');
+  expect(rows).toEqual(Array.from({ length: count }, (_, i) => item(i + 1)));
+  await addItems(client, count + 1, count + 1);
+  const found = await client.first("select count(*) as n from search where search match 'zoe'");
+  expect(found).toEqual({ n: count + 1 });
+  expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }]);
+  await client.close();
+  await node.stop();
+  expect(node.output).not.toMatch(/ (error|warn) .*(damaged|not used|quarantined)/);
+}
+
+describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEncryption }) => {
+  const release = join(root, commit);
+  const old = join(release, 'bin', 'quorate.js');
+  let earlier: { connect: typeof connect };
+
+  beforeAll(async () => {
+    await buildRelease(commit, release);
+    earlier = await import(pathToFileURL(join(release, 'dist/app/quorate.js')).href);
+  });
+
+  it.each(hasEncryption ? ['plain', 'encrypted'] : ['plain'])(
+    'its %s directory and backups open whole after it was killed',
+    async (kind) => {
+      const at = (name: string): string => join(root, `${commit}-${kind}-${name}`);
+      const key = kind === 'plain' ? [] : ['--key-file', keyFile];
+      const backupKey = kind === 'plain' ? [] : ['--backup-key-file', keyFile];
+      const schedule = ['--backup-every', '1d', '--backup-to', at('backups'), ...backupKey];
+      const port = await freePort();
+      const startOld = (flags: readonly string[]): Promise<NodeProcess> =>
+        start(
+          NodeProcess.inPlace(
+            port,
+            at('data'),
+            [...key, '--snapshot-threshold', '32', ...flags],
+            old,
+          ),
+        );
+
+      let node = await startOld([]);
+      const client = earlier.connect({ servers: [node.address], database: 'app' });
+      for (const statement of SCHEMA) await client.execute(statement);
+      await addItems(client, 1, 40);
+      const backup = [process.execPath, old, 'backup', '-s', node.address, 'app', at('app.sqlite')];
+      expect(await runCommand(backup)).toMatchObject({ code: 0 });
+      // Releases with a page file write a checkpoint after 16 MiB of log.
+      await client.execute('insert into bulk values (zeroblob(9000000)), (zeroblob(9000000))');
+      await client.execute('delete from bulk');
+      await addItems(client, 41, 50);
+      await eventually('a snapshot', async () =>
+        filesIn(at('data')).find((name) => /^snapshot-.*\d$/.test(name)),
+      );
+      await node.stop();
+      node = await startOld(hasScheduledBackups ? schedule : []);
+      if (hasScheduledBackups) {
+        await eventually('a backup', async () =>
+          filesIn(at('backups')).find((name) => /^[^.]+\/quorate-backup\.json$/.test(name)),
+        );
+      }
+      // These are only in the open segment, and in the log beside the scheduled backup.
+      await addItems(client, 51, 55);
+      const { commit: index } = await client.cluster.status(node.address);
+      if (hasScheduledBackups) {
+        await eventually('its log', async () => loggedUpTo(at('backups')) >= index || undefined);
+      }
+      await client.close();
+      await node.stop('SIGKILL');
+
+      await succeed('inspect', at('data'), ...key);
+      await expectItems(port, at('data'), 55, key);
+      const restore = ['restore', '--address', node.address, '--dir'];
+      await succeed(...restore, at('from-file'), `app=${at('app.sqlite')}`);
+      await expectItems(port, at('from-file'), 40);
+      if (!hasScheduledBackups) return;
+      await succeed(...restore, at('from-log'), ...backupKey, at('backups'));
+      await expectItems(port, at('from-log'), 55);
+    },
+  );
+
+  it('its cluster is upgraded node by node under load, led by either release on the way', async () => {
+    const key = hasEncryption ? ['--key-file', keyFile] : [];
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const addresses = ports.map((port) => `127.0.0.1:${port}`);
+    const place = (i: number): string => join(root, `${commit}-rolling-${i}`);
+    const nodes: NodeProcess[] = [];
+    for (const [i, port] of ports.entries()) {
+      const joins = i === 0 ? [] : ['--join', addresses[0]];
+      nodes.push(await start(NodeProcess.inPlace(port, place(i), [...key, ...joins], old)));
+    }
+    await votersAmong(addresses.join(), 3);
+    const client = connect({ servers: addresses, database: 'app' });
+    await client.execute('create table t (id text primary key)');
+    const firsts = Array.from({ length: 100 }, (_, n) => `first ${n}`);
+    const insertAll = (ids: readonly string[]): Promise<unknown> =>
+      client.transaction((tx) => tx.batch(ids.map((id) => ['insert into t values (?)', [id]])));
+    await insertAll(firsts);
+    const again = insertAll([...firsts.map((id) => `again ${id}`), 'first 0']);
+    await expect(again).rejects.toMatchObject({ statementIndex: 100 });
+    const writers = [
+      new Writer(connect({ servers: addresses, database: 'app' }), 'new'),
+      new Writer(earlier.connect({ servers: addresses, database: 'app' }), 'old'),
+    ];
+    const progress = async (): Promise<void> => {
+      const before = writers.map(({ acknowledged }) => acknowledged.length);
+      await eventually('both clients write', async () => {
+        const moved = writers.every(({ acknowledged }, i) => acknowledged.length > before[i] + 20);
+        return moved || undefined;
+      });
+    };
+    for (const [i, node] of nodes.entries()) {
+      await node.stop();
+      nodes[i] = await start(NodeProcess.inPlace(ports[i], place(i), key));
+      await votersAmong(addresses.join(), 3);
+      for (const address of oneOfEach(addresses, i)) {
+        await lead(client, address);
+        await progress();
+      }
+    }
+    await Promise.all(writers.map((writer) => writer.stop()));
+    const acknowledged = writers.flatMap((writer) => writer.acknowledged);
+    const refused = new Set(writers.flatMap((writer) => writer.refused));
+    for (const address of addresses) {
+      const options = { readFrom: address };
+      const rows = await client.query<{ id: string }>('select id from t', [], options);
+      const stored = new Set(rows.map(({ id }) => id));
+      expect([...firsts, ...acknowledged].filter((id) => !stored.has(id))).toEqual([]);
+      expect([...stored].filter((id) => refused.has(id) || id.startsWith('again'))).toEqual([]);
+    }
+    await client.close();
+  });
+});
