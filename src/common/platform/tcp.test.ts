@@ -12,6 +12,9 @@ import {
 import { TcpNetwork } from './tcp.ts';
 import { openNetwork } from './tls.ts';
 
+/** Time limit of a dial that must not time out, even on a busy machine. */
+const DIAL_MS = 60_000;
+
 const file = (name: string): Buffer =>
   readFileSync(new URL(`../../../testdata/tls/${name}`, import.meta.url));
 const network = new TcpNetwork();
@@ -63,7 +66,7 @@ async function pair(network: Network): Promise<[Connection, Connection]> {
     accepted = resolve;
   });
   const listener: Listener = await network.listen('127.0.0.1:0', (c) => accepted(c));
-  const out = await network.dial(listener.address, 2_000);
+  const out = await network.dial(listener.address, DIAL_MS);
   const into = await incoming;
   cleanups.push(() => listener.close());
   cleanups.push(() => out.destroy());
@@ -193,10 +196,11 @@ describe.each([
     a.write(utf8('nobody reads this'));
     await new Promise((resolve) => setTimeout(resolve, 10));
     b.end();
-    for (let ms = 0; sockets() > before && ms < 2_000; ms += 10) {
+    // Counts turns instead of time, which a busy machine may spend elsewhere. Sockets of earlier tests may close too.
+    for (let turn = 0; sockets() > before && turn < 200; turn++) {
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
-    expect(sockets()).toBe(before);
+    expect(sockets()).toBeLessThanOrEqual(before);
   });
 
   test('destroy closes once, with its reason', async () => {
@@ -267,7 +271,7 @@ describe('listen and dial', () => {
   test('after close the address is free and nothing answers there', async () => {
     const listener = await network.listen('127.0.0.1:0', () => undefined);
     await listener.close();
-    await expect(network.dial(listener.address, 1_000)).rejects.toMatchObject({
+    await expect(network.dial(listener.address, DIAL_MS)).rejects.toMatchObject({
       code: 'ECONNREFUSED',
     });
     const again = await network.listen(listener.address, () => undefined);
@@ -280,13 +284,17 @@ describe('listen and dial', () => {
     });
     cleanups.push(() => listener.close());
     const port = parseAddress(listener.address).port;
-    const connection = await network.dial(`localhost:${port}`, 2_000);
+    const connection = await network.dial(`localhost:${port}`, DIAL_MS);
     connection.start(new Receiver());
     expect(parseAddress(connection.remoteAddress).port).toBe(port);
     connection.destroy();
   });
 
   test('an unknown name is an error and does not hang', async () => {
-    await expect(network.dial('no-such-host.invalid:1', 5_000)).rejects.toBeInstanceOf(Error);
+    // DNS allows 63 letters between dots, so the resolver refuses this name without asking a server.
+    const unknown = `${'x'.repeat(64)}.invalid:1`;
+    await expect(network.dial(unknown, DIAL_MS)).rejects.toMatchObject({
+      code: expect.stringMatching(/^E/),
+    });
   });
 });

@@ -11,6 +11,9 @@ import { TcpNetwork } from './tcp.ts';
 import { type HandshakeLimits, openNetwork } from './tls.ts';
 import type { TlsOptions } from './tls-options.ts';
 
+/** Time limit of a dial that must not time out, even on a busy machine. */
+const DIAL_MS = 60_000;
+
 const file = (name: string): string =>
   readFileSync(new URL(`../../../testdata/tls/${name}`, import.meta.url), 'utf8');
 const pair = (name: string): TlsOptions => ({
@@ -51,7 +54,7 @@ async function serve(
 async function hear(network: Network, address: string): Promise<string> {
   let connection: Connection;
   try {
-    connection = await network.dial(address, 2_000);
+    connection = await network.dial(address, DIAL_MS);
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }
@@ -161,7 +164,7 @@ describe('who may connect', () => {
     const { address, refusals } = await serve(shared);
     const network = openNetwork(shared);
     for (let i = 0; i < 12; i++) {
-      hangUp(await network.dial(address, 2_000));
+      hangUp(await network.dial(address, DIAL_MS));
       expect(await hear(network, address)).toBe('hello');
     }
     expect(refusals).toEqual([]);
@@ -237,7 +240,7 @@ describe('who may connect', () => {
 
   test('nobody without encryption, and there is no fallback', async () => {
     const { address, refusals } = await serve(shared);
-    const connection = await new TcpNetwork().dial(address, 1_000);
+    const connection = await new TcpNetwork().dial(address, DIAL_MS);
     const closed = new Promise<Error | undefined>((resolve) => {
       connection.start({ data: () => undefined, close: resolve });
     });
@@ -281,7 +284,7 @@ describe('which servers a client trusts', () => {
       connection.start({ data: (bytes) => heard.push(bytes), close });
     });
     cleanups.push(() => listener.close());
-    await expect(openNetwork(shared).dial(listener.address, 2_000)).rejects.toMatchObject({
+    await expect(openNetwork(shared).dial(listener.address, DIAL_MS)).rejects.toMatchObject({
       code: 'TLS_REFUSED',
       message: `${listener.address} does not speak TLS: it runs without certificates`,
     });
@@ -303,7 +306,7 @@ describe('which servers a client trusts', () => {
   test('a port without a listener gives the code of the system', async () => {
     const { address } = await serve(shared);
     for (const cleanup of cleanups.splice(0)) await cleanup();
-    await expect(openNetwork(shared).dial(address, 1_000)).rejects.toMatchObject({
+    await expect(openNetwork(shared).dial(address, DIAL_MS)).rejects.toMatchObject({
       code: 'ECONNREFUSED',
     });
   });
@@ -321,8 +324,6 @@ describe('which servers a client trusts', () => {
 });
 
 describe('handshakes', () => {
-  const limits = { connections: 20, handshakeMs: 300 };
-
   /** Opens silent connections; `closed` counts those that the server has ended. */
   async function strangers(address: string, count: number): Promise<{ closed: number }> {
     const { host, port } = parseAddress(address);
@@ -337,24 +338,31 @@ describe('handshakes', () => {
     return state;
   }
 
-  test('unfinished handshakes exclude no member, and free everything after their time limit', async () => {
-    const { address } = await serve(shared, limits);
+  test('unfinished handshakes exclude no member', async () => {
+    const { address } = await serve(shared, { connections: 20, handshakeMs: 600_000 });
     const silent = await strangers(address, 50);
     expect(await hear(openNetwork(shared), address)).toBe('hello');
-    expect(silent.closed).toBeGreaterThanOrEqual(30);
-    await until(() => silent.closed === 50);
+    await until(() => silent.closed >= 30);
+  });
+
+  test('unfinished handshakes are closed after their time limit', async () => {
+    const { address } = await serve(shared, { connections: 20, handshakeMs: 50 });
+    const silent = await strangers(address, 5);
+    await until(() => silent.closed === 5);
   });
 
   test('connected members do not count, however many they are', async () => {
-    const { address } = await serve(shared, { ...limits, connections: 2 });
+    // Node's own timer ends handshakes, so this test must outlast it. It is long enough for a busy machine.
+    const limits = { connections: 2, handshakeMs: 3_000 };
+    const { address } = await serve(shared, limits);
     const connections: Connection[] = [];
     let lost = 0;
     for (let i = 0; i < 6; i++) {
-      const connection = await openNetwork(shared).dial(address, 2_000);
+      const connection = await openNetwork(shared).dial(address, DIAL_MS);
       connection.start({ data: () => undefined, close: () => lost++ });
       connections.push(connection);
     }
-    await new Promise((resolve) => setTimeout(resolve, 2 * limits.handshakeMs));
+    await new Promise((resolve) => setTimeout(resolve, limits.handshakeMs + 100));
     expect(lost).toBe(0);
     for (const connection of connections) connection.destroy();
   });

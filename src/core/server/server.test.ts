@@ -12,7 +12,7 @@ import {
   type Listener,
   utf8,
 } from '../../common/base/index.ts';
-import { sha256, systemClock, TcpNetwork } from '../../common/platform/index.ts';
+import { sha256, TcpNetwork } from '../../common/platform/index.ts';
 import {
   decodeClientResponse,
   decodeExtensionResponse,
@@ -73,6 +73,8 @@ interface Setup {
   readonly server: Server;
   readonly listener: Listener;
   readonly reasons: string[];
+  /** The server's time, which moves only when a test says so. */
+  readonly clock: TestClock;
   connect(): Promise<RawClient>;
 }
 
@@ -81,6 +83,7 @@ async function setup(
   options: Partial<ServerOptions> = {},
 ): Promise<Setup> {
   const node = new FakeNode();
+  const clock = new TestClock();
   const reasons: string[] = [];
   const server = new Server({
     services: node,
@@ -88,7 +91,7 @@ async function setup(
     limits: { ...LIMITS, ...limits },
     dqliteReads: 'linearizable',
     logger: (_level, _message, fields) => reasons.push(String(fields?.reason ?? fields?.error)),
-    clock: systemClock,
+    clock,
     acceptRaft: () => undefined,
     ...options,
   });
@@ -102,7 +105,7 @@ async function setup(
     cleanups.push(() => client.close());
     return client;
   };
-  return { node, server, listener, reasons, connect };
+  return { node, server, listener, reasons, clock, connect };
 }
 
 async function until(condition: () => boolean): Promise<void> {
@@ -110,34 +113,38 @@ async function until(condition: () => boolean): Promise<void> {
 }
 
 describe('deadlines', () => {
+  const { handshakeMs, messageMs } = LIMITS;
+  const BOTH_MS = handshakeMs + messageMs;
+
+  /** Moves the server's time on until the condition holds. Bytes on real sockets may arrive at any point. */
+  async function advanceUntil(clock: TestClock, condition: () => boolean): Promise<void> {
+    while (!condition()) await clock.advance(BOTH_MS);
+  }
+
   test('for a handshake that never finishes', async () => {
-    const { connect, server, reasons } = await setup({ handshakeMs: 40 });
+    const { connect, server, reasons, clock } = await setup();
     const client = await connect();
     client.send(HELLO_WORD.subarray(0, 3));
-    await client.untilClosed();
+    await advanceUntil(clock, () => client.closed);
     expect(reasons).toEqual(['no complete handshake in time']);
     await until(() => server.connections.size === 0);
   });
 
   test('for a message that arrives very slowly', async () => {
-    const { connect, reasons } = await setup({ messageMs: 60 });
+    const { connect, reasons, clock } = await setup();
     const client = await connect();
-    client.send(HELLO_WORD);
-    for (const byte of LEADER.subarray(0, 10)) {
+    client.send(new Uint8Array([...HELLO_WORD, ...LEADER, LEADER[0]]));
+    await client.next();
+    for (const byte of LEADER.subarray(1, 10)) {
       client.send(new Uint8Array([byte]));
-      await new Promise((resolve) => setTimeout(resolve, 2));
+      await clock.advance(messageMs / 10);
     }
-    await client.untilClosed();
+    await advanceUntil(clock, () => client.closed);
     expect(reasons).toEqual(['no complete message in time']);
   });
 
   test('many unfinished connections delay nobody else', async () => {
-    // On a busy computer it takes a while until all have connected.
-    const { connect, server } = await setup({
-      connections: 60,
-      handshakeMs: 1_000,
-      messageMs: 1_000,
-    });
+    const { connect, server, clock } = await setup({ connections: 60 });
     const slow = await Promise.all(Array.from({ length: 60 }, connect));
     for (const [i, client] of slow.entries()) {
       client.send(i % 2 === 0 ? HELLO_WORD.subarray(0, 3) : HELLO_WORD);
@@ -147,30 +154,30 @@ describe('deadlines', () => {
     const other = await connect();
     other.send(new Uint8Array([...HELLO_WORD, ...LEADER]));
     expect((await other.next())?.type).toBe(1);
-    for (const client of slow) await client.untilClosed();
+    await advanceUntil(clock, () => slow.every((client) => client.closed));
     other.send(OPEN);
     expect((await other.next())?.type).toBe(4);
   });
 
   test('idle connections remain, even after messages', async () => {
-    const { connect, server } = await setup({ handshakeMs: 20, messageMs: 20 });
+    const { connect, server, clock } = await setup();
     const client = await connect();
     client.send(HELLO_WORD);
     client.send(LEADER);
     await client.next();
-    await new Promise((resolve) => setTimeout(resolve, 80));
+    await clock.advance(4 * BOTH_MS);
     client.send(LEADER);
     expect((await client.next())?.type).toBe(1);
     expect(server.connections.size).toBe(1);
   });
 
   test('a request that takes long does not count as a late message', async () => {
-    const { node, connect } = await setup({ handshakeMs: 20, messageMs: 20 });
+    const { node, connect, clock } = await setup();
     const client = await connect();
     client.send(new Uint8Array([...HELLO_WORD, ...OPEN, ...QUERY]));
     await client.next();
     await until(() => node.calls.length === 1);
-    await new Promise((resolve) => setTimeout(resolve, 80));
+    await clock.advance(4 * BOTH_MS);
     node.last.done();
     expect((await client.next())?.type).toBe(7);
   });
@@ -396,8 +403,8 @@ describe('ends', () => {
     let got = '';
     let ended = false;
     let peer = '';
-    const { connect, server } = await setup(
-      { messageMs: 30 },
+    const { connect, server, clock } = await setup(
+      {},
       {
         acceptRaft: (connection: Connection, id, address, rest) => {
           peer = `${id} ${address}`;
@@ -421,23 +428,23 @@ describe('ends', () => {
     client.send(utf8('second'));
     await until(() => got.length >= 12);
     expect([peer, got]).toEqual(['7 peer:1', 'first second']);
-    await new Promise((resolve) => setTimeout(resolve, 60));
+    await clock.advance(2 * LIMITS.messageMs);
     expect(ended).toBe(false);
     client.close();
     await until(() => ended);
   });
 
   test('a planned shutdown does not wait for ever for a request that is never answered', async () => {
-    const { connect, node, server } = await setup();
+    const { connect, node, server, clock } = await setup();
     const client = await connect();
     client.send(new Uint8Array([...HELLO_WORD, ...OPEN, ...QUERY]));
     await until(() => node.calls.length === 1);
-    await server.drain(20);
+    await clock.until(server.drain(20));
     await until(() => client.closed);
   });
 
   test('a planned shutdown waits for earlier requests, and then ends the connection', async () => {
-    const { connect, node, server } = await setup();
+    const { connect, node, server, clock } = await setup();
     const client = await connect();
     client.send(new Uint8Array([...HELLO_WORD, ...OPEN, ...QUERY]));
     await client.next();
@@ -446,11 +453,11 @@ describe('ends', () => {
     const drain = server.drain(60_000).then(() => {
       drained = true;
     });
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await clock.advance(1_000);
     expect(drained).toBe(false);
     node.last.done();
     expect((await client.next())?.type).toBe(7);
-    await drain;
+    await clock.until(drain);
     await until(() => client.closed);
   });
 });
