@@ -221,3 +221,35 @@ test.each([31, 32])(
     await world.drive(replace(), LIMIT_MS * 3, 'the machine to be replaced');
   },
 );
+
+test.each([41, 42])(
+  'a starting member refuses a read or answers it correctly, at any moment: seed %d',
+  async (seed) => {
+    const world = await formed(seed, {
+      churnEveryMs: 0,
+      electionTimeoutMs: 800,
+      diskLatencyMs: { min: 5, max: 20 },
+    });
+    const seen = { plain: 0, own: 0, refused: 0, leased: 0 };
+    const register: Register = { acknowledged: 7, seen, stopped: false };
+    const restarts = async (): Promise<void> => {
+      await world.persist(() => world.admin.database(DATABASE).execute('UPDATE counter SET n = 7'));
+      const member = await leaderOf(world);
+      const readers = [
+        readAtNode(world, member.address, register, 'linearizable'),
+        readPlainly(world, member.address, register),
+      ];
+      for (const losesPower of [false, true, false]) {
+        member.stop(losesPower);
+        await world.sleep(500);
+        await member.start('resume');
+        const before = seen.own;
+        while (seen.own === before) await world.sleep(50);
+      }
+      register.stopped = true;
+      await Promise.all(readers);
+    };
+    await world.drive(restarts(), LIMIT_MS, 'the restarted member to answer');
+    expect(seen.refused).toBeGreaterThan(3);
+  },
+);

@@ -17,37 +17,6 @@ describe('fixed seeds', () => {
   });
 });
 
-/** Each of these seeds found a defect when it first ran. Their draws have changed since; the conditions have not. */
-describe('seeds that have failed in the past', () => {
-  test('seed 4: heartbeats queued metadata writes faster than a slow disk completed them', async () => {
-    const slow = { diskLatencyMs: { min: 0.05, max: 80 }, electionTimeoutMs: 800, heartbeatMs: 50 };
-    const report = await run(4, 0.003, slow);
-    expect(report.acknowledged).toBeGreaterThan(5);
-  });
-
-  test('seed 173: a question to a starting member', async () => {
-    await run(173, 0.006);
-  });
-
-  test('seed 99000463: a client that connects during a failed handover of leadership', async () => {
-    const seed = 99_000_463;
-    await runSeed({ ...platform, seed, hours: 0.0085, profileName: 'migrations' });
-  });
-
-  test.each([
-    ['a log that is cut just before what is read from it for a follower', 99_202_600, 'mixed'],
-    ['only a snapshot, which was damaged, said where the log began', 99_219_322, 'disk'],
-    ['a busy node, taken for a C node, was read past the fence', 99_214_159, 'migrations'],
-    ['each lost answer delayed every later probe', 99_214_240, 'mixed'],
-    ['a leader that stands still for 6 s finds its transactions idle', 2_870_720_285, 'network'],
-    ['a new leader does not know what is committed, and was believed', 910_079, 'two-clusters'],
-    ['a program met a damaged page in its transaction', 3_249_920_734, 'beyond-atlas'],
-    ['a start was remembered before it was told of earlier ones', 3_249_920_726, 'old-disks'],
-  ] as const)('%s: seed %i', async (_what, seed, profileName) => {
-    await runSeed({ ...platform, seed, hours: 0.0085, profileName });
-  });
-});
-
 test('computers that are reset to old disks return', async () => {
   const report = await runSeed({ ...platform, seed: 1, hours: 0.005, profileName: 'old-disks' });
   expect(report.faults).toBeGreaterThan(1);

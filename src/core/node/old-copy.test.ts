@@ -123,6 +123,22 @@ test('a restart does not end the quarantine, and a second old copy is detected t
   await expectAll(10);
 });
 
+test('an old copy that was started more often than the original is detected (M19)', async () => {
+  await cluster.three();
+  const copy = await copyOf(3n);
+  for (const id of [1n, 2n]) {
+    await cluster.until(cluster.node(id).stop());
+    await cluster.crash(id);
+  }
+  await startOn(3n, copy);
+  await startOn(3n, copy);
+  await cluster.run(1_000);
+  // This member asks first, and learns of a later start than the one that it remembers.
+  await cluster.start(1n, 'resume');
+  await cluster.when(() => cluster.node(3n).status().quarantined);
+  expect(cluster.process(3n).warnings.join()).toContain('an old copy of its directory');
+});
+
 test('a leader notices a copy that was made while the member ran (M19)', async () => {
   await cluster.three();
   await write(1, 5);

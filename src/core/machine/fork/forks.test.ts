@@ -81,6 +81,20 @@ it('after a damaged page all transactions run on the SQL thread', () => {
   for (let i = 0; i < 3; i++) expect(read(forks, world)).toBeUndefined();
 });
 
+it('a transaction that meets a damaged page is rolled back, and may be repeated (DEF)', () => {
+  const world = started();
+  const { memory } = must(world.machine.directory.find('main.db'));
+  const client = new ForkClient(world, 5, forksOf(world));
+  expect(client.begin()).toBe(true);
+  memory.readPlace = () => {
+    throw new DamagedPage('page 2 is damaged');
+  };
+  const rolledBack = { code: 'TX_ABORTED', outcome: 'rolled-back', retryable: true };
+  expect(() => query(must(client.fork), 'select * from t7')).toThrow(
+    expect.objectContaining(rolledBack),
+  );
+});
+
 it('a page that looks damaged after the turn was lost does not end transactions on this thread', () => {
   const world = started();
   const { memory, turn } = must(world.machine.directory.find('main.db'));

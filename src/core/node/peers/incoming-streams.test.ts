@@ -33,7 +33,10 @@ interface OpenedStream {
 }
 
 /** The streams of a node with the members 1 to 3, which hears every sender. `step` is its core. */
-function streamsOf(step: (event: RaftEvent) => void = () => undefined): IncomingStreams {
+function streamsOf(
+  step: (event: RaftEvent) => void = () => undefined,
+  parts = {},
+): IncomingStreams {
   let now = 0;
   const node = {
     // Each reading of the clock takes an election timeout.
@@ -45,6 +48,7 @@ function streamsOf(step: (event: RaftEvent) => void = () => undefined): Incoming
     transport: { heard: () => undefined },
     consensus: { step },
     pulse: () => undefined,
+    ...parts,
   };
   return new IncomingStreams(node as unknown as ConstructorParameters<typeof IncomingStreams>[0]);
 }
@@ -117,4 +121,32 @@ test('a long message is reported to Raft while it arrives, but not after it is c
   expect(told).toEqual([7, 7, 7, 'append-entries']);
   events?.data(bytes.subarray(0, 10));
   expect(told).toHaveLength(4);
+});
+
+test('the commit index of a new leader counts as current only once it covers an entry of its term (AGE)', () => {
+  /** Terms of the entries 1 to 3. The leader of term 7 has appended the last one. */
+  const terms = [5, 5, 7];
+  const log = { lastIndex: terms.length, termOf: (index: number) => terms[index - 1] };
+  const heard: [commit: number, isCurrent: boolean][] = [];
+  const streams = streamsOf(undefined, {
+    raft: { knows: () => true, leader: 2n, term: 7, log },
+    replica: { heard: (commit: number, isCurrent: boolean) => heard.push([commit, isCurrent]) },
+    otherMembers: { isC: () => false },
+  });
+  const heartbeats = [1, 2, 3].flatMap((commit) =>
+    encodeRaftMessage({
+      type: 'append-entries',
+      term: term(7),
+      previousIndex: logIndex(3),
+      previousTerm: term(7),
+      commit: logIndex(commit),
+      entries: [],
+    }),
+  );
+  streams.accept(connection({}), 2n, 'peer:1', new Uint8Array(Buffer.concat(heartbeats)));
+  expect(heard).toEqual([
+    [1, false],
+    [2, false],
+    [3, true],
+  ]);
 });
