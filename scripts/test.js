@@ -1,26 +1,71 @@
-// Runs the tests, and ends with one plain line that every log reader understands.
+// Runs Vitest with the given arguments, and ends with one plain line that every log reader understands. With
+// `--summary` it prints only progress, counts by module and failures, and writes the whole output to build/test.log.
 import { spawn } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
+const LOG = 'build/test.log';
+/** Vitest's line for a finished file, such as ` ✓ |short| src/core/log/log.test.ts (2 tests) 87ms`. */
+const FILE_LINE = /^ ([✓❯↓]) (?:\|\w+\| )?(\S+\.test\.ts) \((\d+) test/;
+/** Vitest's heading above the failures. */
+const FAILURES = /^⎯+ (Failed|Unhandled|Startup)/m;
+const MARKS_PER_LINE = 80;
+
+const isSummary = process.argv.includes('--summary');
+const args = process.argv.slice(2).filter((arg) => arg !== '--summary');
 // Node reads the certificates that this variable names at each start, which takes longer than the rest of a short
 // program. Only a test that installs packages needs them.
 const { NODE_EXTRA_CA_CERTS: INSTALL_CA_CERTS = '', ...environment } = process.env;
-// npx would take half a second of processor to find the program.
+// npx would take half a second of CPU time to find the program.
 const vitest = fileURLToPath(new URL('../node_modules/vitest/vitest.mjs', import.meta.url));
-const child = spawn(process.execPath, [vitest, 'run', ...process.argv.slice(2)], {
+// Vitest would otherwise choose its reporter by the environment.
+const reporter = isSummary ? ['--reporter=default'] : [];
+const child = spawn(process.execPath, [vitest, 'run', ...reporter, ...args], {
   env: { ...environment, INSTALL_CA_CERTS, NO_COLOR: '1' },
-  stdio: ['ignore', 'pipe', 'inherit'],
+  stdio: ['ignore', 'pipe', isSummary ? 'pipe' : 'inherit'],
 });
+
 let output = '';
-child.stdout.on('data', (chunk) => {
-  output += chunk;
-  process.stdout.write(chunk);
+let errorOutput = '';
+let files = 0;
+const testsByModule = new Map();
+
+createInterface({ input: child.stdout }).on('line', (line) => {
+  output += `${line}\n`;
+  if (isSummary) countFile(line);
+  else console.log(line);
 });
+child.stderr?.setEncoding('utf8').on('data', (text) => {
+  errorOutput += text;
+});
+
+function countFile(line) {
+  const [, result, file, tests] = FILE_LINE.exec(line) ?? [];
+  if (file === undefined) return;
+  const module = file.split('/').slice(0, -1).slice(0, 2).join('/');
+  testsByModule.set(module, (testsByModule.get(module) ?? 0) + Number(tests));
+  process.stdout.write(result === '❯' ? 'F' : '.');
+  if (++files % MARKS_PER_LINE === 0) process.stdout.write('\n');
+}
+
+function printSummary(hasFailed) {
+  mkdirSync('build', { recursive: true });
+  writeFileSync(LOG, output + errorOutput);
+  console.log('');
+  for (const module of [...testsByModule.keys()].sort()) {
+    console.log(`${String(testsByModule.get(module)).padStart(6)}  ${module}`);
+  }
+  if (hasFailed) console.log(errorOutput.slice(Math.max(0, errorOutput.search(FAILURES))));
+  console.log(`${files} test files; their whole output is in ${LOG}`);
+}
+
 child.on('close', (code) => {
+  if (isSummary) printSummary(code !== 0);
   const line = output.match(/^\s*Tests\s+(.*)$/m)?.[1] ?? '';
   const count = (word) => Number(line.match(new RegExp(`(\\d+) ${word}`))?.[1] ?? 0);
   const failed = code !== 0 && count('failed') === 0 ? 1 : count('failed');
   console.log(`${count('passed')} passed, ${failed} failed, ${count('skipped')} skipped`);
-  process.exit(code ?? 1);
+  process.exitCode = code ?? 1;
 });

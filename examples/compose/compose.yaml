@@ -3,7 +3,6 @@ x-node: &node
   image: quorate
   build:
     context: ../..
-    dockerfile: examples/container/Dockerfile
   restart: unless-stopped
   stop_grace_period: 30s
   healthcheck:

@@ -1,0 +1,79 @@
+# Runs for every change. This workflow has not run on a hosted service yet; actionlint is its only check so far.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  everything:
+    name: All tests, Debian
+    runs-on: ubuntu-latest
+    # The interoperability tests need Debian's versions of dqlite and Go.
+    container:
+      image: node:24-bookworm
+      options: --init
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build the released commits.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run
+
+  linux:
+    name: Node ${{ matrix.node }}, Linux
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22, 24, 26]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: sudo .ci/install tools
+      - run: .ci/step modules
+      - run: .ci/step short
+      - run: .ci/step tour
+
+  other-systems:
+    name: Node 24, ${{ matrix.system }}
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-latest, macos-latest]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: .ci/step modules
+      - run: .ci/step build
+      - run: .ci/step tour
+      - run: .ci/step short
+
+  image:
+    name: Container image
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - run: docker build --tag quorate .
+      - run: docker run --rm quorate demo

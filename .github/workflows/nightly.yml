@@ -1,0 +1,31 @@
+# Searches for new bugs with fresh seeds. This workflow has not run on a hosted service yet; actionlint is its only
+# check so far.
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  search:
+    name: ${{ matrix.step }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [seeds, crash, fuzz, mutants, long-chaos, soak]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: sudo .ci/install tools
+      - run: .ci/step modules
+      - run: .ci/step build
+      - run: .ci/step ${{ matrix.step }}

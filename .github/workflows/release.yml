@@ -1,0 +1,39 @@
+# Checks a tagged commit and packs it. It publishes nothing: see "Making a release" in CONTRIBUTING.md.
+# This workflow has not run on a hosted service yet; actionlint is its only check so far.
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+
+permissions:
+  contents: read
+
+jobs:
+  tests:
+    uses: ./.github/workflows/ci.yml
+
+  package:
+    needs: tests
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build the released commits.
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: node scripts/release-check.js "$GITHUB_REF_NAME"
+      - run: sudo .ci/install tools
+      - run: .ci/step modules
+      - run: .ci/step build
+      - run: .ci/step package
+      - run: .ci/step upgrade
+      - run: npm pack --ignore-scripts
+      - uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: quorate-*.tgz
+          if-no-files-found: error

@@ -1,0 +1,66 @@
+// A tour of the built package, for any operating system that has Node: `node scripts/tour.js [--short] [STOP...]`.
+// It uses only what users have, the library and the command line, and needs no other package. Exits with 0 if all
+// stops pass.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { parseArgs } from 'node:util';
+import * as cluster from './tour/cluster.js';
+import * as commands from './tour/commands.js';
+import { Site } from './tour/site.js';
+import * as storage from './tour/storage.js';
+
+const SHORT = {
+  restart: storage.restart,
+  'held-files': storage.heldFiles,
+  commands: commands.everyday,
+  failover: cluster.failover,
+};
+const ALL = {
+  ...SHORT,
+  snapshots: storage.snapshots,
+  encryption: storage.encryption,
+  'held-checkpoint': storage.heldCheckpoint,
+  'little-memory': storage.littleMemory,
+  'directory-in-use': commands.directoryInUse,
+  'scheduled-backups': commands.scheduledBackups,
+};
+
+const { values, positionals } = parseArgs({
+  options: { short: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const names = positionals.length > 0 ? positionals : Object.keys(values.short ? SHORT : ALL);
+const unknown = names.find((name) => !Object.hasOwn(ALL, name));
+if (unknown !== undefined) {
+  console.error(`the tour has no stop "${unknown}"; choose from ${Object.keys(ALL).join(', ')}`);
+  process.exit(2);
+}
+
+/**
+ * Runs one stop in a folder of its own, and returns what it has to report. Removing the folder shows on Windows that
+ * no file was left open. After a failure the folder stays.
+ */
+async function visit(stop) {
+  // Home folders often have spaces and letters outside ASCII.
+  const site = new Site(mkdtempSync(join(tmpdir(), 'quorate tour ü ')));
+  const result = await stop(site).finally(() => site.endProcesses());
+  rmSync(site.folder, { recursive: true, maxRetries: 10 });
+  return result;
+}
+
+let failed = 0;
+for (const name of names) {
+  const began = performance.now();
+  try {
+    const result = (await visit(ALL[name])) ?? 'ok';
+    console.log(`${name}: ${result} (${Math.round((performance.now() - began) / 1000)} s)`);
+  } catch (error) {
+    failed++;
+    console.log(`${name}: FAILED`, error);
+  }
+}
+const system = `${process.platform} ${process.arch}, Node ${process.version}`;
+console.log(`tour on ${system}: ${failed === 0 ? 'ok' : `${failed} stops FAILED`}`);
+process.exit(failed === 0 ? 0 : 1);
