@@ -103,6 +103,7 @@ const HTTP: OptionRules<HttpOptions> = {
     (value) => Array.isArray(value) && value.length > 0 && value.every(isToken),
   ],
   dashboard: oneWord('read', 'write', 'off'),
+  consistency: oneWord('linearizable', 'lease'),
   database: TEXT,
   url: ["a URL: 'http://HOST:PORT'", isHttpUrl],
 };

@@ -60,6 +60,7 @@ function httpFlags({ http }: StartOptions): Flags {
     '--http': 'HOST:PORT',
     '--http-token-file': http.tokens && 'FILE',
     '--http-dashboard': http.dashboard,
+    '--http-consistency': http.consistency,
     '--http-database': http.database && 'NAME',
     '--http-url': http.url && 'URL',
   };

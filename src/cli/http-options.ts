@@ -8,6 +8,7 @@ export const HTTP_OPTIONS: Options = {
     'with --http: require one of the tokens in this file, which has one a line',
   '--http-dashboard read|write|off':
     'with --http: what the dashboard may do; quorate dashboard opens it; default read',
+  '--http-consistency LEVEL': 'with --http: consistency of reads: linearizable (default) or lease',
   '--http-database NAME': 'with --http: the database of a URL without a path; default app',
   '--http-url URL': 'with --http: address of this node alone, for clients behind a load balancer',
 };
@@ -22,6 +23,7 @@ export function httpOf(input: CommandInput): NodeOptions['http'] {
   return {
     tokens: input.parsed('http-token-file', tokensOf),
     dashboard: input.choice('http-dashboard', ['read', 'write', 'off']),
+    consistency: input.choice('http-consistency', ['linearizable', 'lease']),
     address: checkAddress(address, '--http'),
     database: input.text('http-database'),
     url: input.text('http-url'),

@@ -103,7 +103,12 @@ export class HttpServer {
       // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
       streams: new Places(limits.streamsPerConnection, limits.streamsPerConnection / 2),
       defaultDatabase,
-      database: (name, tenant = '') => client().database(name || defaultDatabase, {}, { tenant }),
+      database: (name, tenant = '') =>
+        client().database(
+          name || defaultDatabase,
+          { consistency: options.consistency },
+          { tenant },
+        ),
       url: url?.replace(/\/+$/, ''),
     };
     this.#places = new Places(limits.connections, limits.connectionsPerAddress);

@@ -12,6 +12,8 @@ export interface HttpOptions {
    * runs SQL that writes, and changes roles; 'off' disables it. It needs a token like everything else on this port.
    */
   readonly dashboard?: 'read' | 'write' | 'off' | undefined;
+  /** Consistency of all reads on this port, whose clients cannot choose it. See `Consistency`. Default 'linearizable'. */
+  readonly consistency?: 'linearizable' | 'lease' | undefined;
   /** Database for URLs without a path. Default 'app'. */
   readonly database?: string | undefined;
   /**

@@ -74,12 +74,12 @@ export class TestPort {
   readonly clock = new HastyClock();
   readonly logged: [LogLevel, string][] = [];
   readonly #node: SingleNode;
-  readonly #client: Client;
+  readonly client: Client;
   readonly server: HttpServer;
 
   private constructor(node: SingleNode, client: Client, server: HttpServer) {
     this.#node = node;
-    this.#client = client;
+    this.client = client;
     this.server = server;
   }
 
@@ -120,7 +120,7 @@ export class TestPort {
   }
 
   get cluster(): Cluster {
-    return this.#client.cluster;
+    return this.client.cluster;
   }
 
   get url(): string {
@@ -147,7 +147,7 @@ export class TestPort {
 
   async close(): Promise<void> {
     await this.server.close();
-    await this.#client.close();
+    await this.client.close();
     await this.#node.close();
   }
 }
