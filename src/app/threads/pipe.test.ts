@@ -68,6 +68,19 @@ describe.each([
     expect(left.connection.bufferedBytes).toBe(0);
   });
 
+  test('every byte value arrives unchanged, in short and in long messages', async () => {
+    const [left, right] = pipe();
+    let sent = Buffer.alloc(0);
+    for (const length of [1, 3, 256, 2047, 2048, 2049, 70_000, 256]) {
+      const bytes =
+        length === 3 ? Buffer.from('end') : Uint8Array.from({ length }, (_, i) => 255 - i);
+      sent = Buffer.concat([sent, bytes]);
+      left.connection.write(bytes);
+      await until(() => left.connection.bufferedBytes === 0);
+    }
+    expect(right.received.equals(sent)).toBe(true);
+  });
+
   test('a response acknowledges the bytes of its request', async () => {
     const [left, right] = pipe();
     right.answer = (bytes) => bytes.slice();

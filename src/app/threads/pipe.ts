@@ -9,8 +9,15 @@ import { clearTimeout, nextTick, setTimeout } from '../../common/platform/index.
 const TAKEN_BYTES = 128 * 1024;
 const TAKEN_MS = 10;
 
+/**
+ * Up to this many bytes travel as a Latin-1 string. That takes half the time of a buffer, which each message would have
+ * to allocate outside the JavaScript heap.
+ */
+const STRING_BYTES = 2048;
+const scratch = Buffer.alloc(STRING_BYTES);
+
 /** A message between the pipe's ends. `taken` is how many received bytes the sender has newly consumed. */
-type PipeMessage = 'end' | { readonly bytes: Uint8Array | undefined; readonly taken: number };
+type PipeMessage = 'end' | readonly [taken: number, bytes: string | Uint8Array];
 
 /** A stream between two threads of one process, as a socket is between two processes. */
 export class PipeConnection implements Connection {
@@ -21,6 +28,7 @@ export class PipeConnection implements Connection {
   #events: ConnectionEvents | undefined;
   #outbox: Uint8Array[] = [];
   #taken = 0;
+  /** Restarted for each request instead of being cancelled and created again, which costs more. */
   #takenTimer: NodeJS.Timeout | undefined;
   #paused = false;
   #ending = false;
@@ -77,24 +85,30 @@ export class PipeConnection implements Connection {
   /** Sends all writes of one tick in one message, since a message between threads costs far more than a copy. */
   #flush(): void {
     if (this.#outbox.length === 0 || this.#ended) return;
-    const bytes = concatenate(this.#outbox);
+    const bytes = join(this.#outbox);
     this.#outbox = [];
     this.#post(bytes);
   }
 
   /** Acknowledges consumed bytes in batches, since acknowledging each chunk would double the cost of a request. */
   #take(bytes: number): void {
+    const isFirst = this.#taken === 0;
     this.#taken += bytes;
-    if (this.#taken >= TAKEN_BYTES) this.#post();
-    else this.#takenTimer ??= setTimeout(() => this.#post(), TAKEN_MS);
+    if (this.#taken >= TAKEN_BYTES) this.#acknowledge();
+    else if (this.#takenTimer === undefined) {
+      this.#takenTimer = setTimeout(() => this.#acknowledge(), TAKEN_MS);
+    } else if (isFirst) this.#takenTimer.refresh();
   }
 
-  #post(bytes?: Uint8Array<ArrayBuffer>): void {
-    clearTimeout(this.#takenTimer);
-    this.#takenTimer = undefined;
-    const message: PipeMessage = { bytes, taken: this.#taken };
+  #acknowledge(): void {
+    if (this.#taken > 0) this.#post('');
+  }
+
+  #post(bytes: string | Uint8Array<ArrayBuffer>): void {
+    const message: PipeMessage = [this.#taken, bytes];
     this.#taken = 0;
-    this.#port.postMessage(message, bytes === undefined ? [] : [bytes.buffer]);
+    if (typeof bytes === 'string') this.#port.postMessage(message);
+    else this.#port.postMessage(message, [bytes.buffer]);
   }
 
   #wasTaken(bytes: number): void {
@@ -108,9 +122,10 @@ export class PipeConnection implements Connection {
       this.#finish();
       return;
     }
-    this.#wasTaken(message.taken);
-    if (message.bytes === undefined) return;
-    this.#waiting.push(message.bytes);
+    const bytes = message[1];
+    this.#wasTaken(message[0]);
+    if (bytes.length === 0) return;
+    this.#waiting.push(typeof bytes === 'string' ? fromLatin1(bytes) : bytes);
     this.#deliver();
   }
 
@@ -150,14 +165,20 @@ export function localPipe(): readonly [Connection, Connection] {
   return ends;
 }
 
-function concatenate(chunks: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+function join(chunks: readonly Uint8Array[]): string | Uint8Array<ArrayBuffer> {
   let length = 0;
   for (const chunk of chunks) length += chunk.length;
-  const bytes = new Uint8Array(length);
+  const bytes = length <= STRING_BYTES ? scratch : new Uint8Array(length);
   let at = 0;
   for (const chunk of chunks) {
     bytes.set(chunk, at);
     at += chunk.length;
   }
-  return bytes;
+  return bytes === scratch ? scratch.toString('latin1', 0, length) : bytes;
+}
+
+/** Returns a plain Uint8Array, because a Buffer's `slice` shares memory instead of copying. */
+function fromLatin1(text: string): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.from(text, 'latin1');
+  return new Uint8Array(buffer, byteOffset, length);
 }

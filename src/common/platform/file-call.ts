@@ -7,7 +7,7 @@ import { isNode } from './runtime.ts';
 type Done<T> = (error: NodeJS.ErrnoException | null, value?: T) => void;
 
 const { writev, fdatasync, ftruncate, rename, unlink, utimes } = fs;
-const CALLS = { writev, fdatasync, ftruncate, rename, unlink, utimes, syncDirectory };
+const CALLS = { fdatasync, ftruncate, rename, unlink, utimes, syncDirectory };
 
 function syncDirectory(path: string, done: Done<void>): void {
   fs.open(path, 'r', (error, descriptor) => {
@@ -65,20 +65,22 @@ export function closeFile(path: string, descriptor: number): Promise<void> {
 }
 
 /** Runs a latency-critical file system call, on a dedicated thread if Node's I/O thread pool is busy. */
-export async function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
+export function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
   const begun = performance.now();
   if (isPoolBusy && begun - lookedAt > LOOK_AGAIN_MS) lookAtPool();
-  try {
-    return await call<T>(what, (done) => {
-      if (isPoolBusy && thread?.isReady) thread.run(task, done as Done<unknown>);
-      else {
-        const [name, ...args] = task;
-        (CALLS[name] as (...args: unknown[]) => void)(...args, done);
-      }
-    });
-  } finally {
-    if (performance.now() - begun > SLOW_MS) lookAtPool();
-  }
+  return call<T>(what, (done) => {
+    const timed: Done<unknown> = (error, value) => {
+      if (performance.now() - begun > SLOW_MS) lookAtPool();
+      done(error, value as T);
+    };
+    if (isPoolBusy && thread?.isReady) thread.run(task, timed);
+    // Every commit writes, so that call is spelled out: spreading its arguments takes several times as long.
+    else if (task[0] === 'writev') writev(task[1], task[2], task[3] ?? null, timed);
+    else {
+      const [name, ...args] = task;
+      (CALLS[name] as (...args: unknown[]) => void)(...args, timed);
+    }
+  });
 }
 
 /** Returns a DiskError with the operating system's code. `what` completes the sentence "cannot …". */

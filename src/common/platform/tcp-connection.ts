@@ -29,6 +29,23 @@ const READ_BYTES = 64 * 1024;
  */
 const memory = new Uint8Array(READ_BYTES);
 
+/**
+ * Buffer in which the chunks of a write are joined, for all sockets of this thread. It is replaced if a socket still
+ * needs it after the write, which is rare. A new buffer for each write would cost as much as the write's JavaScript.
+ */
+let joined = new Uint8Array(COPY_BYTES);
+
+function join(chunks: readonly Uint8Array[], bytes: number): Uint8Array {
+  // Bun and Deno do not promise to be done with a buffer when their queue is empty.
+  if (!isNode) return Buffer.concat(chunks, bytes);
+  let end = 0;
+  for (const chunk of chunks) {
+    joined.set(chunk, end);
+    end += chunk.length;
+  }
+  return joined.subarray(0, bytes);
+}
+
 /** Socket options missing from Node's typings. `handle` makes a new socket take over an accepted connection. */
 interface SocketOptions extends SocketConstructorOpts {
   readonly onread: OnReadOpts;
@@ -229,29 +246,33 @@ export class TcpConnection implements Connection {
   flush(): void {
     if (this.#chunks.length === 0) return;
     const bytes = this.#queuedBytes;
-    const joins = this.#chunks.length > 1 && bytes <= COPY_BYTES;
-    const chunks = joins ? [Buffer.concat(this.#chunks, bytes)] : this.#chunks;
+    const chunks = this.#chunks;
     this.#chunks = [];
     this.#queuedBytes = 0;
     // Drop the queued data if the peer has ended the connection, because nobody would read it.
     if (this.#closed || !this.#socket.writable) return;
+    const joins = chunks.length > 1 && bytes <= COPY_BYTES;
+    if (!this.#isPlain || this.#socket.writableLength > 0 || (chunks.length > 1 && !joins)) {
+      this.#writeQueued(joins ? [Buffer.concat(chunks, bytes)] : chunks, bytes);
+      return;
+    }
+    // Usually the operating system accepts everything at once. This path avoids a callback, which would cost more than
+    // the rest of the write.
+    this.#socket.write(joins ? join(chunks, bytes) : chunks[0]);
+    if (this.#socket.writableLength === 0) {
+      this.#written(bytes);
+      return;
+    }
+    if (joins) joined = new Uint8Array(COPY_BYTES);
+    this.#writeQueued([NOTHING], bytes);
+  }
+
+  /** Writes chunks that the socket may have to queue, and counts `bytes` as sent once it has passed them on. */
+  #writeQueued(chunks: readonly Uint8Array[], bytes: number): void {
     const last = chunks.length - 1;
     // Cork the socket, so that it collects all chunks for one system call.
     if (last > 0) this.#socket.cork();
     for (let i = 0; i < last; i++) this.#socket.write(chunks[i]);
-    if (last === 0 && this.#isPlain && this.#socket.writableLength === 0) {
-      this.#socket.write(chunks[0]);
-      // Usually the operating system accepts everything at once. This path avoids a callback, which would cost more
-      // than the rest of the write.
-      if (this.#socket.writableLength === 0) {
-        this.#written(bytes);
-        return;
-      }
-      this.#socket.write(NOTHING, (error) => {
-        if (!error) this.#written(bytes);
-      });
-      return;
-    }
     this.#socket.write(chunks[last], (error) => {
       if (!error) this.#written(bytes);
     });

@@ -97,7 +97,9 @@ export class MessageReader {
   }
 
   #read(take: (field: Uint8Array) => number): void {
-    this.#chunk = this.#chunk.subarray(this.#fields.write(this.#chunk, take));
+    const chunk = this.#chunk;
+    const taken = this.#fields.write(chunk, take);
+    this.#chunk = taken === chunk.length ? NO_BYTES : chunk.subarray(taken);
   }
 
   /** Handles a header or a body. */

@@ -12,6 +12,7 @@ const SECTOR_BYTES = 4096;
 /** Maximum size of the part of a file that is in memory. */
 const TAIL_BYTES = 1024 * 1024;
 const FIRST_BYTES = 16 * 1024;
+const NO_BYTES = new Uint8Array(0);
 
 export type CreateFile = (() => TemporaryFile) | undefined;
 
@@ -26,7 +27,7 @@ export class BufferedFile {
   /** File on the disk with the content before offset `#start`; undefined until it is needed. */
   #file: TemporaryFile | undefined;
   /** Buffer with the content from offset `#start` on. */
-  #tail = new Uint8Array(0);
+  #tail = NO_BYTES;
   #start = 0;
   size = 0;
 
@@ -82,11 +83,11 @@ export class BufferedFile {
   }
 
   #grow(length: number): void {
-    const before = this.#tail.subarray(0, this.size - this.#start);
+    const before = this.#tail;
     const isSpareEnough = BufferedFile.#spare.length >= length;
     this.#tail = isSpareEnough ? BufferedFile.#spare : new Uint8Array(2 * length);
-    if (isSpareEnough) BufferedFile.#spare = new Uint8Array(0);
-    this.#tail.set(before);
+    if (isSpareEnough) BufferedFile.#spare = NO_BYTES;
+    if (before.length > 0) this.#tail.set(before.subarray(0, this.size - this.#start));
   }
 
   #flush(): void {
@@ -109,7 +110,7 @@ export class BufferedFile {
     this.#file?.close();
     this.#file = undefined;
     if (this.#tail.length > BufferedFile.#spare.length) BufferedFile.#spare = this.#tail;
-    this.#tail = new Uint8Array(0);
+    this.#tail = NO_BYTES;
     this.#start = 0;
     this.size = 0;
   }

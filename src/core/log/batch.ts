@@ -29,12 +29,14 @@ export interface AppendBatch {
   readonly entries: readonly Entry[];
 }
 
-export function split(batch: AppendBatch): AppendBatch[] {
-  const { first, entries } = batch;
-  if (entries.length <= BATCH_ENTRIES_MAX) return [batch];
+/** Splits the batches that have more entries than a batch on disk can hold. */
+export function split(batches: readonly AppendBatch[]): readonly AppendBatch[] {
+  if (batches.every(({ entries }) => entries.length <= BATCH_ENTRIES_MAX)) return batches;
   const parts: AppendBatch[] = [];
-  for (let at = 0; at < entries.length; at += BATCH_ENTRIES_MAX) {
-    parts.push({ first: first + at, entries: entries.slice(at, at + BATCH_ENTRIES_MAX) });
+  for (const { first, entries } of batches) {
+    for (let at = 0; at < entries.length; at += BATCH_ENTRIES_MAX) {
+      parts.push({ first: first + at, entries: entries.slice(at, at + BATCH_ENTRIES_MAX) });
+    }
   }
   return parts;
 }
@@ -52,7 +54,9 @@ export function batchBytes(entries: readonly Entry[]): number {
 export function encodeBatch(entries: readonly Entry[], mark = 0): Uint8Array[] {
   assert(entries.length > 0 && entries.length <= BATCH_ENTRIES_MAX, 'a batch has a bad count');
   assert(mark >= 0 && mark < 2 ** 24, 'a mark has 24 bits');
-  const writer = new ByteWriter(CHECKSUM_BYTES + batchHeaderBytes(entries.length)).safe(0);
+  const writer = ByteWriter.pooled()
+    .expect(CHECKSUM_BYTES + batchHeaderBytes(entries.length))
+    .safe(0);
   writeBatchHeader(writer, entries);
   const header = writer.finish();
   header[MARK_OFFSET] = mark;

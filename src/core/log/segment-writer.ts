@@ -117,7 +117,7 @@ export class SegmentWriter {
     };
     this.#group = group;
     try {
-      for (const { first, entries } of batches.flatMap(split)) {
+      for (const { first, entries } of split(batches)) {
         assert(first === group.lastIndex + 1, () => `entry ${first} after ${group.lastIndex}`);
         const length = batchBytes(entries);
         if (this.#current === undefined || !fits(group.end + length, this.#current.sizeBytes)) {
@@ -372,7 +372,7 @@ export class SegmentWriter {
 
   async #prepareClosed(first: number, entries: readonly Entry[]): Promise<ClosedSegment> {
     const chunks: Uint8Array[] = [SEGMENT_HEADER];
-    for (const batch of split({ first, entries })) {
+    for (const batch of split([{ first, entries }])) {
       for (const chunk of encodeBatch(batch.entries)) chunks.push(chunk);
     }
     const last = first + entries.length - 1;

@@ -81,6 +81,23 @@ describe('messages that are packed into flat arrays', () => {
     );
   });
 
+  test('the messages of a log entry arrive as they were', () => {
+    const entry = { epoch: 1, database: 'app', sequence: 2, isLast: true };
+    const [index, command] = [logIndex(3), Uint8Array.of(4, 5)];
+    for (const message of [
+      { kind: 'publish', ...entry, index },
+      { kind: 'apply', index, command },
+    ] as const) {
+      expect(unpackRequest(structuredClone(must(packRequest(message))))).toEqual(message);
+    }
+    for (const message of [
+      { kind: 'seal', ...entry, transactions: 6, command },
+      { kind: 'applied', index, isMemoryFull: true },
+    ] as const) {
+      expect(unpackAnswer(structuredClone(must(packAnswer(message))))).toEqual(message);
+    }
+  });
+
   test('rare messages are sent unpacked', () => {
     const [request] = fc.sample(submit, 1);
     const [told] = fc.sample(answer, 1);

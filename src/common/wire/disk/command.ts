@@ -1,4 +1,12 @@
-import { assert, ByteReader, DecodeError, PAGE_SIZE_BYTES, pad8, utf8 } from '../../base/index.ts';
+import {
+  assert,
+  ByteReader,
+  ByteWriter,
+  DecodeError,
+  PAGE_SIZE_BYTES,
+  pad8,
+  utf8,
+} from '../../base/index.ts';
 
 /** Header size of a command in the Raft log: one byte each for format, type and a partial-transaction flag. */
 const HEADER_BYTES = 8;
@@ -42,7 +50,9 @@ export function encodeFrames(
   copyPage: (pageNumber: number, target: Uint8Array) => void,
   part: FramesPart = WHOLE,
 ): Uint8Array<ArrayBuffer> {
-  const name = utf8(database);
+  const writer = ByteWriter.pooled();
+  writer.utf8(database);
+  const name = writer.finish();
   const count = pageNumbers.length;
   assert(count > 0, 'a FRAMES command without pages');
   assert(name.length > 0 && name.length <= DATABASE_NAME_BYTES_MAX, 'a bad database name');

@@ -44,6 +44,18 @@ function columnKind(declaredType: string): ColumnKind {
   return BOOLEAN.test(declaredType) ? 'boolean' : 'plain';
 }
 
+/** A compiled statement passes the same list of types each time that it runs. */
+const knownKinds = new WeakMap<readonly string[], readonly ColumnKind[]>();
+
+function columnKinds(declaredTypes: readonly string[]): readonly ColumnKind[] {
+  let kinds = knownKinds.get(declaredTypes);
+  if (kinds === undefined) {
+    kinds = declaredTypes.map(columnKind);
+    knownKinds.set(declaredTypes, kinds);
+  }
+  return kinds;
+}
+
 /** Encodes query results as C dqlite does, by declared column type. One output buffer holds many Rows messages. */
 export class RowSetWriter extends RowsWriter {
   /** Offset in the output buffer at which the current Rows message begins. */
@@ -60,7 +72,7 @@ export class RowSetWriter extends RowsWriter {
 
   beginFirst(columns: readonly string[], declaredTypes: readonly string[]): void {
     this.columns = columns;
-    this.#kinds = columns.map((_, i) => columnKind(declaredTypes[i] ?? ''));
+    this.#kinds = columnKinds(declaredTypes);
     this.column = columns.length;
     // The first batch of rows uses a small pooled buffer, since most results are small. Later ones get large buffers.
     this.writer = ByteWriter.pooled();
