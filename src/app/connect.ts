@@ -13,6 +13,7 @@ import type { TlsOptions } from '../common/platform/public.ts';
 import { openSchema } from '../migrations/index.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { checkTlsForms } from './option-rules.ts';
+import { restoreOnDemand } from './restore-on-demand.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 
 export interface ConnectOptions extends DatabaseOptions {
@@ -98,6 +99,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
     servers,
     network: openNetwork(tls),
     backupDestination,
+    restore: restoreOnDemand,
     who: programName(),
   });
   const created = { target, client, templates, users: 0 };

@@ -18,6 +18,8 @@ export { recordText } from './logging.ts';
 export type { LogRecord, NodeOptions, QuorateNode, S3Options } from './options.ts';
 export { restoreBackup } from './restore-backup.ts';
 export { restoreCluster } from './restore-cluster.ts';
+export { restoreFromSource } from './restore-running.ts';
+export { isFileSource, type RestoreSource, withRestoreSource } from './restore-source.ts';
 export { directoryAddress } from './start/identity.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';

@@ -7,6 +7,7 @@ import type {
   PlainRows,
   Row,
   RowForm,
+  S3Options,
 } from '../client/public.ts';
 import type {
   Limits,
@@ -25,17 +26,7 @@ import type { HttpOptions } from '../http/public.ts';
 /** How a node with an empty directory begins; a directory with data is always resumed. */
 export type StartMode = 'auto' | 'bootstrap' | 'wait';
 
-/** Access to S3, or to a server with the same protocol. Missing options come from the environment. */
-export interface S3Options {
-  /** URL of another provider. Default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's in `region`. */
-  readonly endpoint?: string | undefined;
-  /** Default: AWS_REGION, AWS_DEFAULT_REGION, or 'us-east-1'. */
-  readonly region?: string | undefined;
-  /** Default: AWS_ACCESS_KEY_ID, with AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. */
-  readonly accessKeyId?: string | undefined;
-  readonly secretAccessKey?: string | undefined;
-  readonly sessionToken?: string | undefined;
-}
+export type { S3Options };
 
 /** Backups that nodes make by themselves (docs/backups.md). */
 export interface BackupSchedule {

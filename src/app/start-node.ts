@@ -36,6 +36,7 @@ import type {
   StartOptions,
   TemporaryNodeOptions,
 } from './options.ts';
+import { restoreOnDemand } from './restore-on-demand.ts';
 import type { StartBackups } from './scheduled-backups.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 import { useDirectory } from './start/used-directories.ts';
@@ -163,6 +164,7 @@ class RunningNode implements QuorateNode {
       ...reaching,
       localPages: handle.pages,
       backupDestination,
+      restore: restoreOnDemand,
       warn: SCHEMA_PLATFORM.warn,
       openSchema: (database, schema) => {
         const identity = { id: String(handle.id), kind: 'node' } as const;

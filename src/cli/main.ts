@@ -15,6 +15,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['migrate', async () => (await import('./migrate/migrate.ts')).migrateCommand],
   ['backup', async () => (await import('./backup.ts')).backupCommand],
   ['restore', async () => (await import('./restore.ts')).restoreCommand],
+  ['copy', async () => (await import('./copy.ts')).copyCommand],
   ['delete', async () => (await import('./delete.ts')).deleteCommand],
   ['token', async () => (await import('./token.ts')).tokenCommand],
   ['inspect', async () => (await import('./inspect.ts')).inspectCommand],

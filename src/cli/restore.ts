@@ -1,38 +1,55 @@
-import { statSync } from 'node:fs';
-import { listBackups, openSource, restoreBackup, restoreCluster } from '../app/index.ts';
+import {
+  isFileSource,
+  listBackups,
+  openSource,
+  restoreBackup,
+  restoreCluster,
+} from '../app/index.ts';
 import { namesText, PAGE_SIZE_BYTES, printable } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
 import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
-import { BACKUP_KEY_OPTION, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
+import { BACKUP_KEY_OPTION, CONNECTION_OPTIONS, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
+import { isPattern } from './each.ts';
 import { printResult } from './output.ts';
 import { copyPages, megabytes } from './page-progress.ts';
+import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
 
 /** With more databases than this, only their count and total size are printed. */
 const LISTED_MAX = 50;
+const AT_NEEDS_BACKUPS = '--at chooses among the backups of a directory or s3://BUCKET/PREFIX';
+
+const NEW_CLUSTER_OPTIONS = {
+  '--dir D': 'data directory of the new cluster, empty or missing',
+  '--address HOST:PORT': 'with --dir: address of the node',
+  '--id N': 'with --dir: id of the node; default: random',
+  ...KEY_FILE_OPTION,
+};
 
 export const restoreCommand: Command = {
   name: 'restore',
-  summary: 'begin a new cluster from a backup, or from SQLite files',
-  usage: 'quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
+  summary: 'restore a database or table in a running cluster, or begin a new cluster from backups',
+  usage:
+    'quorate restore -s HOST:PORT,… --only DATABASE [--table TABLE] [--as NEW-NAME] [--at TIME] SOURCE\n' +
+    '       quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
   description:
-    'Makes an empty directory that of the first node of a new cluster. It begins with all databases as they are in a directory or bucket where nodes\n' +
-    'keep backups that were started with --backup-to: the newest backup, and the log since. --at takes them as they were at a moment, and --list shows\n' +
-    'what is there. The path of one backup takes that one without the log, or with --at its cluster as it was then. Or it begins with the databases\n' +
-    'in these files: other backups, or any SQLite database (with pages of 4096 bytes and UTF-8; for others it says how to make a copy that has them).\n' +
-    "Such files are not looked through for damage: sqlite3 FILE 'pragma integrity_check' does that. Nothing runs meanwhile; start the node afterwards\n" +
-    'with the same --dir and --address, and let others join it. To bring one table back into a cluster that runs: docs/backups.md',
+    'The source is the directory or s3://BUCKET/PREFIX of --backup-to: the newest backup and the log since, or with --at the state at\n' +
+    'that moment. --list shows what is there. The path of one backup means that backup without its log, or with --at its cluster as it\n' +
+    'was then. The source can also be any SQLite file with pages of 4096 bytes and UTF-8; for others the error says how to convert them.\n\n' +
+    'With -s, the cluster keeps running. Each database is replaced in one transaction, so a restore that fails or is killed before its\n' +
+    'commit changes nothing. Writes made after the restored moment are gone afterwards; --as keeps them. Other databases are not affected.\n\n' +
+    'With --dir, an empty directory becomes that of the first node of a new cluster. Start the node afterwards with the same --dir and\n' +
+    "--address, and let others join it. Files are not checked for damage then: sqlite3 FILE 'pragma integrity_check' does that.",
   options: {
-    '--dir D': 'data directory, empty or missing',
-    '--address HOST:PORT': 'address of the node',
-    '--id N': 'id of the node; default: random',
+    ...CONNECTION_OPTIONS,
+    ...RUNNING_OPTIONS,
+    ...NEW_CLUSTER_OPTIONS,
     '--list': 'only list the backups',
     '--at TIME':
       'restore the state at this moment, such as 2026-12-20T14:00:05Z; default: the newest',
-    ...KEY_FILE_OPTION,
     ...BACKUP_KEY_OPTION,
     "--only DATABASE|'PATTERN' …":
-      "of a place with backups only these databases, such as 'customer-*'; may be repeated",
+      "the databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
     ...S3_OPTIONS,
     '--allow-unusable':
       'accept tables, indexes, views and triggers that cannot work in this build of SQLite',
@@ -40,6 +57,9 @@ export const restoreCommand: Command = {
   },
   examples: [
     'quorate restore --list backups',
+    'quorate restore -s 127.0.0.1:9001 --only app --at 2026-12-20T14:00:05Z backups',
+    'quorate restore -s 127.0.0.1:9001 --only app --table customer --at 2026-12-20T14:00:05Z backups',
+    'quorate restore -s 127.0.0.1:9001 --only app --as app-before before.sqlite',
     'quorate restore --dir data/1 --address 127.0.0.1:9001 --at 2026-12-20T14:00:05Z s3://bucket/quorate',
     'quorate restore --dir data/1 --address 127.0.0.1:9001 app=backups/app.sqlite',
   ],
@@ -47,6 +67,11 @@ export const restoreCommand: Command = {
 };
 
 async function runRestore(input: CommandInput): Promise<number> {
+  if (input.has('servers') && !input.has('list')) {
+    input.refuse(NEW_CLUSTER_OPTIONS, 'a new cluster, and -s for one that is running: choose one');
+    return await restoreIntoCluster(input, runningRestoreOf(input));
+  }
+  input.refuse(RUNNING_OPTIONS, 'a running cluster: add -s HOST:PORT');
   const [first = '', ...others] = input.positionals;
   const from = isPlace(first) ? first : undefined;
   if (from !== undefined && others.length > 0) {
@@ -55,7 +80,7 @@ async function runRestore(input: CommandInput): Promise<number> {
   if (input.has('list')) return await showBackups(input, from);
   const at = input.parsed('at', timeOf);
   if (at !== undefined && from === undefined) {
-    throw new UsageError('--at chooses among the backups of a directory or s3://BUCKET/PREFIX');
+    throw new UsageError(AT_NEEDS_BACKUPS);
   }
   const only = input.list('only');
   if (only !== undefined && from === undefined) {
@@ -84,6 +109,33 @@ async function runRestore(input: CommandInput): Promise<number> {
   });
 }
 
+/** Reads the source and the databases of a restore into a running cluster. `DATABASE=FILE` is accepted here too. */
+function runningRestoreOf(input: CommandInput): RunningRestore {
+  const [word] = input.words(
+    1,
+    'name one source: a directory or s3://BUCKET/PREFIX with backups, or a SQLite file',
+  );
+  const isNamed = !input.has('only') && !isFileSource(word) && !isPlace(word);
+  const [[name, file] = []] = isNamed ? Object.entries(namedFiles([word])) : [];
+  const from = file ?? word;
+  const only = name === undefined ? input.list('only') : [name];
+  if (only === undefined) {
+    throw new UsageError(
+      "say which database to restore with --only DATABASE, or --only '*' for all",
+    );
+  }
+  if (isNamed && !isFileSource(from)) throw new UsageError(`there is no file ${from}`);
+  const at = input.parsed('at', timeOf);
+  if (!isFileSource(from)) return { from, only, at };
+  if (at !== undefined) throw new UsageError(AT_NEEDS_BACKUPS);
+  if (only.length > 1 || isPattern(only[0])) {
+    throw new UsageError(
+      `${from} holds one database: give its name with --only, without a pattern`,
+    );
+  }
+  return { from, only, at };
+}
+
 function told(
   { dir, address }: { readonly dir: string; readonly address: string },
   { databases }: Awaited<ReturnType<typeof restoreCluster>>,
@@ -101,9 +153,7 @@ function told(
 function isPlace(positional: string): boolean {
   const [name = '', ...rest] = positional.split('=');
   if (positional === '' || (rest.length > 0 && !/[/\\]/.test(name))) return false;
-  if (/^s3:/i.test(name) || statSync(positional, { throwIfNoEntry: false })?.isFile() !== true) {
-    return true;
-  }
+  if (!isFileSource(positional)) return true;
   throw new UsageError(
     `${positional} is a file: say which database it is, such as app=${positional}`,
   );

@@ -9,7 +9,14 @@ import type { Dispatcher } from './links/dispatcher.ts';
 import type { LeaderTracker } from './links/leader-tracker.ts';
 import type { LinkPool, LocalServer } from './links/pool.ts';
 import type { SentStatements } from './sent-statements.ts';
-import type { CallOptions, Database, Schema, SchemaOptions } from './types.ts';
+import type {
+  CallOptions,
+  Database,
+  DatabaseRestoreOptions,
+  DatabaseRestoreResult,
+  Schema,
+  SchemaOptions,
+} from './types.ts';
 
 export interface ClientOptions {
   readonly network: Pick<Network, 'dial'>;
@@ -29,6 +36,14 @@ export interface ClientOptions {
   readonly templates?: Set<Template> | undefined;
   /** Resolves the path given to `Database.backup`. Returns a function that opens the target directory. */
   readonly backupDestination?: ((path: string) => () => Promise<FilePlace>) | undefined;
+  /** Reads a source and sends it, for `Database.restore`. */
+  readonly restore?:
+    | ((
+        database: Database,
+        from: string,
+        options: DatabaseRestoreOptions,
+      ) => Promise<DatabaseRestoreResult>)
+    | undefined;
   /** Whether the client's timers keep the process alive for a while after its last API call. Default true. */
   readonly keepsAlive?: boolean | undefined;
   /** Name of this program, which is shown as the holder of its locks. */

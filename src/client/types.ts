@@ -1,23 +1,21 @@
+import type { LogIndex, Member, NodeId, QuorateError, Role, Value } from '../common/base/public.ts';
 import type {
-  BackupReport,
-  LogIndex,
-  Member,
-  NodeId,
-  QuorateError,
-  Readiness,
-  Role,
-  Term,
-  Value,
-} from '../common/base/public.ts';
-import type { ProfileReport, WorkProgress } from '../common/metrics/public.ts';
+  CopyOptions,
+  CopyResult,
+  DatabaseRestoreOptions,
+  DatabaseRestoreResult,
+} from './restore-types.ts';
 import type { RowChange, RowChangesOptions } from './row-change.ts';
 import type { DatabaseEvents, Schema, SchemaOptions } from './schema/types.ts';
+import type { NodeStatusReport } from './status-types.ts';
 import type { Tokens } from './token-types.ts';
 
+export type * from './restore-types.ts';
 export type * from './row-change.ts';
 export type * from './schema/events.ts';
 export type * from './schema/status-types.ts';
 export type * from './schema/types.ts';
+export type * from './status-types.ts';
 export type * from './token-types.ts';
 
 /**
@@ -526,6 +524,20 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    */
   backup(toFile: string, options?: BackupOptions): Promise<BackupResult>;
   /**
+   * Replaces the database in one transaction, while the cluster runs. `from` is a SQLite file, or the directory or
+   * `s3://BUCKET/PREFIX` of scheduled backups. Locks that are held stay held. Throws NOT_A_DATABASE, BACKUP_NOT_FOUND,
+   * DATABASE_NOT_FOUND, DATABASE_EXISTS, NO_SUCH_TABLE, TX_TOO_LARGE, and OUTCOME_UNKNOWN like other writes.
+   * @example await db.restore('/mnt/backup/quorate', { at: new Date('2026-12-20T14:35:00Z') });
+   * @example await db.restore('before.sqlite', { tables: ['customer'] });
+   */
+  restore(from: string, options?: DatabaseRestoreOptions): Promise<DatabaseRestoreResult>;
+  /**
+   * Copies the database as it is at one moment to a new name in the same cluster. The copy appears whole or not at all.
+   * Throws DATABASE_NOT_FOUND, DATABASE_EXISTS, DATABASE_NAME, TX_TOO_LARGE, and OUTCOME_UNKNOWN like other writes.
+   * @example await node.database('template').copyTo('customer-18');
+   */
+  copyTo(name: string, options?: CopyOptions): Promise<CopyResult>;
+  /**
    * Deletes the database with all its data, on all members. If a program continues to use its name, it finds an empty
    * database. Throws DATABASE_NOT_FOUND, and OUTCOME_UNKNOWN like other writes.
    */
@@ -589,54 +601,6 @@ export type AnyDatabase = Database<PlainRow>;
 /** Runs SQL for one user, whose reads see their own writes and never go back in time. `token` resumes the session. */
 export interface Session<D extends object = Row> extends Transactional<D> {
   readonly token: string;
-}
-
-/** Progress of a follower, as its leader sees it. */
-export interface FollowerReport {
-  readonly id: NodeId;
-  /** The follower is known to have the log up to this index. */
-  readonly match: LogIndex;
-  /** Raft replication mode: 'probe', 'pipeline' or 'snapshot', or 'silent' if the follower does not answer. */
-  readonly state: string;
-  /** Number of entries that the follower lacks. */
-  readonly lag: number;
-}
-
-/** State of one node, for its operators. */
-export interface NodeStatusReport {
-  readonly id: NodeId;
-  readonly address: string;
-  readonly role: 'leader' | 'candidate' | 'follower';
-  /** The node's role in the cluster's configuration; undefined if the node is not a member. */
-  readonly memberRole: Role | undefined;
-  readonly term: Term;
-  readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
-  readonly members: readonly Member[];
-  /** Index of the last log entry. The next fields give the last entry that is on disk, committed, and applied. */
-  readonly lastIndex: LogIndex;
-  readonly stored: LogIndex;
-  readonly commit: LogIndex;
-  readonly applied: LogIndex;
-  readonly snapshotIndex: LogIndex;
-  readonly databases: readonly string[];
-  /** True if the node may have lost data that it had acknowledged, so that it neither votes nor acknowledges. */
-  readonly quarantined: boolean;
-  /** True if the node's disk is full, so it stores no writes. Nodes of earlier releases do not report this. */
-  readonly diskFull: boolean;
-  /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
-  readonly counters: Readonly<Record<string, number>>;
-  /** Size of the log on disk. */
-  readonly logBytes: number;
-  /** The followers of a leader; empty on other nodes. */
-  readonly followers: readonly FollowerReport[];
-  /** State of the scheduled backups; undefined if the node does not make any. */
-  readonly backup?: BackupReport | undefined;
-  /** Whether the application that embeds the node can take over in a rolling upgrade. Set if it uses migrations. */
-  readonly readiness?: Readiness | undefined;
-  /** Long operations in progress. Nodes of earlier releases do not report them. */
-  readonly work: readonly WorkProgress[];
-  /** Version, memory, disk space and other facts about the node's process. Missing from nodes of earlier releases. */
-  readonly profile?: ProfileReport | undefined;
 }
 
 /** Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. */

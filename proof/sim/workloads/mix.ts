@@ -11,6 +11,7 @@ import { Bank } from './bank.ts';
 import { Claims } from './claims.ts';
 import { Connections } from './connections.ts';
 import { Coordination } from './coordination.ts';
+import { Copies } from './copies.ts';
 import { Counter } from './counter.ts';
 import { Elements } from './elements.ts';
 import { Foreign } from './foreign.ts';
@@ -57,6 +58,8 @@ export class Mix {
       [new Coordination(), [0, 0, 0.2]],
       [new Ledger(), [0, 0.2, 0.5]],
       [new Gauges(), [0, 0.2]],
+      // It writes to other databases, which the checks of the others know nothing of: `--only copies`.
+      [new Copies(), [0]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);

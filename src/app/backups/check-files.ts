@@ -5,6 +5,8 @@ import { startThread } from '../shipped-file.ts';
 export interface CheckThreadData {
   /** Whether to run `pragma integrity_check` on each file, in addition to hashing it. */
   readonly integrity: boolean;
+  /** True if somebody waits for the integrity check alone. The thread then keeps its priority, and `sha256` is ''. */
+  readonly isUrgent?: boolean | undefined;
   readonly files: readonly string[];
   /** Key with which the backup files are encrypted; undefined = they are not encrypted. */
   readonly encryptionKey?: string | undefined;

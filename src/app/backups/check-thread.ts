@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import process from 'node:process';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -62,12 +62,13 @@ function hashOf(path: string): Pick<CheckedFile, 'bytes' | 'sha256'> {
   }
 }
 
+const { integrity, files, encryptionKey, isUrgent } = workerData as CheckThreadData;
 // Lower this thread's priority. Only on Linux does process id 0 mean the calling thread; elsewhere the whole process
 // would be slowed down.
-if (process.platform === 'linux') setPriority(0, Math.max(getPriority(0), LOW_PRIORITY));
-const { integrity, files, encryptionKey } = workerData as CheckThreadData;
+if (process.platform === 'linux' && !isUrgent)
+  setPriority(0, Math.max(getPriority(0), LOW_PRIORITY));
 const checked: CheckedFile[] = files.map((path) => ({
   problem: integrity ? problemOf(path) : undefined,
-  ...hashOf(path),
+  ...(isUrgent ? { bytes: statSync(path).size, sha256: '' } : hashOf(path)),
 }));
 must(parentPort, 'not a worker thread').postMessage(checked);

@@ -12,7 +12,7 @@ import {
 } from '../../core/pages/index.ts';
 import { fileKind, shellQuoted } from './file-kind.ts';
 
-const CHUNK_BYTES = 64 * PAGE_SIZE_BYTES;
+const CHUNK_PAGES = 64;
 const HEADER_BYTES = 100;
 const WAL = 2;
 const UTF8 = 1;
@@ -38,6 +38,7 @@ export async function openDatabaseFile(
   name: string,
   path: string,
   read: (pages: number) => void,
+  chunkPages = CHUNK_PAGES,
 ): Promise<DatabaseFile> {
   const file = await open(path, 'r').catch((error: unknown) => {
     throw cannotRead(path, error);
@@ -70,7 +71,12 @@ export async function openDatabaseFile(
         const lockByteAt = (LOCK_BYTE_PAGE - 1) * PAGE_SIZE_BYTES;
         const sizeBytes = pages * PAGE_SIZE_BYTES;
         for (let at = 0; at < sizeBytes; ) {
-          const chunk = await readAt(path, file, at, Math.min(CHUNK_BYTES, sizeBytes - at));
+          const chunk = await readAt(
+            path,
+            file,
+            at,
+            Math.min(chunkPages * PAGE_SIZE_BYTES, sizeBytes - at),
+          );
           if (at === 0) chunk.set(pageOne);
           const lock = lockByteAt - at;
           if (lock >= 0 && lock < chunk.length) chunk.fill(0, lock, lock + PAGE_SIZE_BYTES);

@@ -19,8 +19,8 @@ export type RestoreStep =
   | { readonly step: 'pages'; readonly images: Uint8Array }
   | { readonly step: 'copy' | 'commit' };
 
-/** Number of pages that the step 'copy' takes from the other database. */
-export const COPY_STEP_PAGES = 256;
+/** Number of pages that the step 'copy' takes from the other database, and that a client best sends in one step. */
+export const RESTORE_STEP_PAGES = 256;
 
 /** No SQL begins like this, so a node that does not know restores answers with a syntax error. */
 const PREFIX = 'restore ';

@@ -2,6 +2,7 @@ import { QuorateError, SQLITE, type Value } from '../../../../common/base/index.
 import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import type { Connection } from '../../../engine/index.ts';
 import { SchemaSql } from '../../migration/sql.ts';
+import { SchemaStore } from '../../migration/store.ts';
 
 /*
  * Locks and the runs of scheduled jobs describe running programs, not data, so a restore must not take them back in
@@ -15,6 +16,7 @@ const OBJECTS = `
   select name, type, sql from sqlite_schema where sql is not null
   and (name glob '${LOCKS}*' or name glob '__quorate_fence*' or name glob '__quorate_job*') order by rowid`;
 const LAST_TOKEN = `select seq from sqlite_sequence where name = '${LOCKS}'`;
+const NODES = "select id from __quorate_schema_member where kind = 'node' and state = 'active'";
 const SQLITE_NOTADB = 26;
 /** The result codes of a database that SQLite cannot read. */
 const UNREADABLE: ReadonlySet<number> = new Set([SQLITE.ERROR, SQLITE.CORRUPT, SQLITE_NOTADB]);
@@ -27,6 +29,8 @@ export interface LiveState {
   readonly objects: ReadonlyMap<string, string>;
   /** The rows of these tables. */
   readonly rows: ReadonlyMap<string, readonly Value[][]>;
+  /** The ids of the nodes that take part in the database's migrations. */
+  readonly nodes: readonly string[];
   /** The highest token that a lock has had; 0 = none. */
   readonly lastToken: number;
 }
@@ -35,6 +39,7 @@ const NOTHING: LiveState = {
   definitions: new Set(),
   objects: new Map(),
   rows: new Map(),
+  nodes: [],
   lastToken: 0,
 };
 
@@ -59,6 +64,7 @@ function liveStateOf(live: SchemaSql): LiveState {
     definitions: new Set(definitionsOf(live)),
     objects: new Map(objects.map(([name, , sql]) => [name, sql])),
     rows: new Map(tables.map((table) => [table, rowsOf(live, table)])),
+    nodes: registeredNodes(live),
     lastToken: tables.includes(LOCKS) ? live.count(LAST_TOKEN) : 0,
   };
 }
@@ -81,10 +87,25 @@ export function keepLiveState(restored: SchemaSql, live: LiveState): void {
       const rows = live.rows.get(table) ?? (table.startsWith(LOCKS) ? [] : undefined);
       if (type === 'table' && rows !== undefined) setRows(restored, table, rows);
     }
+    forgetNodes(restored, live.nodes);
     if (live.lastToken === 0 || restored.count(LAST_TOKEN) >= live.lastToken) return;
     restored.rows`delete from sqlite_sequence where name = ${LOCKS}`;
     restored.rows`insert into sqlite_sequence values (${LOCKS}, ${live.lastToken})`;
   });
+}
+
+function registeredNodes(database: SchemaSql): string[] {
+  return SchemaStore.exist(database) ? database.texts(NODES).flat() : [];
+}
+
+/**
+ * A node that was registered in the source only, such as in the template of a copy, would never renew that
+ * registration. It would stay there with its old release, and migrations would wait for it for ever.
+ */
+function forgetNodes(restored: SchemaSql, kept: readonly string[]): void {
+  const gone = registeredNodes(restored).filter((id) => !kept.includes(id));
+  for (const id of gone) restored.rows`delete from __quorate_schema_member where id = ${id}`;
+  if (gone.length > 0) SchemaStore.touch(restored);
 }
 
 function rowsOf(database: SchemaSql, table: string): Value[][] {

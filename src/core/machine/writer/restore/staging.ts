@@ -1,5 +1,5 @@
 import { PAGE_SIZE_BYTES, QuorateError, type Timer } from '../../../../common/base/index.ts';
-import { COPY_STEP_PAGES, type RestoreGoal } from '../../../../common/wire/index.ts';
+import { RESTORE_STEP_PAGES, type RestoreGoal } from '../../../../common/wire/index.ts';
 import { type PageStore, type Pin, StagedPages } from '../../../pages/index.ts';
 import { errorOf, TOO_OLD } from '../../statement/failure.ts';
 
@@ -47,7 +47,7 @@ export class Staging {
     const { staged } = this;
     const { store, pin } = this.#original;
     const image = new Uint8Array(PAGE_SIZE_BYTES);
-    const last = Math.min(staged.pages, staged.added + COPY_STEP_PAGES);
+    const last = Math.min(staged.pages, staged.added + RESTORE_STEP_PAGES);
     while (staged.added < last) {
       store.copyPage(pin.version, staged.added + 1, image, 0);
       staged.add(image);

@@ -1,0 +1,46 @@
+import { printable } from '../common/base/index.ts';
+import { type Command, type CommandInput, UsageError } from './command.ts';
+import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
+import { megabytes } from './page-progress.ts';
+import { withRestoreProgress } from './restore-progress.ts';
+
+export const copyCommand: Command = {
+  name: 'copy',
+  summary: 'copy a database to a new name in the same cluster',
+  usage: 'quorate copy -s HOST:PORT,… FROM TO',
+  description:
+    'Copies a database as it is at one moment, page for page, with its user_version and its history of migrations.\n' +
+    'Reads and writes continue. The copy appears whole or not at all. Locks that are held in FROM are free in TO.',
+  options: {
+    ...CONNECTION_OPTIONS,
+    '--replace': 'replace TO if it exists',
+    '--json': 'print JSON',
+  },
+  examples: [
+    'quorate copy -s 127.0.0.1:9001 template customer-18',
+    'quorate copy -s 127.0.0.1:9001 --replace app app-staging',
+  ],
+  run: runCopy,
+};
+
+async function runCopy(input: CommandInput): Promise<number> {
+  const connection = connectionOf(input);
+  const [from, to] = input.words(2, 'name the database to copy, and the name of the copy');
+  if (from === to) throw new UsageError('the copy needs another name than the original');
+  const replace = input.has('replace');
+  return await withDatabase({ ...connection, database: from }, (database) =>
+    withRestoreProgress(
+      async (signal, progress) => {
+        const copied = await database.copyTo(to, {
+          replace,
+          signal,
+          progress: progress.pagesOf(to),
+        });
+        const text = printable(`copied ${from} to ${to}: ${megabytes(copied.pages)} MB`);
+        progress.print(input.has('json') ? JSON.stringify(copied) : text);
+        return 0;
+      },
+      () => 'nothing has changed',
+    ),
+  );
+}

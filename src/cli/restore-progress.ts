@@ -1,0 +1,65 @@
+import { printable, QuorateError } from '../common/base/index.ts';
+import { untilStopped } from './interrupt.ts';
+import { megabytes } from './page-progress.ts';
+import { ProgressLine } from './progress-line.ts';
+
+const TICK_MS = 250;
+const ERASE_REST_OF_LINE = '\x1b[K';
+
+/** Shows on a terminal what a restore or copy into a running cluster is doing, and for how long it has run. */
+export class RestoreProgress {
+  readonly #line = new ProgressLine();
+  readonly #beganAt = performance.now();
+  readonly #timer = setInterval(() => this.#show(), TICK_MS);
+  phase = 'connecting';
+
+  /** Returns the `progress` option for the database with this label. */
+  pagesOf(label: string): (donePages: number, totalPages: number) => void {
+    return (done, total) => {
+      const share = `${megabytes(done)} of ${megabytes(total)} MB`;
+      this.phase = `${label}: ${done < total ? share : 'committing'}`;
+    };
+  }
+
+  #show(): void {
+    const seconds = Math.floor((performance.now() - this.#beganAt) / 1000);
+    this.#line.show(() => `${printable(this.phase)} (${seconds} s)${ERASE_REST_OF_LINE}`);
+  }
+
+  /** Prints a line to standard output. */
+  print(text: string): void {
+    this.#line.clear();
+    console.log(text);
+  }
+
+  /** Prints a line to standard error. */
+  warn(text: string): void {
+    this.#line.clear();
+    console.error(printable(`quorate: ${text}`));
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#line.clear();
+  }
+}
+
+/** Calls `run` with a signal for Ctrl-C, and resolves to its exit code. `left` says what an interrupted run has done. */
+export function withRestoreProgress(
+  run: (signal: AbortSignal, progress: RestoreProgress) => Promise<number>,
+  left: () => string,
+): Promise<number> {
+  return untilStopped(async (signal) => {
+    const progress = new RestoreProgress();
+    try {
+      return await run(signal, progress);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      const isUnknown = error instanceof QuorateError && error.outcome === 'unknown';
+      progress.warn(`stopped; ${isUnknown ? error.message : left()}`);
+      return 130;
+    } finally {
+      progress.close();
+    }
+  });
+}

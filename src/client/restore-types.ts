@@ -1,0 +1,69 @@
+import type { LogIndex } from '../common/base/public.ts';
+
+/** Access to S3, or to a server with the same protocol. Missing options come from the environment. */
+export interface S3Options {
+  /** URL of another provider. Default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's in `region`. */
+  readonly endpoint?: string | undefined;
+  /** Default: AWS_REGION, AWS_DEFAULT_REGION, or 'us-east-1'. */
+  readonly region?: string | undefined;
+  /** Default: AWS_ACCESS_KEY_ID, with AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. */
+  readonly accessKeyId?: string | undefined;
+  readonly secretAccessKey?: string | undefined;
+  readonly sessionToken?: string | undefined;
+}
+
+/** Options of `Database.copyTo`. */
+export interface CopyOptions {
+  /** Whether a database that exists under the new name is replaced. Default: false, which throws DATABASE_EXISTS. */
+  readonly replace?: boolean | undefined;
+  /** Aborts the work. Nothing has changed then, unless the error's `outcome` is 'unknown'. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called with the number of pages (4096 bytes each) that the leader has so far, and the total number. When both are
+   * equal, the commit begins. The count starts again if the leader changes.
+   */
+  readonly progress?: ((donePages: number, totalPages: number) => void) | undefined;
+}
+
+/** Options of `Database.restore`. */
+export interface DatabaseRestoreOptions extends CopyOptions {
+  /** The moment to restore, as a Date or in ms since 1970. Only for scheduled backups. Default: the newest state. */
+  readonly at?: Date | number | undefined;
+  /** Restores into the database of this name, and leaves the original as it is. */
+  readonly as?: string | undefined;
+  /** Whether the target may exist already. Default: true, but false with `as`. */
+  readonly replace?: boolean | undefined;
+  /** Restores only these tables, with their indexes, triggers and AUTOINCREMENT counters. */
+  readonly tables?: readonly string[] | undefined;
+  /** Text of the key file with which the backups are encrypted. */
+  readonly backupKey?: string | undefined;
+  readonly s3?: S3Options | undefined;
+  /** Accepts tables, indexes, views and triggers that cannot work in this build of SQLite. */
+  readonly allowUnusable?: boolean | undefined;
+}
+
+/** Result of `Database.copyTo`. */
+export interface CopyResult {
+  /** Name of the database that was written. */
+  readonly database: string;
+  /** Log index of the transaction. */
+  readonly index: LogIndex;
+  /** Size of the database now, in pages of 4096 bytes. */
+  readonly pages: number;
+  /** Number of pages that the transaction has written. */
+  readonly changedPages: number;
+}
+
+/** Result of `Database.restore`. */
+export interface DatabaseRestoreResult extends CopyResult {
+  /** With the option `tables`: the number of rows of each. */
+  readonly tables: readonly { readonly table: string; readonly rows: number }[];
+  /** With the option `tables`: rows in or referring to these tables whose foreign keys now find no parent. */
+  readonly dangling: readonly { readonly table: string; readonly rows: number }[];
+  /** Name of the backup that was used; undefined for a SQLite file. */
+  readonly backup: string | undefined;
+  /** Moment up to which the backup's log was applied, in ms since 1970; undefined if no log was used. */
+  readonly loggedTo: number | undefined;
+  /** Messages for the user, for example that the requested moment was not reached. */
+  readonly notes: readonly string[];
+}

@@ -1,0 +1,71 @@
+import {
+  A_FUNCTION,
+  ANYTHING,
+  checkOption,
+  isDate,
+  isNewNameAllowed,
+  type OptionRule,
+  type OptionRules,
+  QuorateError,
+} from '../../common/base/index.ts';
+import { invalidArgument } from '../errors.ts';
+import { checkOptions } from '../options.ts';
+import type { CopyOptions, DatabaseRestoreOptions } from '../types.ts';
+
+const BOOLEAN: OptionRule = ['true or false', (value) => typeof value === 'boolean'];
+const STRING: OptionRule = ['a string', isName];
+
+const COPY: OptionRules<CopyOptions> = { replace: BOOLEAN, signal: ANYTHING, progress: A_FUNCTION };
+const RESTORE: OptionRules<DatabaseRestoreOptions> = {
+  ...COPY,
+  at: [
+    'a Date, or milliseconds since 1970',
+    (value) => Number.isFinite(isDate(value) ? value.getTime() : value),
+  ],
+  as: STRING,
+  tables: [
+    'an array with the name of at least one table',
+    (value) => Array.isArray(value) && value.length > 0 && value.every(isName),
+  ],
+  backupKey: STRING,
+  s3: ['an object', (value) => typeof value === 'object' && value !== null],
+  allowUnusable: BOOLEAN,
+};
+
+function isName(value: unknown): boolean {
+  return typeof value === 'string' && value !== '';
+}
+
+/** Throws INVALID_ARGUMENT, also for unknown options: a misspelt `as` or `tables` would replace the whole database. */
+function check(options: CopyOptions, rules: Readonly<Record<string, OptionRule>>): void {
+  checkOptions(options);
+  for (const [name, value] of Object.entries(options)) {
+    if (!Object.hasOwn(rules, name)) {
+      throw invalidArgument(
+        `there is no option ${name}; there are ${Object.keys(rules).join(', ')}`,
+      );
+    }
+    if (value !== undefined) checkOption(name, value, rules[name]);
+  }
+}
+
+export function checkRestoreArguments(from: string, options: DatabaseRestoreOptions): void {
+  if (!isName(from)) throw invalidArgument('name the source: backups or a SQLite file');
+  check(options, RESTORE);
+  if (options.as !== undefined) checkNewName(options.as);
+}
+
+export function checkCopyArguments(from: string, to: string, options: CopyOptions): void {
+  if (!isName(to)) throw invalidArgument('name the database to copy to');
+  if (to === from) throw invalidArgument(`${from} cannot be copied onto itself`);
+  check(options, COPY);
+  checkNewName(to);
+}
+
+function checkNewName(name: string): void {
+  if (isNewNameAllowed(name)) return;
+  throw new QuorateError(
+    'DATABASE_NAME',
+    `'${name}' cannot name a database: use letters, digits and . _ - only, and do not begin with a dot`,
+  );
+}
