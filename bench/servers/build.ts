@@ -21,7 +21,7 @@ export function buildIn(directory: string): Build {
   const root = resolve(directory);
   try {
     const { name, exports } = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'));
-    const entry = resolve(root, String(exports['.'].default));
+    const entry = resolve(root, String((exports['.'].import ?? exports['.']).default));
     readFileSync(entry);
     if (name !== 'quorate') throw new Error(`it is the package ${name}`);
     return { name: `quorate in ${directory}`, module: pathToFileURL(entry).href, directory: root };

@@ -76,3 +76,19 @@ test('garbage of a busy thread is collected when memory has grown by the limit, 
   state.heap = 200 * MB;
   expect([28, 77, 78].map(collectionsAfter)).toEqual([4, 4, 5]);
 });
+
+test.each([
+  [4, 4],
+  [40, 20],
+  [1000, 50],
+])('with a limit of %i MB, a busy thread checks its memory every %i ms', (megabytes, ms) => {
+  const { state, used } = limited(megabytes * MB);
+  used();
+  state.buffers = 2000 * MB;
+  vi.advanceTimersByTime(ms - 1);
+  used();
+  expect(state.collections).toBe(0);
+  vi.advanceTimersByTime(1);
+  used();
+  expect(state.collections).toBe(1);
+});

@@ -8,8 +8,13 @@ const REST_MS = 3_000;
 const RESTING_PART = 0.1;
 /** An idle thread collects garbage above this size. Less is not worth the tens of milliseconds that it takes. */
 const RESTING_BYTES = 24 * 1024 * 1024;
-/** Shortest interval between two memory checks of a busy thread. */
-const LOOK_MS = 4;
+/**
+ * A memory check takes as long as a message between threads. So a busy thread checks only when it can have allocated its
+ * limit since the last check, at this rate, and within these bounds.
+ */
+const BYTES_PER_MS = 2 * 1024 * 1024;
+const LOOK_MS_MIN = 4;
+const LOOK_MS_MAX = 50;
 const ATTEMPTS = 10;
 
 /**
@@ -48,10 +53,11 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
     if (thread.workedMs() - workedMs < RESTING_PART * REST_MS) atRest();
     workedMs = thread.workedMs();
   }, REST_MS).unref();
+  const lookMs = Math.min(Math.max(workingBytes / BYTES_PER_MS, LOOK_MS_MIN), LOOK_MS_MAX);
   let lookedAt = 0;
   return () => {
     const now = thread.now();
-    if (now - lookedAt < LOOK_MS) return;
+    if (now - lookedAt < lookMs) return;
     lookedAt = now;
     whileWorking();
   };
