@@ -7,6 +7,7 @@ export type {
   LogRecord,
   LogSink,
   NodeCloseOptions,
+  NodeCredentials,
   NodeEvents,
   NodeOptions,
   QuorateNode,

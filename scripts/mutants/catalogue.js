@@ -1,6 +1,7 @@
 // The deliberate bugs that the simulator must find.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { bootstrap } from './bootstrap.js';
 import { coordination } from './coordination.js';
 import { log } from './log.js';
 import { memory } from './memory.js';
@@ -30,6 +31,7 @@ export const MUTANTS = [
   ...log,
   ...node,
   ...reads,
+  ...bootstrap,
   ...memory,
   ...pages,
   ...turns,

@@ -1,5 +1,5 @@
 import { isAbsolute, relative, resolve } from 'node:path';
-import { LIMITS, parseAddress, QuorateError } from '../common/base/index.ts';
+import { LIMITS, parseAddress, QuorateError, sameAddress } from '../common/base/index.ts';
 import { parseFileKeys } from '../common/platform/index.ts';
 import { timersOf } from '../core/node/index.ts';
 import type { HttpOptions } from '../http/public.ts';
@@ -18,7 +18,7 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
   const options: StartOptions =
     given.temporary === true
       ? { ...given, dir: 'memory', address: given.address ?? ANY_PORT, threads: false }
-      : given;
+      : withPeers(given);
   if (options.temporary !== true || options.address !== ANY_PORT)
     checkReachable(options.address, 'address');
   for (const address of options.join ?? []) checkReachable(address, 'join');
@@ -32,6 +32,9 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
   }
   for (const key of [options.encryptionKey, options.backup?.encryptionKey]) {
     if (key !== undefined) parseFileKeys(key);
+  }
+  if (options.encrypt === true && options.encryptionKey === undefined) {
+    throw new QuorateError('OPTIONS', 'encrypt (--encrypt) needs encryptionKey (--key-file)');
   }
   if (options.http !== undefined) checkHttp(options.http, options);
   if (options.backup !== undefined) checkBackup(options.backup, options.dir);
@@ -56,6 +59,29 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
     );
   }
   return options;
+}
+
+/** Checks the option `peers`. The peers are also the nodes to join, so the result lists them in `join` too. */
+function withPeers(options: NodeOptions): NodeOptions {
+  const { peers, join, id, start = 'auto' } = options;
+  if (peers === undefined) return options;
+  const refuse = (why: string): QuorateError =>
+    new QuorateError('OPTIONS', `peers (--peers) ${why}`);
+  if (join !== undefined || start !== 'auto') {
+    throw refuse('replaces join (--join) and start (--start): remove those');
+  }
+  if (id !== undefined) {
+    throw refuse(
+      'cannot be combined with id (--id), since a node that loses its disk needs a new id',
+    );
+  }
+  if (peers.length === 0) throw refuse('is empty: list the addresses of all nodes');
+  for (const [i, peer] of peers.entries()) {
+    checkReachable(peer, 'peers');
+    if (peers.slice(0, i).some((each) => sameAddress(each, peer)))
+      throw refuse(`lists ${peer} twice`);
+  }
+  return { ...options, join: peers };
 }
 
 function checkHttp(http: HttpOptions, { tls, insecure }: StartOptions): void {

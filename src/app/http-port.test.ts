@@ -7,6 +7,7 @@ test('a node that is too busy to answer counts as not ready, and is not asked ag
   const address = `127.0.0.1:${await freePort()}`;
   const port = await HttpPort.open(
     { dir: 'unused', address: '127.0.0.1:9001', http: { address } },
+    undefined,
     () => undefined,
     () => Promise.reject(new Error('nothing is measured')),
   );

@@ -7,7 +7,7 @@ import {
   type Readiness,
 } from '../common/base/index.ts';
 import { type NodeMeasurements, SharedQuestion } from '../common/metrics/index.ts';
-import { Credentials, systemClock } from '../common/platform/index.ts';
+import { type LiveCredentials, systemClock } from '../common/platform/index.ts';
 import type { HttpServer } from '../http/index.ts';
 import type { QuorateNode, StartOptions } from './options.ts';
 import { shippedFile } from './shipped-file.ts';
@@ -32,17 +32,19 @@ export class HttpPort {
   /** Opens the port; undefined = the options ask for none. Throws ADDRESS_IN_USE, CANNOT_LISTEN, BAD_CERTIFICATE. */
   static async open(
     options: StartOptions,
+    tls: LiveCredentials | undefined,
     logger: Logger,
     measurements: () => Promise<NodeMeasurements>,
   ): Promise<HttpPort | undefined> {
-    const { http, tls, limits } = options;
+    const { http, limits } = options;
     if (http === undefined) return undefined;
     const port = new HttpPort();
     // The import is dynamic, so that programs without an HTTP port never load the HTTP server's code.
     const room = await import('../http/index.ts');
     port.#server = await room.HttpServer.start({
       ...http,
-      secure: tls === undefined ? undefined : new Credentials(tls).options,
+      secure: tls?.current.options,
+      onTlsServer: (server, verifiesClients) => tls?.serve(server, verifiesClients),
       limits: { ...LIMITS, ...limits },
       clock: systemClock,
       logger,
@@ -59,6 +61,10 @@ export class HttpPort {
 
   serve(node: ServedNode): void {
     this.#served = node;
+  }
+
+  setTokens(tokens: readonly string[]): void {
+    this.#server?.setTokens(tokens);
   }
 
   get #node(): ServedNode {

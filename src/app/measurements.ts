@@ -32,7 +32,7 @@ const UNKNOWN: Omit<NodeReport, 'at'> = {
 /** Collects the measurements of a node, on the thread that started it, from before its start until its end. */
 export class Measurements {
   /** The facts about this node that it shares with other members. */
-  readonly profile: NodeProfile;
+  profile: NodeProfile;
   readonly #events = new RecentEvents();
   #address: string;
   #question: SharedQuestion<NodeReport> | undefined;
@@ -55,6 +55,10 @@ export class Measurements {
       wantedRoles: wantedRoles(roles),
       dashboard: dashboardOf(options),
     };
+  }
+
+  updateProfile(changes: Partial<NodeProfile>): void {
+    this.profile = { ...this.profile, ...changes };
   }
 
   logged(record: LogRecord): void {

@@ -13,6 +13,7 @@ import type { TlsOptions } from '../common/platform/index.ts';
 import type { HttpOptions } from '../http/public.ts';
 import type {
   BackupSchedule,
+  NodeCredentials,
   NodeOptions,
   RestoreOptions,
   S3Options,
@@ -31,6 +32,10 @@ const isHttpUrl = (value: unknown): boolean =>
 
 const TEXT: OptionRule = ['a text that is not empty', isText];
 const ADDRESS: OptionRule = ["a text 'HOST:PORT'", isText];
+const ADDRESSES: OptionRule = [
+  "an array of addresses: ['HOST:PORT']",
+  (value) => Array.isArray(value) && value.every(isText),
+];
 const COUNT: OptionRule = atLeast(0, 'a whole number, 0 or more');
 const POSITIVE: OptionRule = atLeast(1, 'a whole number, 1 or more');
 const SWITCH: OptionRule = ['true or false', (value) => typeof value === 'boolean'];
@@ -39,10 +44,7 @@ const KEY: OptionRule = ['the text of a key file', (value) => typeof value === '
 /** Options of every node, temporary or not. */
 const COMMON = {
   address: ADDRESS,
-  join: [
-    "an array of addresses: ['HOST:PORT']",
-    (value) => Array.isArray(value) && value.every(isText),
-  ],
+  join: ADDRESSES,
   id: ['a bigint from 1n to 2n ** 64n - 1n', isId],
   roles: ["'manual' or { voters, standbys }", (value) => value === 'manual' || isObject(value)],
   electionTimeoutMs: POSITIVE,
@@ -60,12 +62,14 @@ const TEMPORARY: OptionRules<TemporaryNodeOptions> = { temporary: SWITCH, ...COM
 const OPTIONS: OptionRules<NodeOptions> = {
   dir: TEXT,
   ...COMMON,
+  peers: ADDRESSES,
   moved: SWITCH,
   bind: ADDRESS,
   start: oneWord('auto', 'bootstrap', 'wait'),
   failureDomain: COUNT,
   weight: COUNT,
   encryptionKey: KEY,
+  encrypt: SWITCH,
   threads: SWITCH,
   readers: POSITIVE,
   memoryBytes: atLeast(PAGE_MEMORY_MIN, `a number of bytes, ${PAGE_MEMORY_MIN} (32 MiB) or more`),
@@ -107,6 +111,7 @@ const HTTP: OptionRules<HttpOptions> = {
   database: TEXT,
   url: ["a URL: 'http://HOST:PORT'", isHttpUrl],
 };
+const CREDENTIALS: OptionRules<NodeCredentials> = { tls: OPTIONS.tls, tokens: HTTP.tokens };
 const BACKUP: OptionRules<BackupSchedule> = {
   everyMs: atLeast(1_000, 'a number of milliseconds, 1000 or more'),
   to: ["a directory or 's3://BUCKET/PREFIX'", isText],
@@ -163,6 +168,12 @@ export function checkTlsForms(tls: TlsOptions): void {
   checkObject('tls.', tls, TLS, ['cert', 'key']);
 }
 
+/** Checks the argument of `updateCredentials`. */
+export function checkCredentialForms(credentials: NodeCredentials): void {
+  checkObject('credentials.', credentials, CREDENTIALS);
+  if (credentials.tls !== undefined) checkTlsForms(credentials.tls);
+}
+
 /** Checks the options of `restoreCluster`. */
 export function checkRestoreForms(options: RestoreOptions): void {
   checkObject('', options, RESTORE, ['dir', 'address', 'databases']);
@@ -175,7 +186,7 @@ function checkObject(
   required: readonly string[] = [],
 ): void {
   // Error messages do not quote values of the tls, http and S3 options, which may be keys or tokens.
-  const secret = ['tls.', 'http.', 'backup.s3.'].includes(prefix);
+  const secret = ['tls.', 'http.', 'backup.s3.', 'credentials.'].includes(prefix);
   if (!isObject(values)) {
     const name = prefix === '' ? 'the options' : prefix.slice(0, -1);
     throw invalid(`${name} must be an object, not ${secret ? kindOf(values) : shownValue(values)}`);

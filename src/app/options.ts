@@ -65,15 +65,22 @@ export interface NodeOptions {
   /** Number of this node in the cluster, for a new directory. Default: a random one. */
   readonly id?: bigint | undefined;
   /**
-   * Addresses of members of the cluster to join. It is safe to pass them at every start. All nodes may get the same
-   * list, including their own address; then exactly one node of a new cluster needs `start: 'bootstrap'`. A node that
-   * has already founded its own cluster fails with ALREADY_BOOTSTRAPPED, unless the listed nodes wait to join it.
+   * Addresses of all nodes of the cluster, including this one. Give every node the same list, at every start. The
+   * cluster is created when all of them answer and none has ever been a member. Later, a node with an empty directory
+   * can only join it, as does a node that is not on the list. Not together with `join`, `start` or `id`.
+   */
+  readonly peers?: readonly string[] | undefined;
+  /**
+   * Addresses of members of an existing cluster to join. It is safe to pass them at every start, and the node's own
+   * address may be among them. A node that has already bootstrapped a cluster of its own fails with
+   * ALREADY_BOOTSTRAPPED, unless the listed nodes wait to join it.
    */
   readonly join?: readonly string[] | undefined;
   /**
-   * How a node with a new directory begins. 'auto' joins when `join` is given, and founds a cluster otherwise.
-   * 'bootstrap' founds a cluster, unless a server in `join` belongs to one already: then the node joins that one, so a
-   * node whose disk was wiped comes back. 'wait' waits until a client adds the node. Default 'auto'.
+   * How a node with an empty directory begins. 'auto' (default) joins if `join` is given, and otherwise bootstraps a
+   * cluster of one. 'wait' waits until a client adds the node. 'bootstrap' creates a cluster unless a member in `join`
+   * answers within seconds. Use it for the first start only, or use `peers`: a node whose disk was wiped while the
+   * others are unreachable would create a second, empty cluster.
    */
   readonly start?: StartMode | undefined;
   /** Numbers of voters and stand-bys that the leader maintains, default 3 and 3. 'manual': clients assign the roles. */
@@ -106,10 +113,14 @@ export interface NodeOptions {
   readonly threads?: boolean | undefined;
   /**
    * Encrypts all files of the node. The text is that of a key file: 32 random bytes in hexadecimal digits or base64
-   * (docs/security.md). Further lines hold older keys, until all files use the first one. A directory is encrypted from
-   * its beginning or never. Default: no encryption.
+   * (docs/security.md). Further lines hold older keys, until all files use the first one. Default: no encryption.
    */
   readonly encryptionKey?: string | undefined;
+  /**
+   * With `encryptionKey`: if the directory holds unencrypted data, encrypts it before the node starts, instead of
+   * refusing it. That needs as much free space as the directory uses. It is safe to set this at every start.
+   */
+  readonly encrypt?: boolean | undefined;
   /** Number of reader threads, 1 to 16. Default 2, or 1 with less than 128 MiB of memory for pages. */
   readonly readers?: number | undefined;
   /**
@@ -175,6 +186,14 @@ export interface TemporaryNodeOptions
   readonly address?: string | undefined;
 }
 
+/** New credentials for a running node. Those that are omitted stay as they are. */
+export interface NodeCredentials {
+  /** Replaces the option `tls` as a whole. */
+  readonly tls?: TlsOptions | undefined;
+  /** Replaces the option `http.tokens`. */
+  readonly tokens?: readonly string[] | undefined;
+}
+
 export type LogSink = (record: LogRecord) => void;
 
 export type { LogRecord };
@@ -214,6 +233,14 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   status(): Promise<NodeStatus>;
   /** Returns the node's measurements (docs/monitoring.md) within a second, even if the node is busy or stuck. */
   measurements(): Promise<NodeMeasurements>;
+  /**
+   * Rotates certificates or HTTP tokens without a restart. Open connections stay, except those whose certificate or
+   * token is no longer accepted. If it throws, the old credentials stay in use: BAD_CERTIFICATE (also for one that is
+   * not valid now, or that `tls.ca` does not trust), INVALID_ARGUMENT, OPTIONS (the node was started without them).
+   * @example
+   * await node.updateCredentials({ tls: { cert, key, ca } });
+   */
+  updateCredentials(credentials: NodeCredentials): Promise<void>;
   on<E extends keyof NodeEvents>(event: E, listener: (event: NodeEvents[E]) => void): () => void;
   /**
    * Stops the node gracefully. New calls are refused, and running writes and transactions have `graceMs` to finish.

@@ -7,6 +7,7 @@ type Flags = Readonly<Record<string, string | number | boolean | undefined>>;
 /**
  * Returns the flags of `quorate start` that a replacement for this node needs, such as `--voters 5`, so that `quorate
  * status` can print a whole command. Words in capitals stand for values that are secret or differ between hosts.
+ * `--peers` has no value, since the members at that time are the right one.
  */
 export function startFlagsOf(options: StartOptions): readonly string[] {
   const limits = Object.entries(options.limits ?? {}).map(([name, value]) => [
@@ -39,6 +40,7 @@ function securityFlags({ tls, insecure, encryptionKey }: StartOptions): Flags {
 function clusterFlags(options: StartOptions): Flags {
   const { roles = {}, bind, failureDomain, snapshot, memoryBytes } = options;
   return {
+    '--peers': options.peers !== undefined,
     '--bind': bind && 'HOST:PORT',
     ...(roles === 'manual'
       ? { '--roles': 'manual' }

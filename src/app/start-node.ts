@@ -11,6 +11,7 @@ import { type Network, QuorateError, type Readiness } from '../common/base/index
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import {
   backgroundClock,
+  LiveCredentials,
   openNetwork,
   programName,
   SystemRandom,
@@ -21,6 +22,8 @@ import { openSchema } from '../migrations/index.ts';
 import type { BackupTask } from './backups/backup-task.ts';
 import { checkedOptions } from './check-options.ts';
 import { CopyReadiness } from './copy-readiness.ts';
+import { CredentialUpdates } from './credential-updates.ts';
+import { encryptDirectory } from './encrypt-directory.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
 import { recordingLogger, standardErrorSink } from './logging.ts';
@@ -30,6 +33,7 @@ import { type NodeServerHandle, startThreaded } from './node-server/node-server-
 import type {
   LogSink,
   NodeCloseOptions,
+  NodeCredentials,
   NodeEvents,
   NodeOptions,
   QuorateNode,
@@ -41,6 +45,7 @@ import type { StartBackups } from './scheduled-backups.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 import { useDirectory } from './start/used-directories.ts';
 import { resourcesOf } from './threads/page-memory.ts';
+import type { CredentialSource } from './watched-credentials.ts';
 
 const READY_POLL_MS = 20;
 const READY_MS = 60_000;
@@ -65,10 +70,19 @@ export async function startNode(
   options: (NodeOptions | TemporaryNodeOptions) & PlainRows,
 ): Promise<QuorateNode<PlainRow>>;
 export async function startNode(options: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode>;
-export async function startNode(given: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode> {
+export function startNode(given: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode> {
+  return startWatchingNode(given, []);
+}
+
+/** Like `startNode`, for the command line: the node also reloads its credentials when their files change. */
+export async function startWatchingNode(
+  given: NodeOptions | TemporaryNodeOptions,
+  sources: readonly CredentialSource[],
+): Promise<QuorateNode> {
   const options = checkedOptions(given);
   const { signal, log = standardErrorSink, rows: _rows, http: _http, backup, ...rest } = options;
-  const network = openNetwork(options.tls);
+  const tls = options.tls && new LiveCredentials(options.tls);
+  const network = openNetwork(tls);
   signal?.throwIfAborted();
   const measurements = new Measurements(options);
   const sink: LogSink = (record) => {
@@ -89,7 +103,8 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
   emitter.on('stopped', leaveDirectory);
   let http: HttpPort | undefined;
   try {
-    http = await HttpPort.open(options, logger, () => measurements.read());
+    http = await HttpPort.open(options, tls, logger, () => measurements.read());
+    await encryptDirectory({ ...options, dir }, logger);
     let startBackups: StartBackups | undefined;
     if (backup !== undefined) {
       // The import is dynamic, so that programs without scheduled backups never load the backup code.
@@ -107,7 +122,25 @@ export async function startNode(given: NodeOptions | TemporaryNodeOptions): Prom
       throw signal.reason;
     }
     measurements.serve(handle);
-    const parts = { handle, emitter, leaveDirectory, http, measurements, startBackups };
+    const hasTokens = options.http?.tokens !== undefined;
+    const credentials = new CredentialUpdates({
+      tls,
+      hasTokens,
+      http,
+      handle,
+      measurements,
+      log: logger,
+    });
+    if (sources.length > 0) void credentials.watch(sources);
+    const parts = {
+      handle,
+      emitter,
+      leaveDirectory,
+      http,
+      measurements,
+      startBackups,
+      credentials,
+    };
     return new RunningNode(parts, network, options);
   } catch (error) {
     await http?.close();
@@ -123,6 +156,7 @@ interface NodeParts {
   readonly http: HttpPort | undefined;
   readonly measurements: Measurements;
   readonly startBackups: StartBackups | undefined;
+  readonly credentials: CredentialUpdates;
 }
 
 class RunningNode implements QuorateNode {
@@ -237,6 +271,10 @@ class RunningNode implements QuorateNode {
     return this.#parts.measurements.read();
   }
 
+  updateCredentials(credentials: NodeCredentials): Promise<void> {
+    return this.#parts.credentials.update(credentials);
+  }
+
   on<E extends keyof NodeEvents>(event: E, listener: (event: NodeEvents[E]) => void): () => void {
     return this.#parts.emitter.on(event, listener);
   }
@@ -259,6 +297,7 @@ class RunningNode implements QuorateNode {
     // A temporary node normally lets the process end. This timer keeps the process alive while the node closes.
     const timer = systemClock.after(CLOSE_MS_MAX, () => undefined);
     const { handle, leaveDirectory, http, measurements } = this.#parts;
+    this.#parts.credentials.close();
     const deadline = systemClock.now() + graceMs;
     await Promise.all([http?.drain(graceMs), this.#client.close({ graceMs })]);
     await this.#backups?.close();

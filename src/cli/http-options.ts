@@ -32,7 +32,11 @@ export function httpOf(input: CommandInput): NodeOptions['http'] {
 
 /** Reads a file of access tokens, one token per line. Throws UsageError. */
 export function tokensOf(file: string): readonly string[] {
-  const text = contentOf(file, '--http-token-file');
+  return parseTokens(contentOf(file, '--http-token-file'), file);
+}
+
+/** Returns the tokens in the content of a token file. Throws UsageError if there are none. */
+export function parseTokens(text: string, file: string): readonly string[] {
   const tokens = text.split('\n').map((line) => line.trim());
   const found = tokens.filter((token) => token !== '');
   if (found.length === 0) throw new UsageError(`--http-token-file: ${file} has no token`);

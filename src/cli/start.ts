@@ -2,13 +2,14 @@ import { once } from 'node:events';
 import { dirname, resolve } from 'node:path';
 import process from 'node:process';
 import {
+  type CredentialSource,
   directoryAddress,
   type LogRecord,
   type NodeOptions,
   PAGE_MEMORY_MIN,
   type QuorateNode,
   recordText,
-  startNode,
+  startWatchingNode,
 } from '../app/index.ts';
 import { LIMITS, printable } from '../common/base/index.ts';
 import { BACKUP_OPTIONS, backupOf } from './backup-options.ts';
@@ -28,6 +29,7 @@ import {
   tlsOf,
   warnOfOpenKey,
 } from './connection.ts';
+import { credentialSources } from './credential-files.ts';
 import { HTTP_OPTIONS, httpOf } from './http-options.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
@@ -46,20 +48,22 @@ export const startCommand: Command = {
   summary: 'run a node in the foreground',
   usage: 'quorate start [--dir D] [--address HOST:PORT] [options]',
   description:
-    'Runs a node until SIGTERM or SIGINT. Prints one line on standard output when it serves, with --join once the\n' +
-    'cluster has taken it; logs, and what it waits for, go to standard error. A directory with data is resumed; an\n' +
-    'empty one bootstraps a new cluster, or joins with --join. Without options it is a single node for this computer.\n\n' +
-    'In a compose file give all nodes the same command, with all addresses in --join, and exactly one of them also\n' +
-    '--start bootstrap. That may stay: it founds a cluster only if none of the others belongs to one, else it joins.',
+    'Runs a node until SIGTERM or SIGINT. Prints one line on standard output when it serves as a member of its\n' +
+    'cluster; logs, and what it waits for, go to standard error. A directory with data is always resumed. Without\n' +
+    'options it is a single node for this host.\n\n' +
+    'For a cluster, give every node the same --peers list, at every start. The cluster is created when all of them\n' +
+    'answer and none has ever been a member. Later, a node with an empty directory can only join it.\n\n' +
+    'The files of --cert, --key, --ca and --http-token-file are reloaded when they change.',
   options: {
     '--dir D': `data directory; created if missing; default of a single node: ${DIRECTORY}`,
     '--address HOST:PORT': `address that other nodes and clients use; default of a single node: that of the directory, or ${DEFAULT_ADDRESS}`,
     '--moved': 'the --address of this single node has changed',
     '--bind HOST:PORT': 'address to listen on, if different',
+    '--peers HOST:PORT,…': 'all nodes of the cluster, this one included (see above)',
     '--start MODE':
-      'auto (default), bootstrap (see above), or wait (to be added by a client; needs --id)',
+      'instead of --peers: auto (default), wait (to be added by a client; needs --id), or bootstrap (for the first start only: after a wipe it can create a second cluster)',
     '--id N': 'id of a new node; default: random',
-    '--join HOST:PORT,…': 'members of the cluster to join; its own address may be among them',
+    '--join HOST:PORT,…': 'instead of --peers: members of an existing cluster to join',
     '--roles auto|manual': 'who assigns roles; default auto',
     '--voters N':
       'members that vote; default 3. Of 5, two may be lost at once. The same on all nodes',
@@ -76,6 +80,7 @@ export const startCommand: Command = {
     '--dqlite-reads LEVEL':
       'consistency for clients of the dqlite protocol: linearizable (default) or lease',
     ...KEY_FILE_OPTION,
+    '--encrypt': 'with --key-file: encrypt the data directory first, if it is not encrypted yet',
     ...HTTP_OPTIONS,
     ...BACKUP_OPTIONS,
     ...TLS_OPTIONS,
@@ -88,7 +93,7 @@ export const startCommand: Command = {
     'quorate start',
     'quorate start --dir data/1 --address 127.0.0.1:9001',
     'quorate start --dir data/2 --address 127.0.0.1:9002 --join 127.0.0.1:9001',
-    'quorate start --dir data --address n1:9001 --join n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem --start bootstrap',
+    'quorate start --dir data --address n1:9001 --peers n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
   ],
   run: runStart,
 };
@@ -98,7 +103,10 @@ async function runStart(input: CommandInput): Promise<number> {
   const stopSignal = nextStopSignal(abort);
   const options = nodeOptions(input, await placeOf(input));
   if (!process.stderr.isTTY) warnOfOpenKey(input);
-  const node = await startUntilStopped({ ...options, signal: abort.signal, log: logSink(input) });
+  const node = await startUntilStopped(
+    { ...options, signal: abort.signal, log: logSink(input) },
+    credentialSources(input, options),
+  );
   if (node === undefined) return 0;
   const failure = new Promise<string>((resolve) => {
     node.on('stopped', ({ reason }) => resolve(reason));
@@ -142,7 +150,7 @@ function sayWhere(node: QuorateNode, { dir, http }: NodeOptions): void {
 async function isServing(node: QuorateNode, options: NodeOptions): Promise<boolean> {
   const { memberRole } = await node.status();
   await node.joined();
-  const getsData = memberRole === undefined && options.join !== undefined;
+  const getsData = memberRole === undefined && (options.peers ?? options.join) !== undefined;
   // Ignore a timeout: a spare (a member without a replica) never gets data, but can direct clients to other members.
   if (getsData && options.roles !== 'manual') {
     await node.ready({ timeoutMs: DATA_MS }).catch(() => undefined);
@@ -151,9 +159,12 @@ async function isServing(node: QuorateNode, options: NodeOptions): Promise<boole
 }
 
 /** Starts the node. If a signal aborts the start, whatever was opened is closed and the result is undefined. */
-async function startUntilStopped(options: NodeOptions): Promise<QuorateNode | undefined> {
+async function startUntilStopped(
+  options: NodeOptions,
+  sources: readonly CredentialSource[],
+): Promise<QuorateNode | undefined> {
   try {
-    return await startNode(options);
+    return await startWatchingNode(options, sources);
   } catch (error) {
     if (options.signal?.aborted === true && error === options.signal.reason) return undefined;
     throw error;
@@ -198,7 +209,7 @@ function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
  * its peers must be able to reach it, and its data must not depend on the working directory.
  */
 async function placeOf(input: CommandInput): Promise<Place> {
-  const isAlone = !input.has('join') && !input.has('start');
+  const isAlone = !['peers', 'join', 'start', 'encrypt'].some((name) => input.has(name));
   const given = (name: string, fallback: string): string =>
     isAlone && !input.has(name) ? fallback : input.required(name);
   const dir = given('dir', DIRECTORY);
@@ -228,6 +239,8 @@ function nodeOptions(input: CommandInput, place: Place): NodeOptions {
     bind: input.parsed('bind', checkAddress),
     id,
     start: startMode(input, roles, id),
+    encrypt: input.has('encrypt'),
+    peers: input.parsed('peers', addressList),
     join: input.parsed('join', addressList),
     roles: wantedRoles(input, roles),
     failureDomain: input.number('failure-domain', 0, Number.MAX_SAFE_INTEGER),

@@ -35,6 +35,7 @@ const PROFILE = objectOf({
   startedAt: count,
   certificateBeginsAt: optional(decimal),
   certificateEndsAt: optional(decimal),
+  credentialsProblem: optional(text()),
   encryptionKeyId: optional(text()),
   startFlags: optional(listOf(text())),
   wantedRoles: optional(objectOf({ voters: count, standbys: count })),
@@ -86,6 +87,7 @@ const STATUS = objectOf({
   readiness: optional(
     objectOf({ state: oneOf('serving', 'waiting', 'not-ready'), reason: text() }),
   ),
+  bootstrap: optional(objectOf({ peers: listOf(text()), founder: optional(id) })),
   profile: optional(PROFILE),
 });
 

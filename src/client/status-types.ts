@@ -7,7 +7,7 @@ import type {
   Role,
   Term,
 } from '../common/base/public.ts';
-import type { ProfileReport, WorkProgress } from '../common/metrics/public.ts';
+import type { BootstrapReport, ProfileReport, WorkProgress } from '../common/metrics/public.ts';
 
 /** Progress of a follower, as its leader sees it. */
 export interface FollowerReport {
@@ -51,6 +51,8 @@ export interface NodeStatusReport {
   readonly backup?: BackupReport | undefined;
   /** Whether the application that embeds the node can take over in a rolling upgrade. Set if it uses migrations. */
   readonly readiness?: Readiness | undefined;
+  /** Set while the node is creating a cluster with its peers. */
+  readonly bootstrap?: BootstrapReport | undefined;
   /** Long operations in progress. Nodes of earlier releases do not report them. */
   readonly work: readonly WorkProgress[];
   /** Version, memory, disk space and other facts about the node's process. Missing from nodes of earlier releases. */

@@ -1,7 +1,7 @@
 import type { Cluster } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
-import { type Answer, type Asked, newestMembers } from './answer.ts';
+import { type Answer, type Asked, newestMembers, statesOf } from './answer.ts';
 
 /** Time limit for a status request. A live node answers in milliseconds, however slow its statements are. */
 const ANSWER_MS = 2_000;
@@ -21,7 +21,10 @@ export async function askMembers(
   if (members.length === 0 && [...answers.values()].some(({ kind }) => kind === 'c')) {
     members = await cluster.members({ timeoutMs: ANSWER_MS }).catch(() => []);
   }
-  const others = members.map(({ address }) => address).filter((address) => !answers.has(address));
+  // While a cluster is being bootstrapped, some of its nodes are not members yet.
+  const peers = statesOf(answers.values()).flatMap(({ bootstrap }) => bootstrap?.peers ?? []);
+  const known = new Set([...members.map(({ address }) => address), ...peers]);
+  const others = [...known].filter((address) => !answers.has(address));
   for (const [address, answer] of await askAll(cluster, others)) answers.set(address, answer);
   const silent = [...answers].filter(([, { kind }]) => kind === 'none');
   const asked = silent.map(async ([address]) => {

@@ -239,8 +239,8 @@ describe('a cluster of three', () => {
     expect(health.summary).toMatch(/one voter.*--join 127.0.0.1:9002$/);
     const cure = 'is not a member of this cluster: to add it, rename its directory, and start it';
     expect(health.members.slice(1).map(({ problem }) => problem)).toEqual([
-      `does not answer (ECONNREFUSED), and ${cure} with --join 127.0.0.1:9002`,
-      `${cure} with --join 127.0.0.1:9002`,
+      `does not answer (ECONNREFUSED), and ${cure} with --join 127.0.0.1:9002, or with its usual --peers`,
+      `${cure} with --join 127.0.0.1:9002, or with its usual --peers`,
     ]);
   });
 

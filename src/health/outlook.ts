@@ -23,13 +23,19 @@ export function outlookOf({
   profile,
 }: Pick<NodeStatusReport, 'logBytes' | 'profile'>): readonly Prospect[] {
   if (profile === undefined) return [];
-  const certificate = certificateOutlook(profile);
+  const certificate = [...certificateOutlook(profile), ...reloadOutlook(profile)];
   const { freeBytes = Number.POSITIVE_INFINITY, diskBytes = 0 } = profile;
   const isShort = freeBytes < Math.min(diskBytes * FREE_PART, Math.max(FREE_BYTES, logBytes));
   if (!isShort) return certificate;
   const text =
     'has little room left on its disk: make room outside its data directory, or enlarge its volume, before it can store no writes';
   return [{ level: 'warn', text }, ...certificate];
+}
+
+function reloadOutlook({ credentialsProblem }: ProfileReport): readonly Prospect[] {
+  if (credentialsProblem === undefined) return [];
+  const text = `cannot reload a certificate or token file (${credentialsProblem}), and still uses the old one. Correct the file before the node restarts`;
+  return [{ level: 'warn', text }];
 }
 
 function certificateOutlook({

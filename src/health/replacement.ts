@@ -4,16 +4,32 @@ import type { NodeStatusReport } from '../client/index.ts';
 const PLAIN_FLAG = /^--[a-z0-9-]+( [\w:]+)?$/;
 
 /**
- * Returns the flags that a new member needs to match the others, each preceded by a space. A flag of any member is
- * included, so that a cluster that is only partly encrypted gets no further unencrypted member.
+ * Returns the flags that a new member needs to match the others. A flag of any member is included, so that a cluster
+ * that is only partly encrypted gets no further unencrypted member.
  */
-export function replacementFlags(states: readonly NodeStatusReport[]): string {
+export function replacementFlags(states: readonly NodeStatusReport[]): readonly string[] {
   const byName = new Map<string, string>();
   for (const flag of states.flatMap(flagsOf).filter((each) => PLAIN_FLAG.test(each))) {
     const [name] = flag.split(' ');
     if (!byName.has(name)) byName.set(name, flag);
   }
-  return [...byName.values()].map((flag) => ` ${flag}`).join('');
+  return [...byName.values()];
+}
+
+/** Returns the command that starts a replacement for a lost member. `others` are the addresses of the other members. */
+export function replacementCommand(
+  address: string,
+  others: readonly string[],
+  flags: readonly string[],
+): string {
+  const cluster = flags.includes('--peers')
+    ? ['--peers', [address, ...others].toSorted().join()]
+    : ['--join', others.join()];
+  return [
+    `quorate start --dir NEW-DIRECTORY --address ${address}`,
+    ...(others.length === 0 ? [] : cluster),
+    ...flags.filter((flag) => flag !== '--peers'),
+  ].join(' ');
 }
 
 /** Nodes of earlier releases report no flags, so theirs are inferred from the rest of their status. */

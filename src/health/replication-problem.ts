@@ -1,6 +1,7 @@
 import type { Member } from '../common/base/index.ts';
 import type { Leader, MemberAnswer } from './answer.ts';
 import type { WantedRoles } from './pending-role.ts';
+import { replacementCommand } from './replacement.ts';
 
 /** What is known of the cluster when a member is judged, besides the member's own answer. */
 export interface Look {
@@ -11,7 +12,7 @@ export interface Look {
   /** Whether the leader has heard from a majority of the voters. */
   readonly hasHeard: boolean;
   /** Command-line options, such as `--cert`, to include when advising the operator how to start a replacement node. */
-  readonly options: string;
+  readonly options: readonly string[];
   readonly wantedRoles: WantedRoles | undefined;
   /** Name of the newest scheduled backup; '' = none. */
   readonly lastBackup: string;
@@ -19,7 +20,7 @@ export interface Look {
 
 /** Returns the advice for rejoining as a new member. The node's data stays in the old directory. */
 export function joinAnew(others: readonly string[]): string {
-  return `rename its directory, and start it with --join ${others.join(',')}`;
+  return `rename its directory, and start it with --join ${others.join(',')}, or with its usual --peers`;
 }
 
 /** Returns why a member is not storing the leader's log entries, and the remedy; undefined if nothing prevents it. */
@@ -32,8 +33,7 @@ export function replicationProblem(
   const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
   switch (answer.kind) {
     case 'none': {
-      const join = others.length === 0 ? '' : ` --join ${others.join(',')}`;
-      const command = `quorate start --dir NEW-DIRECTORY --address ${member.address}${join}${options}`;
+      const command = replacementCommand(member.address, others, options);
       const ifLost = `If its disk or host is lost, start a replacement at the same address: ${command}`;
       return `does not answer (${answer.reason}): start it again. ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
     }

@@ -17,8 +17,8 @@ export function rivalryOf(
   if (rivals.length === 0) return undefined;
   const found = rivals.map(([address]) => address).join(', ');
   return (
-    `there are two clusters: this node is in one of ${members.length}, and ${found} in another. If that is to be another one, correct --join ` +
-    'here: no address of it belongs there. If there is to be one, see which of the two has your data. Stop the nodes of the other one, rename their ' +
-    'directories, which hold all that was written to it, and start them with --join and without --start bootstrap'
+    `there are two clusters: this node is in one of ${members.length}, and ${found} in another. If that is intended, remove those addresses from ` +
+    'the --peers or --join of this node. Otherwise find out which cluster has your data. Stop the nodes of the other one, rename their directories, ' +
+    'which hold everything that was written to it, and start them again without --start bootstrap'
   );
 }

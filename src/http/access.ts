@@ -29,7 +29,7 @@ type Lookup = (token: string) => Promise<StoredToken | undefined>;
 /** Decides from tokens who may use the port, and for what. */
 export class Access {
   /** Digests of the tokens that the node was started with. */
-  readonly #digests: readonly Buffer[] | undefined;
+  #digests: readonly Buffer[] | undefined;
   readonly #stored: () => TokenStore;
   /** The stored tokens that monitoring has last used with success, by their digest. */
   readonly #monitoring = new Map<string, StoredToken>();
@@ -47,6 +47,11 @@ export class Access {
     this.#digests = tokens?.map(digest);
     this.#stored = stored;
     this.#names = names.map(hostOf);
+  }
+
+  /** Replaces the node's own tokens. */
+  setTokens(tokens: readonly string[]): void {
+    this.#digests = tokens.map(digest);
   }
 
   /** Whether the token is one of the node's own. */

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type Socket, Server as TcpServer } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { SecureContextOptions } from 'node:tls';
+import type { SecureContextOptions, Server as TlsServer } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { waitWhile } from '../client/index.ts';
 import {
@@ -61,6 +61,8 @@ type CreateTlsServer = typeof import('node:https').createServer;
 
 export interface HttpServerOptions extends HttpOptions, NodeAccess {
   readonly secure: SecureContextOptions | undefined;
+  /** Receives the TLS server, so that its certificates can be replaced later. */
+  readonly onTlsServer?: (server: TlsServer, verifiesClients: boolean) => void;
   /** Host names under which clients may reach this server, each given as HOST, HOST:PORT or a URL. */
   readonly names: readonly string[];
   /** Returns the content of a file of the dashboard page. */
@@ -134,16 +136,15 @@ export class HttpServer {
       connectionsCheckingInterval: LOOK_MS,
     };
     const isProven = tokens === undefined;
-    this.#server =
-      createTlsServer === undefined
-        ? createServer(settings)
-        : createTlsServer({
-            ...settings,
-            ...secure,
-            requestCert: isProven,
-            rejectUnauthorized: isProven,
-            handshakeTimeout: limits.handshakeMs,
-          });
+    const tlsServer = createTlsServer?.({
+      ...settings,
+      ...secure,
+      requestCert: isProven,
+      rejectUnauthorized: isProven,
+      handshakeTimeout: limits.handshakeMs,
+    });
+    if (tlsServer !== undefined) options.onTlsServer?.(tlsServer, isProven);
+    this.#server = tlsServer ?? createServer(settings);
     this.#server.on('connection', (socket) => this.#connected(socket));
     const opened = createTlsServer === undefined ? 'connection' : 'secureConnection';
     this.#server.on(opened, (socket: Socket) => this.#idle.add(socket));
@@ -175,6 +176,11 @@ export class HttpServer {
       });
       this.#server.listen({ host, port }, () => resolve());
     });
+  }
+
+  /** Replaces the node's own tokens. Whatever a removed token has open ends, as for a revoked one. */
+  setTokens(tokens: readonly string[]): void {
+    this.#context.access.setTokens(tokens);
   }
 
   /** HOST:PORT on which the server listens. */

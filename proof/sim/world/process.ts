@@ -5,6 +5,7 @@ import {
   DamagedPage,
   type HashFactory,
   LIMITS,
+  type Logger,
   type LogIndex,
   type LogLevel,
   logIndex,
@@ -40,6 +41,7 @@ import {
   type ConsensusWatch,
   FoundDirectory,
   Node,
+  type NodePlatform,
   SHARED_READ_STATE_BYTES,
   SharedReadState,
 } from '../../../src/core/node/index.ts';
@@ -104,6 +106,12 @@ interface Trouble {
   readonly soonerAt: RegExp | undefined;
 }
 
+/** A node that has just started, with the platform as its process sees it. */
+export interface StartedNode extends NodePlatform {
+  readonly node: Node;
+  readonly log: Logger;
+}
+
 /** A machine with its disk and, while it runs, a whole node. */
 export class SimulatedProcess {
   readonly id: NodeId;
@@ -123,6 +131,8 @@ export class SimulatedProcess {
   displaced = false;
   /** Whether its disk was damaged or emptied. Then the node may refuse to start, with a reason. */
   damaged = false;
+  /** Called at each start, to run further parts of the process beside the node. */
+  onStarted: ((started: StartedNode) => void) | undefined;
   /** Speed of its clock. */
   readonly #clockRate: number;
   /** The disk call that will fail, counted from now on. */
@@ -411,6 +421,7 @@ export class SimulatedProcess {
         const reticent = asks && this.#environment.isReticent(this.id);
         server.accept(reticent ? likeC(connection) : connection);
       });
+      this.onStarted?.({ node, disk, clock, log, random: own, network: network.at(this.address) });
     }
     return node;
   }

@@ -105,6 +105,8 @@ export async function startThreaded(
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),
     tell: (report) => void thread.call('tell', report).catch(() => undefined),
+    updateTls: (tls) => thread.call('updateTls', tls),
+    updateProfile: (changes) => thread.call('updateProfile', changes),
     close: (shutdown) => {
       pageFile?.close();
       return thread.close(shutdown);

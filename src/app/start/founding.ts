@@ -4,6 +4,7 @@ import { systemClock } from '../../common/platform/index.ts';
 import type { DirectoryFacts, NodePlatform } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
 import type { StartOptions } from '../options.ts';
+import { isPeer } from './peers.ts';
 import { isAlone, othersToJoin, type StartPlan } from './plan.ts';
 import { whySilent } from './silent-servers.ts';
 
@@ -46,7 +47,8 @@ export async function checkWithOthers(
     // This node is its cluster's only member, and checks that the others have no second cluster. It waits only briefly,
     // since a starting node may be waiting for it, but long enough for a busy server to answer.
     const patience = { silentMs: 500, startingMs: () => 3_000 };
-    const isMeant = facts.isRestored || options.start === 'bootstrap';
+    // Peers cannot have created a cluster without this node, which is on their list.
+    const isMeant = facts.isRestored || options.start === 'bootstrap' || isPeer(options);
     const found = await lookAround(platform, others, patience);
     checkNotJoining({ directory: platform.disk.path, address, isMeant }, found);
   }
@@ -69,7 +71,7 @@ export function joinInstead(plan: StartPlan, found: readonly Found[]): StartPlan
 export interface LoneCluster {
   readonly directory: string;
   readonly address: string;
-  /** True if the cluster was founded on purpose: by a restore, or with `start: 'bootstrap'`. */
+  /** True if the cluster was founded on purpose: by a restore, with `peers` or with `start: 'bootstrap'`. */
   readonly isMeant: boolean;
 }
 
@@ -92,7 +94,7 @@ export function checkNotJoining(
       : `${member.address} belongs to another one`;
   const goOn =
     member === undefined
-      ? "add --start bootstrap (start: 'bootstrap')"
+      ? 'list all nodes, this one included, in --peers (peers) instead of --join'
       : `stop the nodes of the other cluster, rename their directories, and start them with --join ${address}`;
   throw new QuorateError(
     'ALREADY_BOOTSTRAPPED',

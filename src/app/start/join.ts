@@ -11,6 +11,7 @@ import { askAll, newestMembers, statesOf } from '../../health/index.ts';
 import { clearFlag, readFlags, setFlag } from './flags.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import type { Identity } from './identity.ts';
+import { bootstrapWithPeers } from './peers.ts';
 import { whySilent } from './silent-servers.ts';
 
 /** A running node, as joining and role management need it. */
@@ -29,20 +30,24 @@ const NO_LEADER =
   'the cluster takes members only while it has a leader, that is while a majority of its voters run; ' +
   `start all members that still have their directories. ${LOST}`;
 const NO_CLUSTER =
-  'no node that answers is a member of a cluster; if this is a new cluster, start exactly one of its nodes with --start bootstrap, ' +
-  'and the same --join; else start the members that still have their directories';
+  'no node that answers is a member of a cluster. To create a new one, list all its nodes in --peers instead of --join, on each of ' +
+  'them (or add --start bootstrap on exactly one). Otherwise start the members that still have their data directories';
 
 export interface Joining {
   /** Resolves to undefined when the node is a member, or to the reason why it will never be one. */
   readonly outcome: Promise<JoinRefused | undefined>;
-  stop(): void;
+  stop(): Promise<void>;
 }
 
-/** Asks the cluster to add this node until it is a member. */
+/**
+ * Asks the cluster to add this node until it is a member. With `mayBootstrap`, `servers` are the node's peers, and it
+ * first waits until they have a cluster, or creates one with them.
+ */
 export function joinCluster(
   context: MemberContext,
   identity: Identity,
   servers: readonly string[],
+  mayBootstrap = false,
 ): Joining {
   const { disk, network, random, clock, log } = context;
   const { id } = identity;
@@ -51,7 +56,9 @@ export function joinCluster(
   const notice = new Notice(clock, log);
   const { promise: outcome, resolve: end } = withResolvers<JoinRefused | undefined>();
   let isStopped = false;
+  const bootstrap = mayBootstrap ? bootstrapWithPeers(context, servers) : undefined;
   const run = async (): Promise<void> => {
+    await bootstrap?.ended;
     while (!isStopped) {
       const reasons = await Promise.all(servers.map((address) => whySilent(network, address)));
       const silent = reasons.flatMap((why, i) =>
@@ -81,9 +88,10 @@ export function joinCluster(
   void run().finally(() => client.close());
   return {
     outcome,
-    stop: () => {
+    stop: async () => {
       isStopped = true;
       void client.close();
+      await bootstrap?.stop();
     },
   };
 }

@@ -14,6 +14,8 @@ export interface StartPlan {
   readonly isNew: boolean;
   /** Warning to log about an unusual start, such as with a lost log or under a new id or address. */
   readonly reason?: string;
+  /** The id that this directory had as a member, before it lost its log. */
+  readonly formerId?: bigint;
 }
 
 /**
@@ -93,7 +95,8 @@ function planEmptied(
   if (!sameAddress(known.address, options.address)) throw ofAnotherAddress(disk, known, options);
   if (joins(options) && options.id !== known.id) {
     const identity = { id: options.id ?? newId(), address: known.address };
-    return { mode: 'join', identity, isNew: true, reason: `${lost}: joining under a new id` };
+    const reason = `${lost}: joining under a new id`;
+    return { mode: 'join', identity, isNew: true, reason, formerId: known.id };
   }
   return { mode: 'quarantine', identity: known, isNew: false, reason: lost };
 }

@@ -8,7 +8,12 @@ import {
   utf8,
 } from '../../common/base/index.ts';
 import type { WorkProgress } from '../../common/metrics/index.ts';
-import { openNetwork, systemClock, type TlsOptions } from '../../common/platform/index.ts';
+import {
+  type LiveCredentials,
+  openNetwork,
+  systemClock,
+  type TlsOptions,
+} from '../../common/platform/index.ts';
 
 const QUESTION = new ByteWriter(8).u64(STARTING_QUESTION).finish();
 const ANSWER_BYTES = 64 * 1024;
@@ -64,7 +69,7 @@ export async function askStarting(
 /** Asks a starting node for its progress, like `askStarting`, but sets up the network itself from `tls`. */
 export function startingWork(
   address: string,
-  tls: TlsOptions | undefined,
+  tls: TlsOptions | LiveCredentials | undefined,
 ): Promise<readonly WorkProgress[] | undefined> {
   return askStarting(openNetwork(tls), systemClock, address);
 }

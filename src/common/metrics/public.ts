@@ -1,5 +1,5 @@
 // The part of this folder that belongs to the package's public API.
-import type { BackupReport, LogRecord, Role } from '../base/public.ts';
+import type { BackupReport, LogRecord, NodeId, Role } from '../base/public.ts';
 
 /** A node's current measurements, from `node.measurements()` or as JSON on the HTTP port. Counters begin at startup. */
 export interface NodeMeasurements {
@@ -43,6 +43,8 @@ export interface NodeProfile {
   /** Times between which the node's certificate is valid, if it has one. */
   readonly certificateBeginsAt?: number | undefined;
   readonly certificateEndsAt?: number | undefined;
+  /** Why the node cannot use its current certificate or token files; missing if it can. */
+  readonly credentialsProblem?: string | undefined;
   /** Id of the key that encrypts the data directory; '' = not encrypted. Earlier releases do not report it. */
   readonly encryptionKeyId?: string | undefined;
   /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
@@ -67,6 +69,13 @@ export interface ProfileReport extends NodeProfile {
   readonly at: number;
   /** Duration of requests that changed something, until a majority had the change. Counted by the leader. */
   readonly commits: LatencyHistogram;
+}
+
+/** What a node with the option `peers` tells the others while they create their cluster. */
+export interface BootstrapReport {
+  readonly peers: readonly string[];
+  /** Id of the only node that this one allows to create the cluster; missing until all peers have answered. */
+  readonly founder?: NodeId | undefined;
 }
 
 export interface WorkProgress {

@@ -1,5 +1,11 @@
 import { constants, X509Certificate } from 'node:crypto';
-import type { PeerCertificate, SecureContext, SecureContextOptions } from 'node:tls';
+import type {
+  DetailedPeerCertificate,
+  PeerCertificate,
+  SecureContext,
+  SecureContextOptions,
+  TLSSocket,
+} from 'node:tls';
 import { QuorateError } from '../base/index.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions } from './tls-options.ts';
@@ -25,6 +31,9 @@ export class Credentials {
   readonly validFrom: number;
   readonly validTo: number;
   readonly #trusted: ReadonlySet<string>;
+  readonly #authorities: readonly X509Certificate[];
+  /** This side's certificate, followed by its issuers. */
+  readonly #chain: readonly X509Certificate[];
   /** First DNS name of this side's certificate. */
   readonly #name: string | undefined;
 
@@ -58,6 +67,8 @@ export class Credentials {
     };
     this.#name = own.subjectAltName?.match(DNS_NAME)?.[1];
     const chain = vouching(own, [...certificates(cert, 'cert'), ...trusted]);
+    this.#chain = chain;
+    this.#authorities = trusted;
     this.validFrom = Math.max(...chain.map(({ validFrom }) => Date.parse(validFrom)));
     this.validTo = Math.min(...chain.map(({ validTo }) => Date.parse(validTo)));
     try {
@@ -65,6 +76,38 @@ export class Credentials {
     } catch (cause) {
       throw bad(`certificate and key cannot be used: ${tlsReason(cause)}`, cause);
     }
+  }
+
+  /** Whether a node with these credentials would accept the certificate of another node with the same ones. */
+  get trustsItself(): boolean {
+    return this.#trustsChain(this.#chain);
+  }
+
+  /** Whether every certificate and authority that `other` trusts is trusted here too. */
+  trustsAllOf(other: Credentials): boolean {
+    return [...other.#trusted].every((fingerprint) => this.#trusted.has(fingerprint));
+  }
+
+  /** Whether the peer of a connection that was verified with earlier credentials is still trusted. */
+  trustsPeer(socket: TLSSocket): boolean {
+    const chain: X509Certificate[] = [];
+    const seen = new Set<PeerCertificate>();
+    // A self-signed certificate is its own issuer, and a socket that has been destroyed has no certificate.
+    let each: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+    for (; each?.raw !== undefined && !seen.has(each); each = each.issuerCertificate) {
+      seen.add(each);
+      chain.push(new X509Certificate(each.raw));
+    }
+    return this.#trustsChain(chain);
+  }
+
+  /** Checks signatures, because a peer may append any certificate with a fitting name to its chain. */
+  #trustsChain([first, ...issuers]: readonly X509Certificate[]): boolean {
+    if (first === undefined) return false;
+    const isSignedBy = (issuer: X509Certificate): boolean =>
+      first.checkIssued(issuer) && first.verify(issuer.publicKey);
+    if (this.#trusted.has(first.fingerprint256) || this.#authorities.some(isSignedBy)) return true;
+    return issuers.length > 0 && isSignedBy(issuers[0]) && this.#trustsChain(issuers);
   }
 
   /**

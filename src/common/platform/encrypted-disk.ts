@@ -14,6 +14,8 @@ import { type FileKey, parseFileKeys } from './file-keys.ts';
 
 /** Empty file that marks an encrypted directory. It is created first, and needs the same key as the other files. */
 export const ENCRYPTION_NAME = 'quorate-encryption';
+/** Prefix of the encrypted copies that `encryptInPlace` makes. A node removes `tmp-` files when it starts. */
+export const COPY_PREFIX = 'tmp-encrypted-';
 /** Files that show that a directory contains the data of a node. */
 const DATA = /^(metadata\d|info\.yaml|\d{16}-\d{16}|open-\d+)$/;
 /** Lock files stay plain, since other processes read them without the key. */
@@ -63,6 +65,7 @@ export class EncryptedDisk extends DiskLayer {
   override async lock(lost?: (error: DiskError) => void): Promise<DiskLock> {
     const lock = await this.disk.lock(lost);
     try {
+      await finishEncryption(this.disk);
       const names = (await this.disk.list()).map(({ name }) => name);
       const files = names.filter((name) => name !== ENCRYPTION_NAME && !LOCKS.test(name));
       for (const name of files) await this.#rotate(name);
@@ -115,6 +118,11 @@ export async function withKeys(
   const keys = text === undefined ? [] : parseFileKeys(text);
   const isGiven = keys.length > 0;
   const marker = await readHeader(disk, ENCRYPTION_NAME).catch(ignoreMissing);
+  // A node finishes an interrupted encryption when it takes the lock. A tool would read the unencrypted files as noise.
+  if (keepsKey && marker !== undefined && (await copiesIn(disk)).length > 0) {
+    const remedy = 'start its node with the same key to finish that';
+    throw new DiskError('ENOKEY', `the encryption of ${disk.path} was interrupted: ${remedy}`);
+  }
   // A copied directory may lack the file that marks it as encrypted, so fall back to the header of info.yaml.
   const header = marker ?? (await readHeader(disk, 'info.yaml').catch(ignoreMissing));
   const needed = header && keyIdIn(header);
@@ -122,7 +130,8 @@ export async function withKeys(
     if (!isGiven) return disk;
     if (!(await disk.list()).some(({ name }) => DATA.test(name)))
       return new EncryptedDisk(disk, keys);
-    const cure = 'omit the key, or give this node a new directory to encrypt its data';
+    const cure =
+      'omit the key, or start the node with --encrypt (encrypt: true) to encrypt its data';
     throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${cure}`);
   }
   // If the directory's encryption marker file is damaged, accept the key: opening the other files will check it.
@@ -130,6 +139,22 @@ export async function withKeys(
   if (!isGiven || !fits) throw missingKey(disk.path, needed, keys);
   const isOwn = ({ id }: FileKey): boolean => keepsKey && id === needed;
   return new EncryptedDisk(disk, [...keys.filter(isOwn), ...keys.filter((key) => !isOwn(key))]);
+}
+
+/** Returns the names of the encrypted copies that `encryptInPlace` has made. */
+export async function copiesIn(disk: Disk): Promise<readonly string[]> {
+  return (await disk.list()).map(({ name }) => name).filter((name) => name.startsWith(COPY_PREFIX));
+}
+
+/** Replaces the files by their encrypted copies, if `encryptInPlace` has committed them by creating the marker file. */
+export async function finishEncryption(disk: Disk): Promise<void> {
+  const copies = await copiesIn(disk);
+  if (copies.length === 0) return;
+  if (!(await disk.list()).some(({ name }) => name === ENCRYPTION_NAME)) return;
+  // Also after a kill: the marker must be durable before the first original is replaced.
+  await disk.syncDirectory();
+  for (const name of copies) await disk.rename(name, name.slice(COPY_PREFIX.length));
+  await disk.syncDirectory();
 }
 
 function missingKey(path: string, needed: string | undefined, keys: readonly FileKey[]): DiskError {

@@ -11,9 +11,11 @@ import {
   QuorateError,
 } from '../base/index.ts';
 import { CertificateRefusals } from './certificate-refusals.ts';
-import { Credentials, tlsReason } from './credentials.ts';
+import { tlsReason } from './credentials.ts';
 import { Handshakes } from './handshakes.ts';
+import { LiveCredentials } from './live-credentials.ts';
 import { platformTls } from './platform-tls.ts';
+import { performance } from './real-timers.ts';
 import { dialled, listenOn, type Refused, TcpNetwork } from './tcp.ts';
 import { addressOf, SocketReading, TcpConnection } from './tcp-connection.ts';
 import { WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
@@ -24,23 +26,23 @@ export type HandshakeLimits = Pick<Limits, 'connections' | 'handshakeMs'>;
 
 /** Returns the network of this computer, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
 export function openNetwork(
-  tls: TlsOptions | undefined,
+  tls: TlsOptions | LiveCredentials | undefined,
   refused: Refused = () => undefined,
   limits: HandshakeLimits = LIMITS,
 ): Network {
-  return tls === undefined
-    ? new TcpNetwork(refused)
-    : new TlsNetwork(new Credentials(tls), refused, limits);
+  if (tls === undefined) return new TcpNetwork(refused);
+  const credentials = tls instanceof LiveCredentials ? tls : new LiveCredentials(tls);
+  return new TlsNetwork(credentials, refused, limits);
 }
 
 /** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate. */
 class TlsNetwork implements Network {
-  readonly #credentials: Credentials;
+  readonly #credentials: LiveCredentials;
   readonly #refused: Refused;
   readonly #limits: HandshakeLimits;
   readonly #refusals = new CertificateRefusals();
 
-  constructor(credentials: Credentials, refused: Refused, limits: HandshakeLimits) {
+  constructor(credentials: LiveCredentials, refused: Refused, limits: HandshakeLimits) {
     this.#credentials = credentials;
     this.#refused = refused;
     this.#limits = limits;
@@ -49,7 +51,7 @@ class TlsNetwork implements Network {
   async listen(address: string, accept: (connection: Connection) => void): Promise<Listener> {
     const handshakes = new Handshakes(this.#limits.connections);
     const secure = platformTls().createServer({
-      ...this.#credentials.options,
+      ...this.#credentials.current.options,
       requestCert: true,
       rejectUnauthorized: true,
       handshakeTimeout: this.#limits.handshakeMs,
@@ -69,9 +71,11 @@ class TlsNetwork implements Network {
       secure.emit('connection', socket);
     });
     const listener = await listenOn(server, address);
+    const stopServing = this.#credentials.serve(secure, true);
     return {
       address: listener.address,
       close: async () => {
+        stopServing();
         await listener.close();
         handshakes.close();
       },
@@ -80,24 +84,26 @@ class TlsNetwork implements Network {
 
   async dial(address: string, timeoutMs: number): Promise<Connection> {
     const { host, port } = parseAddress(address);
+    const credentials = this.#credentials.current;
     const socket = platformTls().connect({
-      secureContext: this.#credentials.context,
+      secureContext: credentials.context,
       host,
       port,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn off the check of the server's certificate.
       rejectUnauthorized: true,
-      checkServerIdentity: (name, certificate) => this.#credentials.refuse(name, certificate),
+      checkServerIdentity: (name, certificate) => credentials.refuse(name, certificate),
     });
     const endNow = endAfterHandshake(socket);
     try {
       return await dialled(socket, address, timeoutMs, 'secureConnect', () => {
         endNow();
+        this.#credentials.watch(socket);
         return this.#dialled(socket, address);
       });
     } catch (error) {
       this.#refusals.forget(address);
-      const isOver = Date.now() >= this.#credentials.validTo;
+      const isOver = Date.now() >= credentials.validTo;
       throw explained(error, address, isOver ? "this side's certificate has expired" : undefined);
     }
   }

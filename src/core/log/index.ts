@@ -6,6 +6,7 @@ export { isFull } from './errors.ts';
 export { type ExaminedFile, examineSegments, examineSnapshots } from './examine-files.ts';
 export { sortListing } from './file-names.ts';
 export { forgetNode, removeLog } from './forget.ts';
+export { loadFounder, storeFounder } from './founder-file.ts';
 export { findCheckpoint, type LoadedDirectory, type Recovered } from './load-directory.ts';
 export { encodeRun, type LogRun, RUN_ENTRIES_MAX, readRuns } from './log-run.ts';
 export { type KnownNode, loadMembers, storeMembers } from './members-file.ts';

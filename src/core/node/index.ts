@@ -1,3 +1,5 @@
+export { markAsFormerMember, PeerBootstrap, peerAnswerOf } from './bootstrap/peer-bootstrap.ts';
+export type { PeerAnswer } from './bootstrap/rules.ts';
 export * from './contract.ts';
 export { type DirectoryFacts, FoundDirectory } from './directory.ts';
 export { foundWithDatabases, type InitialDatabase } from './founded-directory.ts';

@@ -8,7 +8,7 @@ import type {
   Role,
   Term,
 } from '../../common/base/public.ts';
-import type { ProfileReport, WorkProgress } from '../../common/metrics/public.ts';
+import type { BootstrapReport, ProfileReport, WorkProgress } from '../../common/metrics/public.ts';
 
 export interface LeaderHint {
   readonly id: NodeId;
@@ -17,6 +17,8 @@ export interface LeaderHint {
 
 /** Facts that the application reports to its node. They are only shown in the status. */
 export interface ProgramReport {
+  /** Set while the node is creating a cluster with its peers. */
+  readonly bootstrap?: BootstrapReport | undefined;
   /** The state of this node's backups; undefined if it makes none. */
   readonly backup?: BackupReport | undefined;
   /** Readiness of the databases whose schema the program declares; undefined = it declares none. */

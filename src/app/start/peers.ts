@@ -1,0 +1,53 @@
+import { type Cluster, createClient } from '../../client/index.ts';
+import { type Logger, sameAddress } from '../../common/base/index.ts';
+import {
+  type Node,
+  type NodePlatform,
+  type PeerAnswer,
+  PeerBootstrap,
+  peerAnswerOf,
+} from '../../core/node/index.ts';
+import { askNode } from '../../health/index.ts';
+import type { StartOptions } from '../options.ts';
+import { setFlag } from './flags.ts';
+import { diskFailure } from './locked-disk.ts';
+
+const ASK_MS = 2_000;
+
+/** Whether the node is on its own peer list. Any other node can only join. */
+export function isPeer({ peers = [], address }: StartOptions): boolean {
+  return peers.some((peer) => sameAddress(peer, address));
+}
+
+/** Starts to bootstrap a cluster together with `peers`, unless they turn out to have one. */
+export function bootstrapWithPeers(
+  context: NodePlatform & { readonly node: Node; readonly log: Logger },
+  peers: readonly string[],
+): PeerBootstrap {
+  const { node, disk, network, random, clock } = context;
+  const client = createClient({ network, random, clock, servers: peers });
+  const create = async (): Promise<void> => {
+    // The founder then joins like any other node, and must recognise the member with its id as itself.
+    await setFlag(disk, 'addSent').catch((error: unknown) => {
+      throw diskFailure(error, 'bootstrap');
+    });
+    node.bootstrap();
+  };
+  const ask = (address: string): Promise<PeerAnswer> => askPeer(client.cluster, address);
+  const bootstrap = new PeerBootstrap({ ...context, peers, ask, create });
+  void bootstrap.ended.finally(() => client.close());
+  return bootstrap;
+}
+
+async function askPeer(cluster: Cluster, address: string): Promise<PeerAnswer> {
+  const answer = await askNode(cluster, address, ASK_MS).catch(() => undefined);
+  if (answer?.kind === 'state') return peerAnswerOf(answer.state);
+  // C dqlite reports no status. A slow node can be mistaken for it, so only a leader proves that there is a cluster.
+  if (
+    answer?.kind === 'c' &&
+    (await cluster.leader({ timeoutMs: ASK_MS }).catch(() => undefined))
+  ) {
+    return { kind: 'member' };
+  }
+  return { kind: 'silent', reason: answer && 'reason' in answer ? answer.reason : 'no status' };
+}

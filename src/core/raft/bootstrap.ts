@@ -1,0 +1,17 @@
+import { encodeConfiguration, type Term } from '../../common/base/index.ts';
+import type { RaftState } from './state.ts';
+
+const FIRST_TERM = 1 as Term;
+
+/**
+ * Starts the log of a new cluster, with this node as its only member. The node elects itself once that entry is
+ * durable, so a crash before then leaves no trace of the cluster. Does nothing if the node has a log.
+ */
+export function bootstrap(raft: RaftState): void {
+  if (raft.log.lastIndex > 0) return;
+  const { id, address } = raft;
+  if (raft.term < FIRST_TERM) raft.setTerm(FIRST_TERM, 0n);
+  const data = encodeConfiguration({ members: [{ id, address, role: 'voter' }] });
+  raft.append({ term: FIRST_TERM, type: 'configuration', data });
+  raft.hurryElection();
+}
