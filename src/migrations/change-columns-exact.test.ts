@@ -252,6 +252,14 @@ test('a write that the other column refuses leaves no row half written, whatever
   });
 });
 
+test("an application's view with the name of a change does not stop its requests", async () => {
+  await story(70, async (world) => {
+    const old = await serving(world, ITEM);
+    await old.database.execute("create view _quorate_change_mine as select '{' as other");
+    expect(await rows(old, 'select * from _quorate_change_mine')).toEqual([['{']]);
+  });
+});
+
 describe('a client that writes back what SELECT * has given it', () => {
   const SAVES = [
     'update item set price = ?1, cents = ?2 where id = 1',

@@ -1,10 +1,20 @@
 import {
+  ignoreFailure,
+  listOf,
+  objectOf,
+  optional,
+  QuorateError,
+  readJson,
+  type Shape,
+  text,
+} from '../../../../common/base/index.ts';
+import {
   CHANGE_PREFIX,
   type ColumnChange,
   changeObjectName,
   parseColumnChange,
 } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier, quoteText } from '../../../../common/sql/index.ts';
+import { quoteIdentifier, quoteText, wordsOf } from '../../../../common/sql/index.ts';
 import type { SchemaSql } from '../sql.ts';
 
 /** What the first step of a column change stores for the later ones. */
@@ -15,11 +25,20 @@ export interface ChangeRecord {
   readonly line: string;
   /** The default value of each new column as an SQL literal, in the order of the line. */
   readonly defaults: readonly string[];
-  /** The same for the old columns. */
-  readonly oldDefaults: readonly string[];
+  /** The same for the old columns. Undefined if the change was begun before its view had `WRITER_COLUMNS`. */
+  readonly oldDefaults: readonly string[] | undefined;
   /** The old and new NOT NULL columns without a default. Each release omits some of them from its INSERTs. */
   readonly required: readonly string[];
 }
+
+const RECORD: Shape<ChangeRecord> = objectOf({
+  namespace: text(),
+  migration: text(),
+  line: text(),
+  defaults: listOf(text()),
+  oldDefaults: optional(listOf(text())),
+  required: listOf(text()),
+});
 
 /**
  * A column change that has begun and has not dropped its old columns yet. Its record is a view in the schema, so it is
@@ -60,13 +79,27 @@ export function recordSql(change: ColumnChange, record: ChangeRecord): string {
 
 /** Returns the column changes that are open in a database, in a fixed order. */
 export function openChanges(sql: SchemaSql): readonly OpenChange[] {
-  const views = sql.texts`select name from sqlite_schema
+  const views = sql.texts`select sql from sqlite_schema
     where type = 'view' and name glob ${`${CHANGE_PREFIX}*`} order by name`;
-  return views.map(([view]) => {
-    const [[json]] = sql.texts(`select record from ${quoteIdentifier(view)}`);
-    const record: ChangeRecord = JSON.parse(json);
-    const change = parseColumnChange(record.migration, record.line);
+  return views.flatMap(([definition]) => {
+    const change = changeIn(definition);
+    if (change === undefined) return [];
     const isFilling = sql.has`select 1 from sqlite_schema where name = ${changeObjectName(change, 'stale')}`;
-    return { ...change, ...record, isFilling };
+    return { ...change, isFilling };
   });
+}
+
+/**
+ * Reads the record from the definition of a view; undefined = an application has made this view. The view is not run,
+ * because the fence looks for open changes before it lets any request in.
+ */
+function changeIn(definition: string): (ColumnChange & ChangeRecord) | undefined {
+  const json = wordsOf(definition).find(({ kind }) => kind === 'text')?.written ?? '';
+  try {
+    const record = readJson(json, RECORD, (why) => new QuorateError('BAD_MIGRATIONS', why));
+    return { ...parseColumnChange(record.migration, record.line), ...record };
+  } catch (error) {
+    ignoreFailure(error);
+    return undefined;
+  }
 }

@@ -127,7 +127,7 @@ function copyingValues(change: OpenChange): string[] {
   const isOlder = writerIs(change, 'older');
   const [changesOld, changesNew] = [hasChanged(old), hasChanged(fresh)];
   const isNews = `(${changesOld} or ${changesNew}) and ${notSyncing(change)}`;
-  const givesBoth = `not ${omitsNewColumns(change)} and not ${have('new.', old, change.oldDefaults)}`;
+  const givesBoth = `not ${omitsNewColumns(change)} and not ${have('new.', old, change.oldDefaults ?? old.map(() => 'null'))}`;
   const onInsert = `case when ${insertsOldColumns(change)} then 'to new' else 'to old' end`;
   const newCount = `not ${isOlder} or (not ${changesOld} and ${isAsWritten(change, fresh)})`;
   const oldCount = `${changesOld} and not ${changesNew} and ${notSyncing(change)} and not ${isOlder} and ${isAsWritten(change, old)}`;
@@ -204,6 +204,7 @@ function refusingNull(change: OpenChange): string[] {
 }
 
 function writerIs(change: OpenChange, writer: keyof typeof WRITER_COLUMNS): string {
+  if (change.oldDefaults === undefined) return '0';
   return `((select ${WRITER_COLUMNS[writer]} from ${objectSql(change)}) is null)`;
 }
 
