@@ -32,7 +32,7 @@ export const turns = [
   {
     name: 'strict-table-is-a-conflict',
     rule: 'M21',
-    patches: [['core/machine/statement/failure.ts', ' && code !== SQLITE.CONSTRAINT_DATATYPE', '']],
+    patches: [['core/engine/conflicts.ts', ' && code !== SQLITE.CONSTRAINT_DATATYPE', '']],
     directed: [attempts, 'in a group commit, when a STRICT table refuses a row'],
   },
   {

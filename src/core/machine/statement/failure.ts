@@ -19,15 +19,6 @@ export function attempt<T>(work: () => T): T | undefined {
   }
 }
 
-/**
- * Whether an error is a conflict with a constraint. SQLite has then undone as much of the statement as its conflict
- * mode demands. A type that a STRICT table refuses is reported as a constraint too, but has no such mode.
- */
-export function isConflict(error: unknown): boolean {
-  const code = error instanceof QuorateError ? (error.rawCode ?? 0) : 0;
-  return (code & 255) === SQLITE.CONSTRAINT && code !== SQLITE.CONSTRAINT_DATATYPE;
-}
-
 /** The error for a statement that writes where only reading is allowed. */
 export function readOnly(
   message = "a transaction or batch of mode 'read' cannot write: begin it with mode 'write'",

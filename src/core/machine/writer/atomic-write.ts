@@ -1,8 +1,7 @@
 import { classify } from '../../../common/sql/index.ts';
-import type { Connection, Statement } from '../../engine/index.ts';
+import { type Connection, isConflict, type Statement } from '../../engine/index.ts';
 import { mayKeepChanges } from '../statement/bytecode.ts';
 import { quotesOf } from '../statement/cursor.ts';
-import { isConflict } from '../statement/failure.ts';
 import type { SqlGuard } from '../statement/guard.ts';
 import type { SessionJob, WriterSession } from './session.ts';
 
