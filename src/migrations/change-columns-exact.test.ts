@@ -268,7 +268,7 @@ describe('a client that writes back what SELECT * has given it', () => {
   ];
   const FIRST_ROW = 'select price, cents from item where id = 1';
 
-  test('has the columns of its own release stored, and is refused if that is unknown', async () => {
+  test('has the columns of its own release stored, and is refused if that is unknown (MI14)', async () => {
     await story(67, async (world) => {
       const old = await serving(world, ITEM);
       const fresh = await serving(world, ITEM, changeColumns('0002', CENTS));

@@ -117,7 +117,7 @@ function notingStaleRows(change: OpenChange): string[] {
 }
 
 /**
- * After the fill, each write computes the columns of the other release. A trigger knows that one side is set, but not
+ * After the fill, each write computes the columns of the other release (MI14). A trigger knows that one side is set, not
  * whether the other is. So three handle an UPDATE, and fire in the reverse order of the list: the older release has set
  * its columns; else the new columns are set; else the old ones.
  */
