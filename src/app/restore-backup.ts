@@ -5,7 +5,7 @@ import { checkFiles } from './backups/check-files.ts';
 import { MANIFEST, parseBackupName } from './backups/manifest.ts';
 import { type LoggedBackup, replayLog } from './backups/replay-log.ts';
 import { findRestorePoint, type RestorePoint } from './backups/restore-point.ts';
-import { openSealed, unsealed } from './backups/sealed-files.ts';
+import { isSealed, openSealed, unsealed } from './backups/sealed-files.ts';
 import { inParallel } from './in-parallel.ts';
 import { fillNewDirectory } from './new-directory.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from './options.ts';
@@ -49,11 +49,38 @@ export interface RestoredBackup extends RestoreResult {
 export async function restoreBackup(options: RestoreBackupOptions): Promise<RestoredBackup> {
   const source = await openSource(options.from, options.s3, options.backupKey);
   checkApart(options.dir, source.place.url);
-  return await fillNewDirectory(options, (directory) =>
-    withBackupDatabases(source, { ...options, temporary: directory.temporary }, (databases) =>
-      restoreDatabases(directory, { ...options, databases }),
-    ),
-  );
+  const warnings: string[] = [];
+  const restored = await fillNewDirectory(options, (directory) => {
+    const wanted = { ...options, temporary: directory.temporary };
+    return withBackupDatabases(source, wanted, ({ databases, damaged, isEncrypted }) => {
+      // One damaged database must not keep the others from being restored.
+      const [first] = damaged.values();
+      const isHopeless = damaged.size === Object.keys(databases).length;
+      if (first !== undefined && isHopeless && options.allowUnusable !== true)
+        throw damageRefusal(first);
+      for (const finding of damaged.values())
+        warnings.push(`${finding}, and was restored as it is`);
+      // A warning and not a refusal, since scripts for earlier releases restore in this way, perhaps on purpose.
+      if (isEncrypted && options.encryptionKey === undefined) {
+        warnings.push(
+          `the backup is encrypted, but ${options.dir} now holds its data UNENCRYPTED. To avoid that, delete the directory and restore again with --key-file`,
+        );
+      }
+      return restoreDatabases(directory, { ...options, databases }, (name) =>
+        warnings.push(
+          `the schema of ${name} has objects that this build of SQLite cannot run. It was restored as it is`,
+        ),
+      );
+    });
+  });
+  return { ...restored, notes: [...restored.notes, ...warnings.map((each) => `warning: ${each}`)] };
+}
+
+/** Returns the error for a database that is not restored because of `finding`, a value of `BackupDatabases.damaged`. */
+export function damageRefusal(finding: string): QuorateError {
+  const remedy =
+    'Choose an earlier moment with --at, or restore it as it is (allowUnusable, --allow-unusable)';
+  return new QuorateError('BACKUP_DAMAGED', `${finding}. ${remedy}`);
 }
 
 /** Refuses the same directory for backups and data, since the removal of old backups would remove the data. */
@@ -73,6 +100,15 @@ interface WantedDatabases extends Pick<RestoreBackupOptions, 'at' | 'only' | 'si
   readonly temporary: string;
 }
 
+/** The wanted databases of a backup, as they were at the wanted moment. */
+export interface BackupDatabases {
+  readonly databases: Files;
+  /** For each database that fails its integrity check, a sentence that says so. */
+  readonly damaged: ReadonlyMap<string, string>;
+  /** Whether the backup is encrypted. The files in `databases` never are. */
+  readonly isEncrypted: boolean;
+}
+
 /**
  * Builds the wanted databases as SQLite files, and calls `use` with them. The files of other databases are not read.
  * Throws BACKUP_NOT_FOUND, BACKUP_DAMAGED, DATABASE_NOT_FOUND, S3_FAILED, OPTIONS.
@@ -80,21 +116,21 @@ interface WantedDatabases extends Pick<RestoreBackupOptions, 'at' | 'only' | 'si
 export async function withBackupDatabases<T extends object>(
   source: BackupSource,
   { at, only, signal, temporary }: WantedDatabases,
-  use: (databases: Files) => Promise<T>,
+  use: (found: BackupDatabases) => Promise<T>,
 ): Promise<T & Omit<RestoredBackup, 'databases'>> {
   const isWanted = (name: string): boolean =>
     only === undefined || [only].flat().some((pattern) => matchesDatabase(pattern, name));
-  let point = await findRestorePoint(source, at, temporary, signal);
+  let point = await findRestorePoint(source, at, temporary, signal, isWanted);
   try {
     for (;;) {
-      const { stop, notes } = point;
-      const backup = narrowed(point.backup, isWanted);
+      const { backup, stop, notes } = point;
       const files = await fetchAll(backup);
       const wrong = await wrongFile(backup, files);
       if (wrong === undefined) {
         const { name } = backup.folder;
-        const databases = await databasesAt({ ...point, backup }, files, isWanted);
-        const result = await use(matching(databases, only, name));
+        const databases = matching(await databasesAt(point, files, isWanted), only, name);
+        const damaged = await damagedAmong(point, databases);
+        const result = await use({ databases, damaged, isEncrypted: isSealed(backup.folder) });
         return { ...result, backup: name, loggedTo: stop?.time, notes };
       }
       point = await point.instead(wrong);
@@ -108,32 +144,38 @@ export async function withBackupDatabases<T extends object>(
   }
 }
 
-/** Returns a backup whose manifest lists only the wanted databases. */
-function narrowed(backup: LoggedBackup, isWanted: (name: string) => boolean): LoggedBackup {
-  const databases = backup.manifest.databases.filter(({ name }) => isWanted(name));
-  return { ...backup, manifest: { ...backup.manifest, databases } };
-}
-
-/** Decrypts a backup's files and replays its Raft log on them. Throws BACKUP_DAMAGED if the result is corrupt. */
+/** Decrypts a backup's files and replays its Raft log on them. */
 async function databasesAt(
   { backup, stop }: RestorePoint,
   fetched: string[],
   isWanted: (name: string) => boolean,
 ): Promise<Files> {
-  const { place, folder, manifest, temporary, signal } = backup;
+  const { place, manifest, temporary } = backup;
   // Decrypt one file at a time, so that each downloaded file frees its disk space before the next is decrypted.
   const files = await inParallel(fetched, 1, (file) =>
     unsealed(file, temporary, place.encryptionKey),
   );
   if (stop === undefined)
     return Object.fromEntries(manifest.databases.map(({ name }, i) => [name, files[i]]));
-  const databases = await replayLog(backup, files, stop, isWanted);
-  const checked = await checkFiles({ integrity: true, files: Object.values(databases) }, signal);
-  const at = checked.findIndex(({ problem }) => problem !== undefined);
-  if (at < 0) return databases;
-  throw new QuorateError(
-    'BACKUP_DAMAGED',
-    `${folder.name} with its log gives no sound ${Object.keys(databases)[at]}: ${checked[at].problem}. Without the log: name the folder of the backup`,
+  return await replayLog(backup, files, stop, isWanted);
+}
+
+async function damagedAmong(
+  { backup, stop }: RestorePoint,
+  databases: Files,
+): Promise<BackupDatabases['damaged']> {
+  const { manifest, signal } = backup;
+  const names = Object.keys(databases);
+  // Without the log, the files are those that were checked when the backup was made.
+  const checked =
+    stop === undefined
+      ? manifest.databases
+      : (await checkFiles({ integrity: true, files: Object.values(databases) }, signal)).map(
+          ({ problem }, i) => ({ name: names[i], problem }),
+        );
+  const damaged = checked.filter(({ problem }) => problem !== undefined);
+  return new Map(
+    damaged.map(({ name, problem }) => [name, `${name} fails its integrity check (${problem})`]),
   );
 }
 

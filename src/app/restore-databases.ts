@@ -1,4 +1,4 @@
-import { logIndex } from '../common/base/index.ts';
+import { logIndex, QuorateError } from '../common/base/index.ts';
 import { foundWithDatabases } from '../core/node/index.ts';
 import { checkAborted } from './abort.ts';
 import { type DatabaseFile, openDatabaseFile } from './files/database-file.ts';
@@ -10,11 +10,12 @@ import { sqliteModule } from './threads/sqlite-module.ts';
 
 /**
  * Fills a directory with databases of an earlier cluster. They keep their names, even those that are no longer allowed
- * for new databases.
+ * for new databases. With `onUnusable`, a schema that cannot work is reported to it, and refused only if all have one.
  */
 export async function restoreDatabases(
   { disk, identity }: NewDirectory,
   options: Pick<RestoreOptions, 'databases' | 'allowUnusable' | 'signal' | 'progress'>,
+  onUnusable?: (database: string) => void,
 ): Promise<RestoreResult> {
   const { signal, progress } = options;
   let donePages = 0;
@@ -29,7 +30,7 @@ export async function restoreDatabases(
     for (const [name, path] of Object.entries(options.databases)) {
       files.push(await openDatabaseFile(name, path, read));
     }
-    if (options.allowUnusable !== true) refuseUnusableObjects(files, sqliteModule());
+    if (options.allowUnusable !== true) checkSchemas(files, onUnusable);
     const libsqlIndexes = new LibsqlIndexes(sqliteModule());
     const databases = files.map((file) => libsqlIndexes.converted(file));
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
@@ -40,5 +41,21 @@ export async function restoreDatabases(
     return { databases: databases.map(({ name, pages }) => ({ name, pages })) };
   } finally {
     for (const file of files) await file.close();
+  }
+}
+
+function checkSchemas(
+  files: readonly DatabaseFile[],
+  onUnusable: ((database: string) => void) | undefined,
+): void {
+  let unusable = 0;
+  for (const file of files) {
+    try {
+      refuseUnusableObjects([file], sqliteModule());
+    } catch (error) {
+      const isLast = ++unusable === files.length;
+      if (onUnusable === undefined || isLast || !(error instanceof QuorateError)) throw error;
+      onUnusable(file.name);
+    }
   }
 }

@@ -6,6 +6,7 @@ import { checkFiles } from './backups/check-files.ts';
 import { openDatabaseFile } from './files/database-file.ts';
 import { LibsqlIndexes } from './files/libsql-indexes.ts';
 import { refuseUnusableObjects } from './files/unusable-objects.ts';
+import { damageRefusal } from './restore-backup.ts';
 import { type RestoreSource, withRestoreSource } from './restore-source.ts';
 import { sqliteModule } from './threads/sqlite-module.ts';
 
@@ -40,6 +41,8 @@ export async function restoreFromSource(
   try {
     // Single tables are created anew, which fails by itself if this build cannot run them or their rows are damaged.
     const isChecked = !allowUnusable && tables.length === 0;
+    const finding = source.damaged?.get(name);
+    if (isChecked && finding !== undefined) throw damageRefusal(finding);
     if (isChecked) refuseUnusableObjects([file], sqliteModule());
     const content = new LibsqlIndexes(sqliteModule()).converted(file);
     // Backups have been checked already, and a file of libSQL fails the check because of the indexes just converted.

@@ -6,7 +6,7 @@ import { QuorateError } from '../common/base/index.ts';
 import { checkAborted } from './abort.ts';
 import { openSource } from './backups/catalogue.ts';
 import { makeTemporary, temporaryPlace } from './backups/temporary-place.ts';
-import { withBackupDatabases } from './restore-backup.ts';
+import { type BackupDatabases, withBackupDatabases } from './restore-backup.ts';
 
 /** Unlike the system's default for temporary files, this directory is on a disk and not in memory. */
 const ON_DISK = '/var/tmp';
@@ -16,6 +16,8 @@ export interface RestoreSource
   extends Pick<DatabaseRestoreResult, 'backup' | 'loggedTo' | 'notes'> {
   /** The path of a file for each name of a database. */
   readonly databases: Readonly<Record<string, string>>;
+  /** The databases of a backup that fail their integrity check. A SQLite file has not been checked yet. */
+  readonly damaged?: BackupDatabases['damaged'];
 }
 
 export interface RestoreSourceOptions
@@ -53,8 +55,8 @@ export async function withRestoreSource<T>(
   const temporary = await makeTemporary(place, 'quorate-restore-');
   try {
     const wanted = { at, only, signal, temporary };
-    const source = await withBackupDatabases(backups, wanted, (databases) =>
-      Promise.resolve({ databases }),
+    const source = await withBackupDatabases(backups, wanted, ({ databases, damaged }) =>
+      Promise.resolve({ databases, damaged }),
     ).catch((error: unknown) => {
       checkAborted(signal, 'the restore');
       throw error;

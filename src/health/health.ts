@@ -8,6 +8,7 @@ import {
   type MemberAnswer,
   statesOf,
 } from './answer.ts';
+import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { encryptionWarnings } from './encryption.ts';
 import { outlookOf } from './outlook.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
@@ -19,7 +20,7 @@ export interface ClusterHealth extends Verdict {
   readonly members: readonly MemberHealth[];
   /** The newest scheduled backup, and the time up to which later writes are saved; undefined if none is reported. */
   readonly backup: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;
-  /** Findings that the operator should know, but that do not make the cluster unhealthy. */
+  /** Findings that the operator should know, and that concern no single member's health. */
   readonly warnings: readonly string[];
 }
 
@@ -51,8 +52,10 @@ export function judge({ members, answers }: Asked): ClusterHealth {
   const all = [...known, ...strangers];
   const refused = [...answers.values()].filter(({ kind }) => kind === 'refused').length;
   const verdict = verdictOf(known, look, refused);
-  const ok = verdict.ok && all.every(({ problem }) => problem === undefined);
-  return { ...verdict, ok, members: all, backup, warnings: encryptionWarnings(known) };
+  const isHealthy = verdict.ok && all.every(({ problem }) => problem === undefined);
+  const ok = isHealthy && !lacksNewestKey(states, look.lastBackup);
+  const warnings = [...encryptionWarnings(known), ...backupWarnings(states, look.lastBackup)];
+  return { ...verdict, ok, members: all, backup, warnings };
 }
 
 /**

@@ -1,7 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeStatusReport } from '../../client/index.ts';
-import { type BackupReport, messageOf, namesText, QuorateError } from '../../common/base/index.ts';
+import {
+  type BackupReport,
+  ignore,
+  messageOf,
+  namesText,
+  QuorateError,
+} from '../../common/base/index.ts';
 import { clearInterval, setInterval, systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { foldersOfCluster, missingFile } from './catalogue.ts';
@@ -18,7 +24,8 @@ import { type BackupParts, makeBackup, savedDatabases } from './make-backup.ts';
 import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
 import { readManifest } from './place.ts';
 import { removeOld } from './retention.ts';
-import { isSealed } from './sealed-files.ts';
+import { isSealed, keyIdsOf } from './sealed-files.ts';
+import { BackupSurvey, damagedIn } from './survey.ts';
 
 const KEEP = 24;
 /** Interval of the checks whether a backup is due. A changed clock or node role is noticed within this time. */
@@ -51,6 +58,10 @@ const CLOCK_MS = 5_000;
 const MEGABYTE = 1024 * 1024;
 const NOBODY =
   'nobody makes the scheduled backups: this member cannot, because it has no data. Start the voters with --backup-every and --backup-to, too';
+const DAMAGED =
+  'some databases in the backup fail pragma integrity_check. Their copies are kept, and the other databases are not affected';
+const KEY_CHANGED =
+  'its key for backups has changed, so it is making a new backup. Keep the old key until that is done';
 const PLAIN =
   'this member writes backups that everybody can read beside encrypted ones: start it with --backup-key-file, as the others. To keep backups without a key from now on, move the encrypted ones to another place';
 
@@ -59,6 +70,12 @@ export class BackupTask {
   readonly #options: BackupParts;
   readonly #claims: Claims;
   readonly #log: LogKeeper | undefined;
+  readonly #survey: BackupSurvey;
+  /**
+   * Id of this member's key, until the newest backup is known to be encrypted with it. A key changes only with a
+   * restart, so one check is enough, and members with different keys do not answer each other's backups for ever.
+   */
+  #unconfirmedKey: string | undefined;
   readonly #abort = new AbortController();
   readonly #running: Promise<void>;
   #report: BackupReport = { last: '', problem: '' };
@@ -93,7 +110,9 @@ export class BackupTask {
       (await this.#statusOf(this.#last?.address))?.backup?.loggedTo !== undefined;
     const log = { place, readLog: node.readLog, isWrittenElsewhere };
     this.#log = schedule.log === false ? undefined : new LogKeeper(log);
-    node.tell({ backup: this.#report });
+    this.#survey = new BackupSurvey(place);
+    this.#unconfirmedKey = keyIdsOf(place.encryptionKey).at(0);
+    this.#tellAll();
     this.#running = this.#run();
   }
 
@@ -119,6 +138,8 @@ export class BackupTask {
       }
       // Errors are ignored: if the backup storage is down, the member that copies the Raft log to it reports that.
       await this.#lookAtLog(signal).catch(() => undefined);
+      await this.#survey.refresh(this.#report.last, signal).catch(() => undefined);
+      this.#tellAll();
       await delay(pauseMs, undefined, { signal }).catch(() => undefined);
     }
   }
@@ -131,7 +152,7 @@ export class BackupTask {
     const isLogLost = this.#log?.isLost === true;
     const { everyMs, keep = KEEP } = this.#options.schedule;
     const isDone = this.#donePeriod === Math.floor(Date.now() / everyMs) * everyMs;
-    if (isDone && !isLogLost) return this.#untilNext();
+    if (isDone && !isLogLost && this.#unconfirmedKey === undefined) return this.#untilNext();
     const status = await this.#options.node.status();
     const hasData = status.memberRole === 'voter' || status.memberRole === 'stand-by';
     if (!hasData || status.quarantined) {
@@ -153,10 +174,14 @@ export class BackupTask {
     this.#compareClocks(askedAt, now);
     let taken = await this.#claims.take(period, this.#staleClaim(), signal);
     const { last, claim } = taken;
-    const needsExtra = isLogLost && !taken.isOurs && claim.state === 'done';
-    if (needsExtra && last !== undefined && Math.abs(now - timeOf(last.name)) >= BESIDES_MS) {
+    if (last !== undefined && !taken.isOurs && claim.state === 'done') {
       const extra = besidesPeriod(last);
-      taken = await this.#claims.take(extra, this.#staleClaim(), signal, [last.name, keep]);
+      if (await this.#hasOtherKey(last.name, signal)) {
+        this.#tell(last.name, KEY_CHANGED);
+        taken = await this.#claims.take(extra, this.#staleClaim(), signal);
+      } else if (isLogLost && Math.abs(now - timeOf(last.name)) >= BESIDES_MS) {
+        taken = await this.#claims.take(extra, this.#staleClaim(), signal, [last.name, keep]);
+      }
     }
     this.#last = last;
     if (taken.isOurs) {
@@ -171,6 +196,19 @@ export class BackupTask {
     }
     this.#tell(last?.name ?? '', this.#failures > 0 ? this.#report.problem : '');
     return isMade ? this.#untilNext() : this.#restMs;
+  }
+
+  /** Whether this member was started with a key that the newest backup does not have, so that a new one is needed. */
+  async #hasOtherKey(newest: string, signal: AbortSignal): Promise<boolean> {
+    const { place } = this.#options;
+    if (this.#unconfirmedKey === undefined) return false;
+    // If the backup is not here, it is on the disk of the member that made it, which does this check too.
+    if ((await place.folder(newest, signal))?.files.has(MANIFEST) === true) {
+      const manifest = await readManifest(place, newest, signal).catch(ignore('BACKUP_DAMAGED'));
+      if (manifest?.keyId !== this.#unconfirmedKey) return true;
+    }
+    this.#unconfirmedKey = undefined;
+    return false;
   }
 
   /** Runs on a spare, which has no data. Checks that another member makes the backups, and warns if none does. */
@@ -285,6 +323,7 @@ export class BackupTask {
     this.#making = undefined;
     this.#failures = 0;
     this.#donePeriod = period;
+    if (made.keyId === this.#unconfirmedKey) this.#unconfirmedKey = undefined;
     this.#last = { name, node: String(node.id), address: node.address, period };
     const bytes = made.databases.reduce((sum, database) => sum + database.bytes, 0);
     const megabytes = Number((bytes / MEGABYTE).toFixed(1));
@@ -292,6 +331,8 @@ export class BackupTask {
     const databases = made.databases.length;
     const deletedMeanwhile = made.deleted && namesText(made.deleted);
     log('info', 'backup made', { name, databases, megabytes, ms, deletedMeanwhile });
+    const damaged = damagedIn(made);
+    if (damaged.length > 0) log('warn', DAMAGED, { name, databases: namesText(damaged) });
     this.#tell(name, problem);
     return this.#untilNext();
   }
@@ -392,7 +433,13 @@ export class BackupTask {
     const problem = failure || this.#lateness;
     const { currentTo: loggedTo, problem: writing = '' } = this.#log ?? {};
     const logProblem = this.#missingMount || writing;
-    const told = { last, problem: problem || logProblem, ...(loggedTo && { loggedTo }) };
+    const { findings } = this.#survey;
+    const told = {
+      last,
+      problem: problem || logProblem,
+      ...(loggedTo && { loggedTo }),
+      ...findings,
+    };
     if (isDeepStrictEqual(told, this.#told)) return;
     const isNews = told.problem !== this.#told.problem;
     if (isNews && problem === '' && logProblem !== '') this.#options.log('warn', logProblem);

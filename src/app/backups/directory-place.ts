@@ -68,9 +68,15 @@ export class DirectoryPlace implements BackupPlace {
     });
   }
 
-  async write(folder: string, file: string, bytes: Uint8Array<ArrayBuffer>): Promise<void> {
+  async write(
+    folder: string,
+    file: string,
+    bytes: Uint8Array<ArrayBuffer>,
+    _signal?: AbortSignal,
+    encryptionKey: string | undefined = this.encryptionKey,
+  ): Promise<void> {
     await this.#run('written', () =>
-      writeLogFile(join(this.url, folder), file, sealed(bytes, this.encryptionKey)),
+      writeLogFile(join(this.url, folder), file, sealed(bytes, encryptionKey)),
     );
   }
 

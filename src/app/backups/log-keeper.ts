@@ -2,11 +2,12 @@ import { basename, dirname } from 'node:path';
 import { must } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { unlessAborted } from '../abort.ts';
-import { BackupLog, type ReadLog } from './backup-log.ts';
+import { BackupLog, type LogPlace, type ReadLog } from './backup-log.ts';
 import { DirectoryPlace } from './directory-place.ts';
 import { chainFrom, type LogEnd, type LogFile, logFilesIn, logOf } from './log-files.ts';
 import { MANIFEST, type Manifest } from './manifest.ts';
 import { type BackupPlace, readManifest } from './place.ts';
+import { keyWithId } from './sealed-files.ts';
 
 /**
  * Minimum time between two checks that the Raft log is being copied to the backup. If entries that this member had
@@ -27,8 +28,11 @@ export interface LogKeeperOptions {
   isWrittenElsewhere(): Promise<boolean>;
 }
 
-/** Where a backup's copy of the Raft log ends; 'missing' = backup not found; 'unwanted' = made without a log. */
-type FoundEnd = LogEnd | 'missing' | 'unwanted';
+/**
+ * Where a backup's copy of the Raft log ends; 'missing' = backup not found; 'unwanted' = made without a log; 'locked' =
+ * encrypted with a key that this member lacks.
+ */
+type FoundEnd = LogEnd | 'missing' | 'unwanted' | 'locked';
 
 interface SeenLog {
   readonly name: string;
@@ -140,7 +144,8 @@ export class LogKeeper {
     this.#watched = { name, applied, at: now };
     const found = await this.#endOf(name, before?.applied ?? applied, signal);
     const why = await this.#whyLost(found, isOurs);
-    const until = now + (isOurs || found !== 'missing' ? PATIENCE_MS : MAKER_MS);
+    const until =
+      now + (isOurs || (found !== 'missing' && found !== 'locked') ? PATIENCE_MS : MAKER_MS);
     if (why === undefined) this.#standstill = undefined;
     else this.#standstill ??= { why: standsStill(name, why), until };
     if (typeof found !== 'object') return;
@@ -159,7 +164,16 @@ export class LogKeeper {
   /** Starts writing the log of the backup `name`, beginning with the entry that follows `after`. */
   #goOn(name: string, after: number): BackupLog {
     const log = new BackupLog(after, this.#options.readLog);
-    log.start(this.#options.place, name);
+    const { place } = this.#options;
+    // The log gets the key of its backup, even if that is no longer this member's first key. Otherwise the backup would
+    // need two keys, and its manifest would not say so.
+    const keyId = this.#seen?.manifest.keyId;
+    const key = keyId === undefined ? undefined : keyWithId(place.encryptionKey, keyId);
+    const withKey: LogPlace = {
+      write: (folder, file, bytes, signal) => place.write(folder, file, bytes, signal, key),
+      remove: (folder, files, signal) => place.remove(folder, files, signal),
+    };
+    log.start(withKey, name);
     return log;
   }
 
@@ -167,14 +181,15 @@ export class LogKeeper {
   async #whyLost(found: FoundEnd, isOurs: boolean): Promise<string | undefined> {
     const { place, isWrittenElsewhere } = this.#options;
     if (found === 'unwanted') return 'it was made with --backup-log off';
-    if (found !== 'missing') {
+    if (typeof found === 'object') {
       if (this.#current?.isBroken !== true) return undefined;
       return `${this.#current.problem}, since the place was away, or is too slow for what is written`;
     }
-    if (isOurs)
+    if (isOurs && found === 'missing')
       return `it is not in ${place.url}: see whether the disk of backups is mounted there`;
-    // This node cannot find the backup, but its maker may be keeping it up to date on a disk of its own.
+    // The backup's maker may be keeping it up to date, on a disk of its own or with a key of its own.
     if (await isWrittenElsewhere()) return undefined;
+    if (found === 'locked') return 'this member lacks its key: give all the same --backup-key-file';
     return 'the member that has made it does not write it';
   }
 
@@ -201,6 +216,8 @@ export class LogKeeper {
     const folder = await place.folder(name, signal);
     if (folder?.files.has(MANIFEST) !== true) return 'missing';
     const manifest = seen?.manifest ?? (await readManifest(place, name, signal));
+    const { keyId } = manifest;
+    if (keyId !== undefined && keyWithId(place.encryptionKey, keyId) === undefined) return 'locked';
     const last = logOf([folder], manifest).chain.at(-1);
     this.#seen = { name, manifest, last };
     if (manifest.logAfter === undefined) return 'unwanted';

@@ -14,7 +14,7 @@ import { writeDurable } from './directory-place.ts';
 import type { LogKeeper } from './log-keeper.ts';
 import { backupName, fileNames, MANIFEST, type Manifest, manifestText } from './manifest.ts';
 import type { BackupPlace } from './place.ts';
-import { placesIn } from './sealed-files.ts';
+import { keyIdsOf, placesIn } from './sealed-files.ts';
 
 const MEGABYTE = 1024 * 1024;
 /** Disk space to reserve for the node's own Raft log, which keeps growing while a backup is made. */
@@ -24,6 +24,7 @@ const PARALLEL = 8;
 /** Time limit for a member that lags behind to learn which databases there are. */
 const BEHIND_MS = 10_000;
 const BEHIND_POLL_MS = 100;
+const PROBLEM_CHARACTERS = 200;
 
 /** Everything that scheduled backups need, such as the node with the databases and the destination. */
 export interface BackupParts {
@@ -48,7 +49,9 @@ export interface BackupJob extends Taken {
 /**
  * Copies all databases from this node, checks each copy, and publishes them together as one backup. Resolves to its
  * manifest. The backup has all databases that existed at `job.index`, each as a consistent snapshot. A database that
- * is deleted before it is copied is left out, and the manifest names it. A failed backup leaves nothing behind.
+ * is deleted before it is copied is left out, and the manifest names it. A copy that fails its check is
+ * kept and marked, since one damaged database must not leave all others without a backup. A failed backup leaves
+ * nothing behind.
  */
 export async function makeBackup(
   parts: BackupParts,
@@ -88,11 +91,17 @@ export async function makeBackup(
       node: node.address,
       databases: files.map(([name, file], i) => {
         const { bytes, sha256, problem } = checked[i];
-        if (problem !== undefined) throw unsound(name, problem);
-        return { name, file, bytes, sha256 };
+        return {
+          name,
+          file,
+          bytes,
+          sha256,
+          problem: problem && shownProblem(problem, encryptionKey),
+        };
       }),
       logAfter,
       deleted: deleted.length === 0 ? undefined : deleted,
+      keyId: keyIdsOf(encryptionKey).at(0),
     };
     await writeDurable(join(staged, MANIFEST), manifestText(manifest));
     const confirm = async (): Promise<void> => {
@@ -178,9 +187,9 @@ async function requireRoom(parts: BackupParts, staged: string): Promise<void> {
   );
 }
 
-function unsound(database: string, problem: string): QuorateError {
-  return new QuorateError(
-    'BACKUP_DAMAGED',
-    `the copy of ${database} is not sound: ${problem}. Look at the database with pragma integrity_check, here and on the other members`,
-  );
+/** Returns a finding for the manifest. That is never encrypted, and a finding names tables and indexes. */
+function shownProblem(problem: string, encryptionKey: string | undefined): string {
+  return encryptionKey === undefined
+    ? problem.slice(0, PROBLEM_CHARACTERS)
+    : 'integrity_check has failed';
 }

@@ -20,6 +20,8 @@ export interface BackedUpDatabase {
   readonly bytes: number;
   /** SHA-256 of the stored file, in hex. For an encrypted file, the hash reveals nothing about the content. */
   readonly sha256: string;
+  /** First finding of `pragma integrity_check` in the copy, which is kept all the same; undefined = it is intact. */
+  readonly problem?: string | undefined;
 }
 
 /** The parts of a backup's name, such as `2026-12-20T140000Z-1734-k3f9x2ab`. */
@@ -42,6 +44,8 @@ export interface Manifest extends BackupName {
   readonly logAfter?: number | undefined;
   /** Names of databases that were deleted during the backup, before they were copied. */
   readonly deleted?: readonly string[] | undefined;
+  /** Id of the key that encrypts the files and the log. Undefined if there is none, or an older release wrote them. */
+  readonly keyId?: string | undefined;
 }
 
 const NAME = /^(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d)Z-(\d{1,15})-([0-9a-z]{1,32})$/;
@@ -102,9 +106,18 @@ const FIELDS = objectOf({
   index: count,
   cluster: text(),
   node: text(),
-  databases: listOf(objectOf({ name: text(1), file: text(), bytes: count, sha256: text() })),
+  databases: listOf(
+    objectOf({
+      name: text(1),
+      file: text(),
+      bytes: count,
+      sha256: text(),
+      problem: optional(text()),
+    }),
+  ),
   logAfter: optional(count),
   deleted: optional(listOf(text())),
+  keyId: optional(text()),
 });
 
 /** Parses a backup's manifest. Throws BACKUP_DAMAGED, with `place` as the file's location in the message. */

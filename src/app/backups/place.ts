@@ -27,12 +27,16 @@ export interface BackupPlace {
    * need only contain the first of the Raft log files whose names sort after `after`.
    */
   folder(name: string, signal?: AbortSignal, after?: string): Promise<BackupFolder | undefined>;
-  /** Stores a file of Raft entries in an existing backup folder. The file appears completely or not at all. */
+  /**
+   * Stores a file of Raft entries in an existing backup folder. The file appears completely or not at all.
+   * `encryptionKey` replaces the key of the place.
+   */
   write(
     folder: string,
     file: string,
     bytes: Uint8Array<ArrayBuffer>,
     signal?: AbortSignal,
+    encryptionKey?: string,
   ): Promise<void>;
   /** Reads a small text file. */
   text(folder: string, file: string, signal?: AbortSignal): Promise<string>;

@@ -25,14 +25,15 @@ export interface RestorePoint {
 }
 
 /**
- * Finds the backup and the position in its log for a moment (`at`, in ms since 1970), or for the newest state. Throws
- * BACKUP_NOT_FOUND, BACKUP_DAMAGED, OPTIONS.
+ * Finds the backup and the position in its log for a moment (`at`, in ms since 1970), or for the newest state. The
+ * backup's manifest lists only the databases that `isWanted` selects. Throws BACKUP_NOT_FOUND, BACKUP_DAMAGED, OPTIONS.
  */
 export async function findRestorePoint(
   source: BackupSource,
   at: number | undefined,
   temporary: string,
   signal: AbortSignal | undefined,
+  isWanted: (name: string) => boolean = () => true,
 ): Promise<RestorePoint> {
   const { from, place } = source;
   const folders = await source.folders(signal, at);
@@ -44,7 +45,8 @@ export async function findRestorePoint(
     notes.push(`another cluster also has backups there. To restore that one: ${other}`);
   }
   const load = async (wanted: string): Promise<LoggedBackup> => {
-    const manifest = await readManifest(place, wanted, signal);
+    const whole = await readManifest(place, wanted, signal);
+    const manifest = { ...whole, databases: whole.databases.filter(({ name }) => isWanted(name)) };
     const folder = must(folders.find((each) => each.name === wanted));
     const own = foldersOfCluster(folders, manifest.cluster);
     const logFolders = own.filter(({ index }) => index >= manifest.index);

@@ -46,8 +46,9 @@ export class S3Place implements BackupPlace {
     file: string,
     bytes: Uint8Array<ArrayBuffer>,
     signal?: AbortSignal,
+    encryptionKey: string | undefined = this.encryptionKey,
   ): Promise<void> {
-    return this.#client.put(`${folder}/${file}`, sealed(bytes, this.encryptionKey), signal);
+    return this.#client.put(`${folder}/${file}`, sealed(bytes, encryptionKey), signal);
   }
 
   text(folder: string, file: string, signal?: AbortSignal): Promise<string> {

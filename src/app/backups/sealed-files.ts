@@ -23,6 +23,17 @@ export function isSealed({ files }: BackupFolder): boolean {
   );
 }
 
+/** Returns the ids of the keys in a key file, beginning with the one that encrypts; none without a key file. */
+export function keyIdsOf(encryptionKey: string | undefined): readonly string[] {
+  return encryptionKey === undefined ? [] : parseFileKeys(encryptionKey).map(({ id }) => id);
+}
+
+/** Returns the text of a key file that has only the key with this id; undefined = `encryptionKey` lacks it. */
+export function keyWithId(encryptionKey: string | undefined, id: string): string | undefined {
+  const lines = encryptionKey?.split('\n').filter((line) => line.trim() !== '');
+  return lines?.find((line) => keyIdsOf(line)[0] === id);
+}
+
 /** Returns the content of a small backup file as it is stored: encrypted if there is a key, otherwise unchanged. */
 export function sealed(
   bytes: Uint8Array<ArrayBuffer>,

@@ -84,6 +84,8 @@ export interface Disk {
   /** Path of the directory, for messages. */
   readonly path: string;
   list(): Promise<FileInfo[]>;
+  /** Returns the names of the subdirectories, which `list` leaves out. A disk that cannot have any lacks this method. */
+  folders?(): Promise<string[]>;
   open(name: string, mode: OpenMode): Promise<DiskFile>;
   /** `waitMs` limits the wait for another program that holds one of the files; default: 30 s. */
   rename(from: string, to: string, waitMs?: number): Promise<void>;
@@ -111,6 +113,10 @@ export class DiskLayer implements Disk {
 
   list(): Promise<FileInfo[]> {
     return this.disk.list();
+  }
+
+  folders(): Promise<string[]> {
+    return this.disk.folders?.() ?? Promise.resolve([]);
   }
 
   open(name: string, mode: OpenMode): Promise<DiskFile> {

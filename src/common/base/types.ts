@@ -37,13 +37,25 @@ export interface Configuration {
 }
 
 /** State of the scheduled backups, as far as the reporting node knows it. */
-export interface BackupReport {
+export interface BackupReport extends BackupFindings {
   /** Name of the newest backup by any member; '' = none yet. The name begins with the time of the backup. */
   readonly last: string;
   /** Why this node could not make a backup, and what to do; '' = nothing is wrong. */
   readonly problem: string;
   /** Latest time that a restore can reach, in ms since 1970. Set if this node archives the log beside the backup. */
   readonly loggedTo?: number | undefined;
+}
+
+/** What a member knows about the stored backups. Older releases report none of it. */
+export interface BackupFindings {
+  /** The directory or bucket to which this member writes backups. */
+  readonly place?: string | undefined;
+  /** Ids of this member's keys for backups, beginning with the one that encrypts. */
+  readonly keyIds?: readonly string[] | undefined;
+  /** The backups whose key this member lacks. */
+  readonly locked?: readonly { readonly name: string; readonly keyId: string }[] | undefined;
+  /** The databases that have failed their integrity check in the newest backup. */
+  readonly damaged?: readonly string[] | undefined;
 }
 
 /** Kinds of log entries: a command for the state machine, a no-op (barrier), or a complete new list of members. */

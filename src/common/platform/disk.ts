@@ -83,12 +83,19 @@ class RealDisk implements Disk {
     this.#log = log;
   }
 
-  async list(): Promise<FileInfo[]> {
-    const entries = await call<fs.Dirent[]>(`list ${this.path}`, (done) =>
+  #entries(): Promise<fs.Dirent[]> {
+    return call(`list ${this.path}`, (done) =>
       fs.readdir(this.path, { withFileTypes: true }, done),
     );
+  }
+
+  async folders(): Promise<string[]> {
+    return (await this.#entries()).filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  }
+
+  async list(): Promise<FileInfo[]> {
     const files: FileInfo[] = [];
-    for (const entry of entries) {
+    for (const entry of await this.#entries()) {
       if (!entry.isFile()) continue;
       const info = await lookAt(this.#at(entry.name)).catch(ignoreMissing);
       if (info !== undefined) files.push({ name: entry.name, sizeBytes: info.size });
