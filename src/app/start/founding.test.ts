@@ -54,7 +54,7 @@ describe('a node with a cluster of its own that is to join others', () => {
     const other = /127\.0\.0\.1:9002 belongs to another one.*Nothing was changed.*do not delete it/;
     expect(() => checkNotJoining(lone, [member, silent])).toThrow(refused(other));
     expect(() => checkNotJoining({ ...lone, isMeant: true }, [member])).toThrow(refused(other));
-    const unclear = /nobody says whether.*--start bootstrap.*do not delete it/;
+    const unclear = /nobody says whether.*--peers.*do not delete it/;
     expect(() => checkNotJoining(lone, [waits, silent])).toThrow(refused(unclear));
   });
 });
