@@ -29,26 +29,25 @@ export function checkBundlers(project, tool) {
   const run = (program, args) => runProgram(program, args, project);
   const file = join(project, 'served.js');
   writeFileSync(file, PROGRAM);
-  const data = (name) => join(project, `data-${name}`);
-  for (const [bundle, ...options] of [
-    ['whole.cjs', '--format=cjs'],
-    // The HTTP port needs a CommonJS module, which esbuild cannot put into an ESM bundle.
-    ['external.mjs', '--format=esm', '--external:quorate'],
+  run(tool('nft'), ['build', 'served.js']);
+  for (const [bundle, format] of [
+    ['dist/esbuild.cjs', 'cjs'],
+    ['dist/esbuild.mjs', 'esm'],
   ]) {
-    const all = ['--bundle', '--platform=node', `--outfile=${bundle}`, ...options];
-    run(tool('esbuild'), [file, '--log-level=error', ...all]);
-    run(process.execPath, [bundle, data(bundle)]);
+    const options = ['--bundle', '--platform=node', `--format=${format}`, `--outfile=${bundle}`];
+    run(tool('esbuild'), [file, '--log-level=error', ...options]);
   }
-  // This tool finds out by itself how a module loads those of Node.
-  const packed = ['--output-path', project, '--output-filename', 'packed.cjs'];
+  const packed = ['--output-path', join(project, 'dist'), '--output-filename', 'webpack.cjs'];
   run(tool('webpack'), ['--mode=none', '--target=node20', `--entry=${file}`, ...packed]);
-  run(process.execPath, ['packed.cjs', data('packed')]);
-  // The program runs elsewhere, where only the files exist that the tool has copied to `dist`.
-  const copy = mkdtempSync(join(tmpdir(), 'quorate-traced-'));
+  // The programs run elsewhere: first with only the files that @vercel/nft has copied, then without any package.
+  const copy = mkdtempSync(join(tmpdir(), 'quorate-bundled-'));
   try {
-    run(tool('nft'), ['build', 'served.js']);
     renameSync(join(project, 'dist'), join(copy, 'dist'));
-    runProgram(process.execPath, [join('dist', 'served.js'), data('traced')], copy);
+    const start = (name) =>
+      runProgram(process.execPath, [join('dist', name), `data-${name}`], copy);
+    start('served.js');
+    rmSync(join(copy, 'dist', 'node_modules'), { recursive: true });
+    for (const name of ['esbuild.cjs', 'esbuild.mjs', 'webpack.cjs']) start(name);
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }

@@ -1,11 +1,9 @@
 // Runs the programs in the documents as readers would, in a project with the package.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { blocks, samples } from './documented-samples.js';
-import { environment, install, run as runProgram } from './run-program.js';
+import { Background, install, run as runProgram } from './run-program.js';
 
 /** Addresses in docs/first-hour.md. */
 const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
@@ -66,7 +64,7 @@ export async function runFirstHour(project) {
   }
   const programs = [];
   const start = (...args) => {
-    const program = new Background(args, directory);
+    const program = new Background(process.execPath, args, directory);
     programs.push(program);
     return program;
   };
@@ -87,44 +85,5 @@ export async function runFirstHour(project) {
     console.log('docs/first-hour.md: its leader was killed, and 500 seats are booked');
   } finally {
     for (const program of programs) program.kill();
-  }
-}
-
-/** A Node program that runs in the background. */
-class Background {
-  #child;
-  #output = '';
-  #ended;
-
-  constructor(args, cwd) {
-    this.#child = spawn(process.execPath, args, {
-      cwd,
-      env: environment,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream.on('data', (chunk) => {
-        this.#output += chunk;
-      });
-    }
-    this.#ended = once(this.#child, 'close');
-  }
-
-  async says(text) {
-    const deadline = Date.now() + 60_000;
-    while (!this.#output.includes(text)) {
-      if (Date.now() > deadline || this.#child.exitCode !== null)
-        throw new Error(`waited for "${text}" in: ${this.#output}`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
-
-  async ends() {
-    const [code] = await this.#ended;
-    if (code !== 0) throw new Error(this.#output);
-  }
-
-  kill() {
-    this.#child.kill('SIGKILL');
   }
 }

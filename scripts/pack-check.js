@@ -1,5 +1,5 @@
 // Packs the package, installs it into an empty project outside of this checkout, and uses it: command line, a node in a
-// program, types, also those of the examples in README.md, bundlers, linters, other runtimes, and the programs in the
+// program, types, also those of the examples in README.md, bundlers, single executables, Jest, linters, other runtimes, and the programs in the
 // documents. Needs `npm run build`. Arguments: other Node programs to run it with, besides this one.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,6 +9,9 @@ import { fileURLToPath } from 'node:url';
 import { BUNDLERS, checkBundlers } from './bundler-check.js';
 import { runFirstHour, runSamples } from './documented-programs.js';
 import { blocks } from './documented-samples.js';
+import { checkExecutables, EXECUTABLE_TOOLS } from './executable-check.js';
+import { checkJest, TEST_RUNNERS } from './jest-check.js';
+import { checkModuleSystems } from './module-check.js';
 import { LINTERS, lintPackage, RUNTIMES, runClients } from './package-lint.js';
 import { install, run as runProgram } from './run-program.js';
 
@@ -99,7 +102,8 @@ function checkTypes() {
   const programs = { 'program.ts': PROGRAM };
   for (const [index, code] of examples().entries()) programs[`readme-${index + 1}.ts`] = code;
   for (const [name, code] of Object.entries(programs)) writeFileSync(join(project, name), code);
-  writeFileSync(join(project, 'entries.ts'), ENTRIES);
+  const entries = ['entries.ts', 'entries.cts'];
+  for (const name of entries) writeFileSync(join(project, name), ENTRIES);
   /** Either of these declares `AbortSignal`. A program that uses `process` needs @types/node. */
   const projects = {
     'with @types/node, without DOM': {
@@ -107,7 +111,7 @@ function checkTypes() {
       types: ['node'],
       files: Object.keys(programs),
     },
-    'with DOM, without @types/node': { lib: ['es2022', 'dom'], types: [], files: ['entries.ts'] },
+    'with DOM, without @types/node': { lib: ['es2022', 'dom'], types: [], files: entries },
   };
   for (const age of Object.keys(COMPILERS)) {
     const tsc = compiler(age);
@@ -154,10 +158,19 @@ try {
   const compilers = Object.entries(COMPILERS).map(
     ([age, version]) => `${age}@npm:typescript@${version}`,
   );
-  install(tools, ...compilers, ...BUNDLERS, ...LINTERS, ...RUNTIMES);
+  install(
+    tools,
+    ...compilers,
+    ...BUNDLERS,
+    ...LINTERS,
+    ...RUNTIMES,
+    ...TEST_RUNNERS,
+    ...EXECUTABLE_TOOLS,
+  );
   lintPackage(project, archive, tool);
   checkTypes();
   checkBundlers(project, tool);
+  await checkExecutables(project, tool);
   await runClients(project, tool);
   await runFirstHour(project);
 
@@ -165,8 +178,10 @@ try {
   for (const node of [process.execPath, ...process.argv.slice(2)])
     process.stdout.write(run(node, ['program.js']));
 
-  // This comes last, because it adds packages to the project.
+  // These come last, because the samples add packages to the project.
   runSamples(project, compiler('newest'), OPTIONS);
+  checkModuleSystems(project);
+  checkJest(project, tool);
 } catch (error) {
   console.error(error.stdout ?? '', error.stderr ?? '', error.message);
   process.exitCode = 1;

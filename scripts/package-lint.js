@@ -21,7 +21,7 @@ if (two !== 2) throw new Error('wrong row');
 /** `tool` returns the path of a program of `LINTERS`. */
 export function lintPackage(project, archive, tool) {
   run(tool('publint'), [archive, '--strict'], project);
-  run(tool('attw'), [archive, '--profile', 'esm-only'], project);
+  run(tool('attw'), [archive], project);
   console.log('package: publint and are-the-types-wrong find nothing');
 }
 

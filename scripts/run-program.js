@@ -1,5 +1,6 @@
 // Runs programs for the checks that use the package as its users do.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import process from 'node:process';
 
 // Node reads the certificates that this variable names at each start, which takes longer than the rest of a short
@@ -25,4 +26,44 @@ export function install(directory, ...args) {
     ['install', '--silent', '--no-audit', '--no-fund', '--prefix', '.', ...args],
     directory,
   );
+}
+
+/** A program that runs in the background. */
+export class Background {
+  #child;
+  output = '';
+  #ended;
+
+  constructor(program, args, cwd) {
+    this.#child = spawn(program, args, {
+      cwd,
+      env: environment,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    for (const stream of [this.#child.stdout, this.#child.stderr]) {
+      stream.on('data', (chunk) => {
+        this.output += chunk;
+      });
+    }
+    this.#ended = once(this.#child, 'close');
+  }
+
+  async says(text) {
+    const deadline = Date.now() + 120_000;
+    while (!this.output.includes(text)) {
+      if (Date.now() > deadline || this.#child.exitCode !== null || this.#child.killed)
+        throw new Error(`waited for "${text}" in: ${this.output}`);
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+  }
+
+  async ends() {
+    const [code] = await this.#ended;
+    if (code !== 0) throw new Error(this.output);
+  }
+
+  async kill() {
+    this.#child.kill('SIGKILL');
+    await this.#ended;
+  }
 }
