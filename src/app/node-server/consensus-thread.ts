@@ -1,5 +1,6 @@
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { type LogIndex, must, withResolvers } from '../../common/base/index.ts';
+import { isError, type LogIndex, must, withResolvers } from '../../common/base/index.ts';
+import { setTimeout } from '../../common/platform/index.ts';
 import type { NodeEvent, ReadQuestion } from '../../core/node/index.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
@@ -89,7 +90,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
 }
 
 function plainError(error: unknown): PlainError {
-  if (!(error instanceof Error)) return { code: undefined, message: String(error) };
+  if (!isError(error)) return { code: undefined, message: String(error) };
   const { name, message } = error;
   // Recognise a QuorateError by its `name`, since `instanceof` fails for an error copied from another thread.
   const isOurs = name === 'QuorateError' && 'code' in error;
