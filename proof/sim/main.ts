@@ -9,6 +9,7 @@ import { HELP, parseSettings, type Settings } from './campaign/settings.ts';
 import { command, planLines, shrinkSeed } from './campaign/shrink-seed.ts';
 import { encryptedDisk, loadSqlite, sha256, turn } from './platform.ts';
 import type { ProfileName } from './profile/profile.ts';
+import type { RunReport } from './run.ts';
 
 const PROGRESS_MS = 10_000;
 /** Real time limit for each simulated hour of a seed, and a fixed part for every seed, on the slowest of machines. */
@@ -32,7 +33,9 @@ class Main {
     const { jobs, count } = this.#settings;
     if (this.#settings.plan || this.#settings.shrink) return this.#one();
     process.on('SIGINT', () => this.#interrupted());
-    const progress = setInterval(() => console.error(this.#campaign.progress()), PROGRESS_MS);
+    const progress = setInterval(() => {
+      if (count > 1) console.error(this.#campaign.progress());
+    }, PROGRESS_MS);
     if (count > 1) console.error(`SEED=${this.#settings.first} COMMIT=${commit()}`);
     if (jobs === 1) await this.#inThisProcess();
     else await Promise.all(Array.from({ length: Math.min(jobs, count) }, () => this.#inAnother()));
@@ -108,7 +111,8 @@ class Main {
     const told = result.kind === 'passed' ? { ...result.report, profile } : result;
     const line = JSON.stringify(told);
     if (results !== undefined) appendFileSync(results, `${line}\n`);
-    if (json || count === 1) console.log(line);
+    if (json) console.log(line);
+    else if (count === 1 && result.kind === 'passed') console.log(describe(result.report));
     if (result.kind === 'failed') {
       console.error(
         `seed ${result.seed} failed: ${result.error}\n  ${this.#repeat(result.seed, profile)}`,
@@ -130,10 +134,21 @@ class Main {
 
   #end(): number {
     for (const runner of this.#runners) runner.close();
+    // Statistics of a single seed would only repeat its line.
+    if (this.#settings.count === 1 && this.#campaign.passed === 1) return 0;
     for (const line of this.#campaign.summary((seed, profile) => this.#repeat(seed, profile)))
       console.log(line);
     return this.#campaign.failed === 0 ? 0 : 1;
   }
+}
+
+function describe(report: RunReport): string {
+  const { seed, faults, simulatedMs, acknowledged, checks, undecided, traceHash } = report;
+  const open = undecided === 0 ? '' : `; ${undecided} histories without a verdict`;
+  return (
+    `seed ${seed}: ok through ${faults} faults in ${Math.round(simulatedMs / 1000)} simulated seconds ` +
+    `(${acknowledged} acknowledged writes, ${checks} checks${open}; trace ${traceHash})`
+  );
 }
 
 /** Returns the current commit, so that a seed can be repeated with the code on which it failed. */
