@@ -9,6 +9,7 @@ import { node } from './node.js';
 import { pages } from './pages.js';
 import { raft } from './raft.js';
 import { reads } from './reads.js';
+import { regressions } from './regressions.js';
 import { schema } from './schema.js';
 import { turns } from './turns.js';
 
@@ -37,6 +38,7 @@ export const MUTANTS = [
   ...turns,
   ...schema,
   ...coordination,
+  ...regressions,
 ];
 
 /**

@@ -16,6 +16,8 @@ import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 const root = mkdtempSync(join(tmpdir(), 'quorate-releases-'));
 const keyFile = join(root, 'key');
 writeFileSync(keyFile, 'c4'.repeat(32), { mode: 0o600 });
+/** Options of a client that does not give up on a busy machine. */
+const PATIENT = { database: 'app', timeoutMs: 120_000 };
 const running: NodeProcess[] = [];
 
 afterEach(async () => {
@@ -106,7 +108,7 @@ async function addItems(client: Client, first: number, last: number): Promise<vo
 /** Starts this release on a directory, and checks that it has the first `count` items and accepts another. */
 async function expectItems(port: number, dir: string, count: number, flags: string[] = []) {
   const node = await start(NodeProcess.inPlace(port, dir, flags));
-  const client = connect({ servers: [node.address], database: 'app' });
+  const client = connect({ servers: [node.address], ...PATIENT });
   const rows = await client.query('select id, name, weight, lower(hex(data)) as data from item');
   expect(rows).toEqual(Array.from({ length: count }, (_, i) => item(i + 1)));
   await addItems(client, count + 1, count + 1);
@@ -147,7 +149,7 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
         );
 
       let node = await startOld([]);
-      const client = earlier.connect({ servers: [node.address], database: 'app' });
+      const client = earlier.connect({ servers: [node.address], ...PATIENT });
       for (const statement of SCHEMA) await client.execute(statement);
       await addItems(client, 1, 40);
       const backup = [process.execPath, old, 'backup', '-s', node.address, 'app', at('app.sqlite')];
@@ -197,7 +199,7 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       nodes.push(await start(NodeProcess.inPlace(port, place(i), [...key, ...joins], old)));
     }
     await votersAmong(addresses.join(), 3);
-    const client = connect({ servers: addresses, database: 'app' });
+    const client = connect({ servers: addresses, ...PATIENT });
     await client.execute('create table t (id text primary key)');
     const firsts = Array.from({ length: 100 }, (_, n) => `first ${n}`);
     const insertAll = (ids: readonly string[]): Promise<unknown> =>
