@@ -1,5 +1,6 @@
 import { type LogIndex, SeededRandom } from '../../../src/common/base/index.ts';
 import {
+  CHANGE_PREFIX,
   digestOf,
   type ManifestEntry,
   parseManifest,
@@ -64,6 +65,7 @@ export class SchemaMirror {
         ]),
       ),
       unfilled: filling ? this.#count('select count(*) from person where name is null') : 0,
+      totals: this.#totals(),
     };
     if (this.#rows(HAS_TABLES).length === 0) return shown;
     return { ...shown, ...this.#migrations() };
@@ -73,7 +75,21 @@ export class SchemaMirror {
     const rows = this.#rows(
       "select name, sql from sqlite_schema where type = 'table' and name not like 'sqlite%' and name not like '\\_\\_quorate%' escape '\\'",
     );
-    return new Map(rows.map(([name, sql]) => [String(name), String(sql)]));
+    const own = rows.filter(([name]) => !String(name).startsWith(CHANGE_PREFIX));
+    return new Map(own.map(([name, sql]) => [String(name), String(sql)]));
+  }
+
+  /** While a column change still has its table of stale rows, the new column is not complete. */
+  #totals(): Map<string, number> {
+    const columns = this.#rows("select name from pragma_table_info('product')").flat();
+    const isFilling =
+      this.#count(`select 1 from sqlite_schema where name glob '${CHANGE_PREFIX}*_stale'`) > 0;
+    const totals = new Map<string, number>();
+    if (columns.includes('price'))
+      totals.set('price', this.#count('select sum(price * 100) from product'));
+    if (columns.includes('cents') && !isFilling)
+      totals.set('cents', this.#count('select sum(cents) from product'));
+    return totals;
   }
 
   #counts(tables: readonly string[]): Map<string, number> {
@@ -83,8 +99,11 @@ export class SchemaMirror {
   }
 
   #schema(): Pick<SchemaView, 'schema' | 'fingerprint'> {
-    const schema = schemaIn(this.#connection);
-    return { schema, fingerprint: digestOf(schema) };
+    const connection = this.#connection;
+    return {
+      schema: schemaIn(connection, CHANGE_PREFIX),
+      fingerprint: digestOf(schemaIn(connection)),
+    };
   }
 
   #migrations() {
@@ -177,8 +196,9 @@ function rowsOf(connection: Connection, sql: string): Cell[][] {
   }
 }
 
-/** Returns the canonical text of the schema without the engine's own tables. */
-export function schemaIn(connection: Connection): string {
+/** Returns the canonical text of the schema without the engine's own tables, and without names that begin as `leftOut`. */
+export function schemaIn(connection: Connection, ...leftOut: string[]): string {
+  const prefixes = ['sqlite_', '__quorate_', ...leftOut];
   const rows = rowsOf(
     connection,
     'select type, name, tbl_name, sql from sqlite_schema where sql is not null',
@@ -187,7 +207,7 @@ export function schemaIn(connection: Connection): string {
     rows
       .map((row) => row.map(String))
       .map(([type, name, table, sql]) => [type, name, table, sql] as const)
-      .filter(([, name]) => !name.startsWith('sqlite_') && !name.startsWith('__quorate_')),
+      .filter(([, name]) => !prefixes.some((prefix) => name.startsWith(prefix))),
   );
 }
 

@@ -21,6 +21,7 @@ const CONTEXT: StepContext = {
   knows: (release) => ({ old: OLD, new: NEW })[release],
   expectedSchema: (names) => `schema of ${names.length}`,
   present: ({ id }) => id !== 'gone',
+  needsUpgrade: () => false,
   backfill: 'fill',
   mayLoseRows: new Set(['log']),
 };
@@ -150,6 +151,23 @@ describe('what an entry may do to the schema', () => {
     expect(step(at(1, 1, 0), at(null, 1, 1))).not.toThrow();
     expect(step(at(1, 1, 0), at(null, 2, 1))).toThrow('MI11');
     expect(step(V1, { ...V2, unfilled: 1 })).toThrow('MI11');
+  });
+
+  test('MI13: a rename beside a member of an earlier version', () => {
+    const beside = { ...CONTEXT, needsUpgrade: (name: string) => name === ONE.name };
+    expect(() => checkStep(EMPTY_VIEW, V1, beside)).toThrow('MI13');
+    expect(() => checkStep(V1, V2, beside)).not.toThrow();
+  });
+
+  test('MI14: a write that one column of a change lacks', () => {
+    const at = (trail: string[], totals: object) => ({
+      ...V1,
+      trail,
+      totals: new Map(Object.entries(totals)),
+    });
+    const before = at([], { price: 50 });
+    expect(step(before, at(['old', 'none'], { price: 75, cents: 75 }))).not.toThrow();
+    expect(step(before, at(['old'], { price: 75, cents: 50 }))).toThrow('MI14');
   });
 
   test('ML4: endless attempts', () => {

@@ -15,7 +15,9 @@ export interface StepContext {
   expectedSchema(names: readonly string[]): string | undefined;
   /** Whether migrations wait for a participant, as far as the tables do not say that. */
   present(member: ViewMember): boolean;
-  /** Name of the only backfill. */
+  /** Whether a migration cannot keep older code working, because a member still runs an earlier version of Quorate. */
+  needsUpgrade(name: string): boolean;
+  /** Name of the only backfill that is written by hand. */
   readonly backfill: string;
   /** Tables whose rows a migration may remove. */
   readonly mayLoseRows: ReadonlySet<string>;
@@ -36,6 +38,10 @@ export function checkStep(before: SchemaView, after: SchemaView, context: StepCo
   noSilentLoss(before, after, added, context);
   backfill(before, after, added, context);
   writersFit(before, after, context);
+  keepsWrites(before, after, context);
+  if (added?.kind === 'expand' && context.needsUpgrade(added.name)) {
+    broken('MI13', after, `${added.name} is applied at once beside a member of an earlier version`);
+  }
   for (const { name, attempts } of after.jobs) {
     if (attempts <= ATTEMPTS_MAX) continue;
     broken('ML4', after, `${attempts} attempts of ${name} are noted`);
@@ -198,6 +204,19 @@ function writersFit(before: SchemaView, after: SchemaView, context: StepContext)
         ? undeclared(before.undeclared)
         : misfit(entries, before.state, applied);
     if (why !== undefined) broken('MI1', after, `${release} has written although ${why}`);
+  }
+}
+
+/** MI14: each writer that declares migrations adds 25 cents, and both columns of a change show every such write. */
+function keepsWrites(before: SchemaView, after: SchemaView, context: StepContext): void {
+  const [was = 0] = before.totals.values();
+  const writers = after.trail
+    .slice(before.trail.length)
+    .filter((release) => context.knows(release));
+  const expected = was + 25 * writers.length;
+  for (const [column, total] of after.totals) {
+    if (total !== expected)
+      broken('MI14', after, `${column} adds up to ${total} cents instead of ${expected}`);
   }
 }
 

@@ -51,7 +51,7 @@ export interface SchemaView {
   readonly jobs: readonly ViewJob[];
   /** Policy for sessions that declare nothing. */
   readonly undeclared: string;
-  /** Canonical text of the schema, without the engine's own tables. */
+  /** Canonical text of the schema, without the engine's own tables and the objects of an open column change. */
   readonly schema: string;
   readonly fingerprint: string;
   /** Rows of each table. */
@@ -63,6 +63,8 @@ export interface SchemaView {
   readonly touched: ReadonlyMap<number, number>;
   /** Number of rows that the backfill has not filled. */
   readonly unfilled: number;
+  /** The sum of all prices in cents, by each column in which a release may read it now. */
+  readonly totals: ReadonlyMap<string, number>;
 }
 
 export const EMPTY_VIEW: SchemaView = {
@@ -80,4 +82,5 @@ export const EMPTY_VIEW: SchemaView = {
   trail: [],
   touched: new Map(),
   unfilled: 0,
+  totals: new Map(),
 };

@@ -12,6 +12,10 @@ export interface SchemaSubject {
   readonly backfill: string;
   readonly mayLoseRows: ReadonlySet<string>;
   readonly renamedTables: ReadonlyMap<string, string>;
+  /** The renames and column changes. */
+  readonly needAllMembers: ReadonlySet<string>;
+  /** Whether a member runs an earlier version of Quorate, or did so when it last ran. */
+  hasEarlierMember(): boolean;
   /** SQL for the tables that exist before the first migration. */
   readonly tables: string;
   knows(release: string): readonly ManifestEntry[] | undefined;
@@ -76,6 +80,10 @@ export class SchemaWitness implements StepContext {
 
   present(member: ViewMember): boolean {
     return this.presence(member);
+  }
+
+  needsUpgrade(name: string): boolean {
+    return this.#subject.needAllMembers.has(name) && this.#subject.hasEarlierMember();
   }
 
   expectedSchema(names: readonly string[]): string | undefined {

@@ -10,6 +10,13 @@ export interface ParticipantHost {
   readonly clock: Clock;
   /** Ids of the cluster's members. Migrations do not wait for other nodes. */
   readonly members: ReadonlySet<string>;
+  /** The members that still behave like an earlier version of Quorate. */
+  readonly earlier: {
+    /** Makes one of them run the present version from its next start on. */
+    upgradeOne(): void;
+    /** Restarts all of them with the present version. Call it when faults have ended. */
+    upgradeAll(): Promise<void>;
+  };
   /** Returns a client that nothing else uses. */
   connect: (name: string) => { readonly database: Database; close(): Promise<void> };
   random(purpose: string): Random;

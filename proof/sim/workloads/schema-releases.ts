@@ -1,6 +1,7 @@
 import type { Executor } from '../../../src/client/index.ts';
 import {
   batchMigration,
+  changeColumns,
   codeMigration,
   defineMigrations,
   type Migrations,
@@ -15,16 +16,22 @@ export interface Release {
   /** The writes of this release, each with its table. Old code writes old columns, new code new ones. */
   readonly writes: readonly string[];
   readonly reads: readonly string[];
+  /** Adds 25 cents to the product `?`. Each transaction does so once, which shows whether a column change loses a write. */
+  readonly raisePrice: string;
   /** The names by which this release knows the table of players, and its column that refers to a team. */
   readonly players: { readonly table: string; readonly column: string };
 }
+
+export const PRODUCTS = 12;
 
 const PERSON = sqlMigration(
   '0001_person',
   `create table person (id integer primary key, full_name text not null default '');
    create table team (id integer primary key, title text);
    create table player (id integer primary key, team integer not null references team(id) on delete cascade);
-   insert into team values (1, 'a'), (2, 'b');`,
+   insert into team values (1, 'a'), (2, 'b');
+   create table product (id integer primary key, price real not null);
+   insert into product (price) values ${Array.from({ length: PRODUCTS }, () => '(0)').join(', ')};`,
   { kind: 'expand' },
 );
 const NOTE = sqlMigration('0002_note', 'create table note (id integer primary key, body text)');
@@ -51,6 +58,17 @@ const ATHLETE = sqlMigration(
   'alter table player rename to athlete; alter table athlete rename column team to club',
   { kind: 'expand' },
 );
+/** Release 1 writes `price` while later ones write `cents`. The fill takes several batches. */
+const CENTS: readonly Step[] = changeColumns(
+  '0004c_cents',
+  'product.price to cents integer not null set cents = round(price * 100), price = cents / 100.0',
+).map((step) => (step.step === 'batch' ? { ...step, rows: 4, pauseMs: 100 } : step));
+/** What its three steps do to the table. The leader derives their statements, so their own SQL is only an outline. */
+const CENTS_DEFINITIONS = [
+  'alter table product add column "cents" integer',
+  'update product set cents = 0; alter table product alter column price drop not null',
+  'alter table product drop column price; alter table product alter column cents set not null',
+];
 const DROP_NAME = sqlMigration(
   '0005_drop_full_name',
   'drop trigger person_insert; alter table person drop column full_name',
@@ -94,7 +112,7 @@ const EDITED = sqlMigration('0003_name', 'alter table person add column name tex
 });
 
 const V1: readonly Step[] = [PERSON, NOTE];
-const V2: readonly Step[] = [...V1, NAME, FILL, ATHLETE, DROP_NAME];
+const V2: readonly Step[] = [...V1, NAME, FILL, ATHLETE, ...CENTS, DROP_NAME];
 const V3: readonly Step[] = [...V2, SQUAD, TEXT, DROP_BODY, TEAM, TOKEN];
 
 const OLD_NAME = "insert into person (full_name) values ('x')";
@@ -111,7 +129,16 @@ function release(
   const table = steps.includes(ATHLETE) ? 'athlete' : 'player';
   const column = steps.includes(SQUAD) ? 'squad' : steps.includes(ATHLETE) ? 'club' : 'team';
   const player = `insert into ${table} (${column}) values (1)`;
-  return { name, migrations, writes: [...writes, player], reads, players: { table, column } };
+  const raise = steps.includes(CENTS[0]) ? 'cents = cents + 25' : 'price = price + 0.25';
+  const raisePrice = `update product set ${raise} where id = ?`;
+  return {
+    name,
+    migrations,
+    writes: [...writes, player],
+    reads,
+    raisePrice,
+    players: { table, column },
+  };
 }
 
 const WRITES_2 = [NEW_NAME, OLD_NOTE];
@@ -155,12 +182,19 @@ export const RELEASES: readonly Release[] = [
 /** The statements of a migration that change the schema; undefined = there is no such migration. */
 export function definitionOf(name: string): string | undefined {
   const step = [...V3, BAD].find((each) => each.name === name);
+  if (step !== undefined && CENTS.includes(step)) return CENTS_DEFINITIONS[CENTS.indexOf(step)];
   if (step?.step === 'sql') return step.sql;
   if (step?.step === 'code') return TOKEN_SQL.join(';');
   return step === undefined ? undefined : '';
 }
 
 export const BACKFILL = FILL.name;
+/** The migrations that must not be applied as `expand` while a member runs an earlier version of Quorate. */
+export const NEED_ALL_MEMBERS: ReadonlySet<string> = new Set([
+  ATHLETE.name,
+  SQUAD.name,
+  CENTS[0].name,
+]);
 export const HOPELESS = BAD.name;
 /** Tables that a migration renames: old name, new name. */
 export const RENAMED_TABLES: ReadonlyMap<string, string> = new Map([['player', 'athlete']]);

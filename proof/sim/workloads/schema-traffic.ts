@@ -5,7 +5,7 @@ import { contractsIn, floorIn, misfit, type Outcome, type ViewState } from '../c
 import { Violation } from '../invariants/violation.ts';
 import { expectLocalError, outcomeOf } from './expected-errors.ts';
 import { isClosed, isFenced } from './schema-copy.ts';
-import { HISTORY_SEEN, orphanOf, type Release, STATE_SEEN } from './schema-releases.ts';
+import { HISTORY_SEEN, orphanOf, PRODUCTS, type Release, STATE_SEEN } from './schema-releases.ts';
 import { CALL_MS } from './workload.ts';
 
 const TRAIL = 'insert into trail (release, number) values (?, ?)';
@@ -22,15 +22,18 @@ export interface TrafficSource {
   readonly entries: readonly ManifestEntry[] | undefined;
   /** undefined = it uses none of the application's tables. */
   readonly players: Release['players'] | undefined;
+  readonly raisePrice: Release['raisePrice'] | undefined;
   pause(): Promise<void>;
 }
 
 /** Runs a transaction that records its author in the database. */
 export async function write(source: TrafficSource, number: number): Promise<Outcome> {
-  const { database, random, release, writes, players } = source;
+  const { database, random, release, writes, players, raisePrice } = source;
   const orphan = random.float() < 0.1 && players !== undefined;
   const own = orphan ? orphanOf(players) : writes[randomBelow(random, writes.length)];
   const statements: BatchStatement[] = [[TRAIL, [release, number]], own];
+  const product = 1 + (number % PRODUCTS);
+  if (raisePrice !== undefined) statements.push([raisePrice, [product]]);
   let committing = true;
   try {
     if (random.float() < 0.6) {
@@ -42,6 +45,7 @@ export async function write(source: TrafficSource, number: number): Promise<Outc
         await transaction.execute(TRAIL, [release, number]);
         if (random.float() < 0.3) await source.pause();
         await transaction.execute(own);
+        if (raisePrice !== undefined) await transaction.execute(raisePrice, [product]);
         committing = true;
         await transaction.commit();
       } finally {

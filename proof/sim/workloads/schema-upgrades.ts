@@ -11,6 +11,7 @@ import {
   definitionOf,
   EDITED_RELEASE,
   HOPELESS,
+  NEED_ALL_MEMBERS,
   RELEASES,
   RENAMED_TABLES,
   type Release,
@@ -43,6 +44,7 @@ export const UPGRADES_SUBJECT = {
   backfill: BACKFILL,
   mayLoseRows: new Set<string>(),
   renamedTables: RENAMED_TABLES,
+  needAllMembers: NEED_ALL_MEMBERS,
   definition: definitionOf,
   knows: (name: string) => releaseOf(name)?.migrations.program.manifest.entries,
 };
@@ -80,6 +82,7 @@ export class SchemaUpgrades implements Workload {
     const draw = random.float();
     if (draw < 0.12 || this.#starts === 0) await this.#change(random, host);
     else if (draw < 0.2) await this.#operate(random, host);
+    else if (draw < 0.23) host.earlier.upgradeOne();
     else await this.#use(actor);
   }
 
@@ -186,6 +189,7 @@ export class SchemaUpgrades implements Workload {
             release: 'none',
             entries: undefined,
             players: undefined,
+            raisePrice: undefined,
             pause,
             writes: ['select 1'],
             reads: ['select 1'],
@@ -198,6 +202,7 @@ export class SchemaUpgrades implements Workload {
             writes: copy.release.writes,
             reads: copy.release.reads,
             players: copy.release.players,
+            raisePrice: copy.release.raisePrice,
             entries: copy.release.migrations.program.manifest.entries,
           };
     if (random.float() < 0.4) {
@@ -211,10 +216,11 @@ export class SchemaUpgrades implements Workload {
     if (outcome === 'ok') this.acknowledged++;
   }
 
-  /** An operator corrects the random decisions. */
+  /** An operator upgrades the remaining members, and corrects the random decisions. */
   async heal(database: Database): Promise<void> {
     const host = this.#host;
     if (host === undefined) return;
+    await host.earlier.upgradeAll();
     await this.#surely(host, database, 'undeclared-policy', 'allow');
     await this.#surely(host, database, 'hold', '');
     await this.#surely(host, database, 'release', '');

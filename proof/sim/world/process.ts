@@ -51,6 +51,7 @@ import type { Invariants } from '../invariants/invariants.ts';
 import { Witness } from '../invariants/witness.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
 import { likeC } from '../twins/like-c.ts';
+import { likeEarlier } from '../twins/like-earlier.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
@@ -90,6 +91,8 @@ export interface Environment {
   readonly dqliteReads: 'linearizable' | 'lease';
   /** Whether a node, like a C node, does not say who it is, so that it also gets messages for others. */
   isReticent(id: NodeId): boolean;
+  /** Called when a node starts. Returns whether it behaves like an earlier version of Quorate. */
+  startsEarlier(id: NodeId): boolean;
   readonly trace: TraceHash;
   log(level: LogLevel, host: string, message: string): void;
   /** Adds a note for readers of the trace. */
@@ -406,8 +409,9 @@ export class SimulatedProcess {
         this.#ended(new Error(`node ${this.id} stopped: ${event.reason}`));
       }
     });
+    const services = watchedServices(node, () => this.#arrives(clock));
     const server = new Server({
-      services: watchedServices(node, () => this.#arrives(clock)),
+      services: this.#environment.startsEarlier(this.id) ? likeEarlier(services) : services,
       hash,
       limits: LIMITS,
       dqliteReads: this.#environment.dqliteReads,

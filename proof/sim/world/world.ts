@@ -27,6 +27,7 @@ import {
   UPGRADES_SUBJECT,
 } from '../workloads/index.ts';
 import { Churn } from './churn.ts';
+import { EarlierMembers } from './earlier-members.ts';
 import { Fleet } from './fleet.ts';
 import type { Environment } from './process.ts';
 import { HostingProgram } from './program.ts';
@@ -76,6 +77,7 @@ export class World {
   readonly mix: Mix;
   /** Host of the participants in migrations, if the run has any. */
   readonly participants: ParticipantHost | undefined;
+  readonly #earlier: EarlierMembers;
   readonly #platform: Platform;
   readonly #print: (line: string) => void;
   #failure: { readonly error: unknown } | undefined;
@@ -100,6 +102,12 @@ export class World {
     const { scheduler, invariants, trace } = this;
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
     this.network.calm();
+    const mayBeEarlier = only === 'upgrades' ? profile.nodes : 0;
+    this.#earlier = new EarlierMembers(
+      this.stream('earlier members'),
+      mayBeEarlier,
+      () => this.fleet.processes,
+    );
     const environment: Environment = {
       scheduler,
       network: this.network,
@@ -123,6 +131,7 @@ export class World {
       dqliteReads: this.stream('dqlite reads').uint32() % 2 === 0 ? 'linearizable' : 'lease',
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
+      startsEarlier: (id: NodeId) => this.#earlier.starts(id),
       trace,
       log: (level: LogLevel, host: string, message: string) => this.#log(level, host, message),
       note: (host: string, text: string) => this.note(text, host),
@@ -141,12 +150,17 @@ export class World {
 
   #participants(): ParticipantHost {
     const tables = this.mix.workloads.map((workload) => workload.tables).join('\n');
-    const subject = { ...UPGRADES_SUBJECT, tables };
+    const subject = {
+      ...UPGRADES_SUBJECT,
+      tables,
+      hasEarlierMember: () => this.#earlier.isAnyLeft,
+    };
     const witness = new SchemaWitness(this.#platform.module, DATABASE, subject);
     this.invariants.onCommand = (index, command) => witness.applies(index, command);
     return {
       clock: this.scheduler,
       members: new Set(Array.from({ length: this.profile.nodes }, (_, i) => String(i + 1))),
+      earlier: this.#earlier,
       connect: (name) => {
         const client = this.client(name);
         return { database: client.database(DATABASE), close: () => client.close() };
