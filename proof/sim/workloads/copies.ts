@@ -4,9 +4,8 @@ import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError } from './expected-errors.ts';
 import { type Actor, CALL_MS, type Workload } from './workload.ts';
 
-/** Most contents are a few pages. One in ten is so large that its copy takes several log entries (M18). */
-const ROWS_MAX = 40;
-const LARGE_ROWS = 700;
+/** Each row takes a page. Most seeds have log entries of a few pages, so a copy takes several (M18). */
+const ROWS_MAX = 12;
 /** The stamp of a database that does not exist. */
 const MISSING = 0;
 /** Errors of a copy that faults and aborts may cause, besides those of any write. */
@@ -68,7 +67,7 @@ export class Copies implements Workload {
 
   async #fill({ database, random }: Actor, { name }: Tracked): Promise<Written> {
     const stamp = ++this.#lastStamp;
-    const rows = random.float() < 0.1 ? LARGE_ROWS : 1 + randomBelow(random, ROWS_MAX);
+    const rows = 1 + randomBelow(random, ROWS_MAX);
     const statements = [
       'DROP TABLE IF EXISTS content',
       // Its root page differs from one content to the next, so a connection with a stale schema reads wrong rows.

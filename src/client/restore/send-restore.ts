@@ -1,4 +1,10 @@
-import { logIndex, onAbort, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
+import {
+  type LogIndex,
+  logIndex,
+  onAbort,
+  PAGE_SIZE_BYTES,
+  QuorateError,
+} from '../../common/base/index.ts';
 import {
   RESTORE_STEP_PAGES,
   type RestoreGoal,
@@ -39,6 +45,7 @@ export interface RestoreRequest extends RestoreGoal, Pick<CopyOptions, 'signal' 
 /** The database handle whose calls carry a restore, so that closing it ends the restore. */
 interface RestoreCaller {
   readonly context: { readonly dispatcher: Pick<Dispatcher, 'run'> };
+  readonly position: { saw(index: LogIndex): void };
   begin(options: CallOptions, timeoutMs?: number): Call;
   finish(call: Call): void;
 }
@@ -175,6 +182,8 @@ class RestoreAttempt {
       this.#isCommitting = true;
       const answer = new TextAnswer();
       const { index } = await stream.run(this.#runOf({ step: 'commit' }, answer), call);
+      // Reads with the consistency 'session' must see the restore, like any other write of this handle.
+      this.#caller.position.saw(index);
       return { database, index, ...JSON.parse(answer.text) };
     } finally {
       unlisten?.();

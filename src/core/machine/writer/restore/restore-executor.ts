@@ -94,7 +94,7 @@ function begin(work: RestoreWork, source: number | PageStore, goal: RestoreGoal)
   const pages = typeof source === 'number' ? source : source.published.pages;
   const isWhole = goal.tables.length === 0;
   checkTarget(database, goal);
-  checkSize(pages, isWhole ? state.members.databasePages : LIMITS.databasePages);
+  checkSize(pages, isWhole ? allowedPages(work) : LIMITS.databasePages);
   if (isWhole) checkWrittenPages(state, pages - database.store.head.pages);
   job.session.dropRestore();
   job.session.restore = new Staging(database.store, source, goal);
@@ -111,6 +111,11 @@ function checkTarget(database: MachineDatabase, { replaces, tables }: RestoreGoa
   // A whole database brings its history of migrations along. A single table changes the schema without a migration.
   const refused = tables.length === 0 ? undefined : database.refusal(DEFINITIONS, true);
   if (refused !== undefined) throw errorOf(refused);
+}
+
+/** As with other writes, a database that is above its quota already may keep its size. */
+function allowedPages({ state, database }: RestoreWork): number {
+  return Math.max(state.members.databasePages, database.store.head.pages);
 }
 
 function checkSize(pages: number, pagesMax: number): void {
@@ -165,17 +170,14 @@ function prepareReplacement({ state, database }: RestoreWork, source: SchemaSql)
   keepLiveState(source, live);
 }
 
-function replacePages(
-  { state, job, database }: RestoreWork,
-  staging: Staging,
-  fork: ForkStore,
-): object {
+function replacePages(work: RestoreWork, staging: Staging, fork: ForkStore): object {
+  const { state, job, database } = work;
   // Other work may have run while the SQL before this was suspended.
   const stopped = state.guard.whyStopped(job);
   if (stopped !== undefined) throw errorOf(stopped);
   staging.checkUsable();
   const { pages } = fork.head;
-  checkSize(pages, state.members.databasePages);
+  checkSize(pages, allowedPages(work));
   const admit = (written: number): void => checkWrittenPages(state, written);
   const changedPages = staging.staged.replace(database.store, fork, admit);
   job.saw(state.committed(database));
