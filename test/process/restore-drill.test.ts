@@ -102,8 +102,8 @@ beforeAll(async () => {
   await app.executeMultiple(`pragma user_version = 7;
     create table customer (id integer primary key autoincrement, photo); ${FILL}`);
   customers = await app.first(CUSTOMERS);
-  appLoad = await LedgerLoad.start(app);
-  otherLoad = await LedgerLoad.start(open('other'));
+  appLoad = await LedgerLoad.start(app, 1);
+  otherLoad = await LedgerLoad.start(open('other'), 1);
   await appLoad.advance();
   const before = appLoad.mark();
   // Up to a second before the restored moment may be missing.
