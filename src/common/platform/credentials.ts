@@ -6,7 +6,7 @@ import type {
   SecureContextOptions,
   TLSSocket,
 } from 'node:tls';
-import { QuorateError } from '../base/index.ts';
+import { isBytes, isError, QuorateError } from '../base/index.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions } from './tls-options.ts';
 
@@ -125,7 +125,7 @@ export class Credentials {
 
 /** Returns OpenSSL's error message without the source location. */
 export function tlsReason(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   if ('reason' in error && typeof error.reason === 'string') return error.reason;
   // Strip the advice that newer versions of Node add about the system's root certificates, which are not used here.
   return error.message.replace(/; if the root CA.*/, '');
@@ -151,7 +151,7 @@ function vouching(own: X509Certificate, known: readonly X509Certificate[]): X509
 }
 
 function pem(value: unknown, name: string): string {
-  if (typeof value !== 'string' && !(value instanceof Uint8Array)) {
+  if (typeof value !== 'string' && !isBytes(value)) {
     throw bad(`tls.${name} must be PEM, as a text or as the bytes of a file`);
   }
   const text = typeof value === 'string' ? value : new TextDecoder().decode(value);

@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import {
   type Connection,
   codeOf,
+  isError,
   LIMITS,
   type Limits,
   type Listener,
@@ -15,7 +16,7 @@ import { tlsReason } from './credentials.ts';
 import { Handshakes } from './handshakes.ts';
 import { LiveCredentials } from './live-credentials.ts';
 import { platformTls } from './platform-tls.ts';
-import { performance } from './real-timers.ts';
+import { performance, setImmediate } from './real-timers.ts';
 import { dialled, listenOn, type Refused, TcpNetwork } from './tcp.ts';
 import { addressOf, SocketReading, TcpConnection } from './tcp-connection.ts';
 import { WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
@@ -172,7 +173,7 @@ const WRONG_PROTOCOL: ReadonlySet<string> = new Set([
  * retry cannot help. `own` says what is wrong with this side's certificate.
  */
 function explained(cause: unknown, address: string, own: string | undefined): unknown {
-  if (!(cause instanceof Error) || !('code' in cause)) return cause;
+  if (!isError(cause) || !('code' in cause)) return cause;
   const code = String(cause.code);
   // Errors of system calls, such as a refused connection, have nothing to do with TLS and are returned unchanged.
   if ('syscall' in cause) return cause;
