@@ -65,6 +65,9 @@ groups:
         expr: quorate_backup_failing == 1
         for: 15m
         annotations: { summary: 'a scheduled backup has failed, or none was finished for two periods', see: 'backups.md' }
+      - alert: QuorateDatabaseDamaged
+        expr: max by (job) (quorate_backup_damaged_databases) > 0
+        annotations: { summary: 'a database fails its integrity check; quorate status names it', see: 'backups.md' }
       - alert: QuorateBackupLogLate
         expr: time() - max by (job) (quorate_backup_log_time_seconds) > 300
         for: 5m

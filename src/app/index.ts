@@ -1,5 +1,6 @@
 export { timeLimit } from './abort.ts';
 export { type ListedBackup, listBackups, openSource } from './backups/catalogue.ts';
+export { backupsHolding, type HoldingBackup } from './backups/holding-backups.ts';
 export { backupFileName } from './backups/manifest.ts';
 export { makeTemporary } from './backups/temporary-place.ts';
 export { type ConnectOptions, connect } from './connect.ts';

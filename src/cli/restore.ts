@@ -52,7 +52,7 @@ export const restoreCommand: Command = {
       "the databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
     ...S3_OPTIONS,
     '--allow-unusable':
-      'accept tables, indexes, views and triggers that cannot work in this build of SQLite',
+      'accept databases that fail integrity_check, or whose schema cannot work in this build of SQLite',
     '--json': 'print JSON',
   },
   examples: [

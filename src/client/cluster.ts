@@ -1,11 +1,15 @@
 import {
+  flag,
   hexadecimal,
   ignore,
   type Member,
   matchesDatabase,
   type NodeId,
+  objectOf,
+  optional,
   QuorateError,
   type Role,
+  readJson,
   sameAddress,
 } from '../common/base/index.ts';
 import type { ClientRequest, ClientResponse } from '../common/wire/index.ts';
@@ -30,6 +34,7 @@ import type { CallOptions, Cluster, Database, DatabaseDigest, NodeStatusReport }
 const TIMEOUT_MS = 30_000;
 /** How long to look for a leader before reporting that there is none. */
 const LEADER_MS = 3_000;
+const CAPABILITIES = objectOf({ canScrub: optional(flag, false) });
 
 /** Sends cluster requests in dqlite's own protocol, which both Quorate nodes and C nodes understand. */
 export class ClusterHandle implements Cluster {
@@ -163,6 +168,42 @@ export class ClusterHandle implements Cluster {
       const { index, pages, sha256 } = await link.digest(database, call);
       return { index, pages, sha256: hexadecimal(sha256) };
     });
+  }
+
+  /** Returns a log index that includes everything acknowledged so far. */
+  readIndex(options: CallOptions = {}): Promise<number> {
+    return this.#within(options, (call) =>
+      this.#context.dispatcher.run(
+        { write: false, readFrom: 'leader' },
+        call,
+        async ({ address }) => (await this.#extension(address, call)).readIndex(call),
+      ),
+    );
+  }
+
+  /** Throws NOT_SUPPORTED if the node at this address is a C node or runs a release without `scrub`. */
+  async requireScrub(address: string, options: CallOptions = {}): Promise<void> {
+    await this.#within(options, (call) => this.#scrubbing(address, call));
+  }
+
+  /**
+   * Has a member remove from its directory all data that had been deleted by the log entry `index`. Returns '' if that
+   * is done, or else what the member is waiting for; the call must then be repeated. Throws like `requireScrub`.
+   */
+  scrub({ id, address }: Member, index: number, options: CallOptions = {}): Promise<string> {
+    return this.#within(options, async (call) => {
+      const link = await this.#scrubbing(address, call);
+      if (link.nodeId === id) return await link.scrub(index, call);
+      return `is not the member ${id} any more, but another node: start that member, or remove it`;
+    });
+  }
+
+  async #scrubbing(address: string, call: Call): Promise<ExtensionLink> {
+    const link = await this.#extension(address, call);
+    const older = (): QuorateError =>
+      new QuorateError('NOT_SUPPORTED', `${address} runs an older release`);
+    if (readJson(await link.status(call), CAPABILITIES, older).canScrub) return link;
+    throw older();
   }
 
   async #extension(address: string, call: Call): Promise<ExtensionLink> {

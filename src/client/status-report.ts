@@ -83,7 +83,17 @@ const STATUS = objectOf({
   logBytes: count,
   followers: listOf(objectOf({ id, match: index, state: text(), lag: count })),
   work: optional(listOf(WORK), []),
-  backup: optional(objectOf({ last: text(), problem: text(), loggedTo: optional(count) })),
+  backup: optional(
+    objectOf({
+      last: text(),
+      problem: text(),
+      loggedTo: optional(count),
+      place: optional(text()),
+      keyIds: optional(listOf(text())),
+      locked: optional(listOf(objectOf({ name: text(), keyId: text() }))),
+      damaged: optional(listOf(text())),
+    }),
+  ),
   readiness: optional(
     objectOf({ state: oneOf('serving', 'waiting', 'not-ready'), reason: text() }),
   ),

@@ -231,6 +231,9 @@ export class FakeNode implements NodeServices {
   transfer(to: NodeId): Promise<void> {
     return this.#change(`transfer ${to}`);
   }
+  async scrub(): Promise<string> {
+    return '';
+  }
   async image(database: string): Promise<DatabaseImage | undefined> {
     const bytes = this.images.get(database);
     if (bytes === undefined) return undefined;

@@ -34,6 +34,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     remove: (id) => node.remove(id),
     transfer: (to) => node.transfer(to),
     image: (database) => node.image(database),
+    scrub: (index) => node.scrub(index),
     get failureDomain() {
       return node.failureDomain;
     },

@@ -1,4 +1,4 @@
-import { type BackupFindings, ignore } from '../../common/base/index.ts';
+import { type BackupReport, ignore } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { foldersOfCluster } from './catalogue.ts';
 import { MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
@@ -8,6 +8,7 @@ import { keyIdsOf } from './sealed-files.ts';
 /** While backups lack their key, the survey is repeated this often, so that it notices when they have been deleted. */
 const REPEAT_MS = 60_000;
 
+type BackupFindings = Pick<BackupReport, 'place' | 'keyIds' | 'locked' | 'damaged'>;
 type Summary = Pick<Manifest, 'keyId'> & Pick<BackupFindings, 'damaged'>;
 
 /** Finds out for the status what could not be restored: damaged databases, and backups whose key this member lacks. */

@@ -37,18 +37,14 @@ export interface Configuration {
 }
 
 /** State of the scheduled backups, as far as the reporting node knows it. */
-export interface BackupReport extends BackupFindings {
+export interface BackupReport {
   /** Name of the newest backup by any member; '' = none yet. The name begins with the time of the backup. */
   readonly last: string;
   /** Why this node could not make a backup, and what to do; '' = nothing is wrong. */
   readonly problem: string;
   /** Latest time that a restore can reach, in ms since 1970. Set if this node archives the log beside the backup. */
   readonly loggedTo?: number | undefined;
-}
-
-/** What a member knows about the stored backups. Older releases report none of it. */
-export interface BackupFindings {
-  /** The directory or bucket to which this member writes backups. */
+  /** The directory or bucket to which this member writes backups. Older releases omit this and the rest. */
   readonly place?: string | undefined;
   /** Ids of this member's keys for backups, beginning with the one that encrypts. */
   readonly keyIds?: readonly string[] | undefined;

@@ -177,6 +177,10 @@ function ofBackups({ backup }: NodeMeasurements): Metrics {
       '1: this node could not make a scheduled backup, or write the log beside it.',
       backup && backup.problem !== '',
     ],
+    quorate_backup_damaged_databases: [
+      'Number of databases that fail their integrity check in the newest backup.',
+      backup && (backup.damaged?.length ?? 0),
+    ],
   };
 }
 

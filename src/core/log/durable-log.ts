@@ -16,7 +16,7 @@ import { COMMIT_FILE, type CommittedEntry, positionOf } from './commit-file.ts';
 import type { CountingDisk, DiskCounters } from './counting-disk.ts';
 import { EntryReader } from './entry-reader.ts';
 import { diskFailure, ignoreFull, isFull, neverFull, reported } from './errors.ts';
-import { totalBytes } from './file-names.ts';
+import { predates, totalBytes } from './file-names.ts';
 import { DurableFloor } from './floor-file.ts';
 import type { LoadedDirectory } from './load-directory.ts';
 import { storeMetadata } from './metadata-file.ts';
@@ -222,11 +222,32 @@ export class DurableLog {
   /**
    * Frees disk space by removing the older snapshot and the applied entries that the newest snapshot covers. Verifies
    * the newest snapshot first, because the removed files are the only fallback if it is damaged (S10, L10).
+   * Entries after `upTo` stay.
    */
-  async makeRoom(): Promise<boolean> {
+  async makeRoom(upTo = Number.POSITIVE_INFINITY): Promise<boolean> {
     this.#queue.checkUsable();
     if (!(await this.#snapshots.verifyNewest())) return false;
-    return await this.#queue.control(() => this.#removeSuperseded());
+    return await this.#queue.control(() => this.#removeSuperseded(upTo));
+  }
+
+  /**
+   * Closes the segment with the durable entry `index`, so that it can be removed. Returns the segment's last index, or
+   * `index` if the entry is gone already.
+   */
+  closeSegmentWith(index: number): Promise<number> {
+    return this.#queue.control(async () => {
+      if (this.#segments.find(index)?.isClosed === false) await this.#segments.rotate();
+      return this.#segments.find(index)?.last ?? index;
+    });
+  }
+
+  /** Looks at the directory itself for segments and snapshots that may hold data deleted by entry `index` (L15). */
+  async filesPredating(index: number): Promise<string[]> {
+    // Without the sync, a power loss could bring back a file that the listing does not show.
+    await this.#queue.control(() => this.#disk.syncDirectory());
+    return (await this.#disk.list())
+      .map(({ name }) => name)
+      .filter((name) => predates(name, index));
   }
 
   /** Throws SNAPSHOT_NOT_FOUND if a newer snapshot has replaced this one. `take` allocates the memory of the chunks. */
@@ -329,11 +350,11 @@ export class DurableLog {
     };
   }
 
-  async #removeSuperseded(): Promise<boolean> {
+  async #removeSuperseded(upTo = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { newest } = this.#snapshots;
     if (newest === undefined || !this.#snapshots.newestVerified) return false;
     const snapshots = await this.#snapshots.removeOld(1);
-    const segments = await this.#segments.removeUpTo(Math.min(newest.index, this.applied));
+    const segments = await this.#segments.removeUpTo(Math.min(newest.index, this.applied, upTo));
     return snapshots + segments > 0;
   }
 

@@ -54,6 +54,15 @@ export function snapshotMetaName(name: string): string {
   return `${name}.meta`;
 }
 
+/**
+ * Whether a file may hold data that had been deleted by entry `index`: a segment with an entry up to there, or an earlier
+ * snapshot. Temporary files count, too. An open segment does not, since its name does not tell.
+ */
+export function predates(name: string, index: number): boolean {
+  const own = name.startsWith(TEMPORARY_PREFIX) ? name.slice(TEMPORARY_PREFIX.length) : name;
+  return Number(SEGMENT.exec(own)?.[1]) <= index || Number(SNAPSHOT.exec(own)?.[3]) < index;
+}
+
 export function totalBytes(files: readonly FileInfo[]): number {
   return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }

@@ -15,8 +15,9 @@ import {
 } from '../../common/base/index.ts';
 import { crc32 } from '../../common/wire/index.ts';
 import { type Checkpoint, writeCheckpoint } from './checkpoint-file.ts';
+import { isFull } from './errors.ts';
 import { PlaceAllocator } from './place-allocator.ts';
-import { isZero, publish } from './whole-file.ts';
+import { isZero, publish, removeDurably } from './whole-file.ts';
 
 /** Maximum number of bytes written before a sync. One large sync at the end would delay the writes of the log. */
 const SYNC_BYTES = 8 * 1024 * 1024;
@@ -24,6 +25,8 @@ const SYNC_BYTES = 8 * 1024 * 1024;
 const MOVED_PAGES = 256;
 /** Maximum number of pages that one checkpoint moves to compact the file. This keeps each checkpoint short. */
 const MOVED_PAGES_MAX = 65_536;
+/** Number of free positions that are erased with one sync. Checkpoints have to wait meanwhile. */
+const ERASED_PLACES = 2_048;
 /** How long a checkpoint waits for a program that holds its file. Short, since writers may wait for its memory. */
 const HELD_WAIT_MS = 1_000;
 
@@ -301,6 +304,53 @@ export class PageFile {
     this.isUsable = false;
     await this.#end([]);
     this.isUsable = true;
+  }
+
+  /** File positions of outdated pages that cannot be freed yet. */
+  get outdatedPlaces(): readonly number[] {
+    return this.#unnamed;
+  }
+
+  /**
+   * Removes the checkpoint on disk, and frees the outdated pages that only it has kept. Call this right after a
+   * checkpoint that moved no pages and was not published. Until the next one, a start reads the snapshot instead.
+   */
+  async dropCheckpoint(): Promise<void> {
+    assert(this.#file === undefined && this.isUnnamed, 'the checkpoint is in use');
+    this.#hasCheckpoint = false;
+    await removeDurably(this.#disk, [CHECKPOINT_NAME]);
+    const retained = new Set(this.#retained);
+    for (const place of this.#unnamed) if (!retained.has(place)) this.#places.free(place);
+    this.#unnamed = this.#unnamed.filter((place) => retained.has(place));
+  }
+
+  /**
+   * Overwrites some free positions from `from` on with zeroes, and cuts off the free end of the file, durably (L15).
+   * Returns where to continue, or undefined at the end. No checkpoint may run meanwhile. Throws DiskError.
+   */
+  async erase(from: number): Promise<number | undefined> {
+    assert(this.#file === undefined && this.isUsable, 'a checkpoint is being written');
+    const file = await this.#disk.open(PAGES_NAME, 'write').catch(ignoreMissing);
+    if (file === undefined) return undefined;
+    try {
+      await this.#shorten(file);
+      let run = this.#places.freeRun(from, MOVED_PAGES);
+      for (let erased = 0; run !== undefined && erased < ERASED_PLACES; ) {
+        await file.write(run.first * PAGE_SIZE_BYTES, [
+          new Uint8Array(run.length * PAGE_SIZE_BYTES),
+        ]);
+        erased += run.length;
+        run = this.#places.freeRun(run.first + run.length, MOVED_PAGES);
+      }
+      await file.sync();
+      return run?.first;
+    } catch (error) {
+      // A failed sync may have dropped pages that an unpublished checkpoint wrote, so none may be published any more.
+      if (!isFull(error)) this.isUsable = false;
+      throw error;
+    } finally {
+      await file.close();
+    }
   }
 
   /** Drops the checkpoint that is being written, if there is one. The last one stays. */

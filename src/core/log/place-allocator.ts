@@ -41,6 +41,15 @@ export class PlaceAllocator {
     while (this.end > 1 && this.#taken[this.end - 1] === 0) this.end--;
   }
 
+  /** Returns the first run of free positions from `from` on, of at most `lengthMax`; undefined = none before `end`. */
+  freeRun(from: number, lengthMax: number): Run | undefined {
+    const first = this.#taken.indexOf(0, from);
+    if (first < 0 || first >= this.end) return undefined;
+    let length = 1;
+    while (length < lengthMax && this.#taken[first + length] === 0) length++;
+    return { first, length };
+  }
+
   /** Restarts the search for free positions at the beginning of the file. */
   rewind(): void {
     this.#at = 1;

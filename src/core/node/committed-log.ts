@@ -3,6 +3,7 @@ import { encodeRun, RUN_ENTRIES_MAX } from '../log/index.ts';
 import type { NodeContext } from './context.ts';
 import type { LogPiece } from './contract.ts';
 import type { Replica } from './replica.ts';
+import type { Snapshots } from './snapshots/snapshots.ts';
 
 /** Size limit of a `LogPiece`, in bytes of entry data. A single entry may be larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -36,7 +37,11 @@ export class LogMarks {
   }
 }
 
-type MarkingNode = NodeContext & { readonly replica: Replica; readonly marks: LogMarks };
+type MarkingNode = NodeContext & {
+  readonly replica: Replica;
+  readonly marks: LogMarks;
+  readonly snapshots: Snapshots;
+};
 
 /**
  * Reads the committed log, to be archived beside a backup. Returns the next applied entries after index `after`;
@@ -54,6 +59,7 @@ export async function readCommittedLog(
     calls.releaseCut(id);
     return { last: index, time: now, isAll: false, bytes: new Uint8Array(0) };
   }
+  node.snapshots.scrubber.archiving(after);
   const applied = replica.applied.index;
   if (applied <= after) return { last: after, time: now, isAll: true, bytes: new Uint8Array(0) };
   const { last: marked, time } = marks.behind(after) ?? { last: applied, time: now };

@@ -347,7 +347,7 @@ test('mutated bytes give a DecodeError or a message, nothing else (W2)', () => {
       (message, changes, cut) => {
         const body = message.slice(8, message.length - cut);
         for (const [at, byte] of changes) if (body.length > 0) body[at % body.length] = byte;
-        for (let type = 30; type < 44; type++) {
+        for (let type = 30; type < 46; type++) {
           harmless(() => decodeExtensionRequest(type, body));
           harmless(() => decodeExtensionResponse(type, body));
         }

@@ -1,4 +1,9 @@
-import type { ChangedPages, LogIndex, StoredPages } from '../../../common/base/index.ts';
+import {
+  type ChangedPages,
+  type LogIndex,
+  QuorateError,
+  type StoredPages,
+} from '../../../common/base/index.ts';
 import { isFull } from '../../log/index.ts';
 import type { Cut } from '../machine-calls.ts';
 import { CutTask, pause, reportFailure } from './cut-task.ts';
@@ -13,6 +18,8 @@ const REFUSED = 'the checkpoint file could not be replaced; the next checkpoint 
 export class Checkpointer extends CutTask {
   /** Value of `appliedBytes` when the last checkpoint began. The distance to the next one counts from there. */
   #last = 0;
+  /** True while `exclusively` waits for the running checkpoint, so that no further one starts. */
+  #isReserved = false;
 
   /** Makes a checkpoint due now. Call this after loading a snapshot, so that a restart can use the page file. */
   hurry(): void {
@@ -26,23 +33,60 @@ export class Checkpointer extends CutTask {
 
   /** Call this when entries were applied or became durable. */
   check(): void {
-    if (this.running !== undefined || this.isCancelled) return;
+    if (this.running !== undefined || this.isCancelled || this.#isReserved) return;
     if (this.appliedBytes - this.#last < this.#dueBytes) return;
     if (!this.node.log.pages.isUsable) return;
-    this.running = this.#run().finally(() => {
+    this.#occupy(this.#run(false));
+  }
+
+  #occupy(work: Promise<unknown>): void {
+    const end = (): void => {
       this.running = undefined;
       this.check();
+    };
+    this.running = work.then(end, end);
+  }
+
+  /**
+   * Runs `work` on the page file between two checkpoints. Calls must not overlap. Throws CANCELLED while a snapshot is
+   * installed or the node stops, and FILE_FAILED if the page file cannot be written any more.
+   */
+  async exclusively<T>(work: () => Promise<T>): Promise<T> {
+    this.#isReserved = true;
+    await this.running;
+    this.#isReserved = false;
+    if (this.isCancelled) throw new QuorateError('CANCELLED', 'a snapshot is being received');
+    if (!this.node.log.pages.isUsable) {
+      throw new QuorateError('FILE_FAILED', 'the page file has failed: restart the node');
+    }
+    const result = work();
+    this.#occupy(result);
+    return await result;
+  }
+
+  /**
+   * Brings the page file up to date, and frees all outdated pages that no reader needs. Returns false if the checkpoint
+   * has failed. Throws like `exclusively`, and DiskError.
+   */
+  releaseOutdated(): Promise<boolean> {
+    const { pages } = this.node.log;
+    return this.exclusively(async () => {
+      if (!(await this.#run(true))) return false;
+      // An idle cluster may never get the entry that a new checkpoint needs, so do without one.
+      if (pages.isUnnamed) await pages.dropCheckpoint();
+      return true;
     });
   }
 
-  async #run(): Promise<void> {
+  /** Makes a checkpoint, and returns whether its pages were stored. `isScrubbing` = the old log has just been removed. */
+  async #run(isScrubbing: boolean): Promise<boolean> {
     const { calls, log } = this.node;
     this.#last = this.appliedBytes;
     let cut: Cut | undefined;
     let stored: readonly StoredPages[] | undefined;
     try {
       cut = await this.cut();
-      stored = await this.#store(cut);
+      stored = await this.#store(cut, isScrubbing);
     } catch (error) {
       if (isFull(error)) this.#last += FULL_FACTOR * this.thresholds.checkpointBytes;
       if (!this.isCancelled) reportFailure(this.node, FAILED, error);
@@ -50,9 +94,13 @@ export class Checkpointer extends CutTask {
       if (stored === undefined) await log.pages.abort().catch(() => undefined);
       if (cut !== undefined) calls.releaseCut(cut.id, stored);
     }
+    return stored !== undefined;
   }
 
-  async #store({ id, index, databases, retainedPlaces }: Cut): Promise<StoredPages[] | undefined> {
+  async #store(
+    { id, index, databases, retainedPlaces }: Cut,
+    isScrubbing: boolean,
+  ): Promise<StoredPages[] | undefined> {
     const { calls, log, raft, replica, cluster, options } = this.node;
     const { clock } = options;
     const names = databases.map(({ name }) => name);
@@ -72,7 +120,8 @@ export class Checkpointer extends CutTask {
       if (!replica.applyQueue.isMemoryFull) await pause(clock, clock.now() - beganAt);
     }
     let beganAt = clock.now();
-    for await (const moved of log.pages.move(names)) {
+    // Compaction would leave pages at outdated positions, which only the next checkpoint frees.
+    for await (const moved of isScrubbing ? [] : log.pages.move(names)) {
       stored.push(moved);
       if (this.isCancelled) return undefined;
       // Stop relocating pages in the file: writers need the memory that finishing this checkpoint will free.
@@ -82,7 +131,7 @@ export class Checkpointer extends CutTask {
     }
     await cluster.store();
     if (this.isCancelled) return undefined;
-    const stands = committed !== undefined && this.#stands(committed.index, index);
+    const stands = committed !== undefined && this.#stands(committed.index, index, isScrubbing);
     if (stands && state !== undefined) {
       // A refused checkpoint is tried again after the usual interval, since the other program may need a while.
       const refusal = await log.finishCheckpoint(state, committed, names);
@@ -100,9 +149,10 @@ export class Checkpointer extends CutTask {
    * Whether a restart may use a checkpoint at `index`: a committed entry at or after it must be in the log on disk.
    * That can be false while a member catches up (M1), and right after a snapshot, when the log has no entries.
    */
-  #stands(committed: number, index: LogIndex): boolean {
+  #stands(committed: number, index: LogIndex, isScrubbing: boolean): boolean {
     const { log, raft } = this.node;
-    const isInLog = !log.pages.isUnnamed || committed > (log.snapshot?.index ?? 0);
+    const mayBeEmpty = log.pages.isUnnamed || isScrubbing;
+    const isInLog = !mayBeEmpty || committed > (log.snapshot?.index ?? 0);
     return committed >= index && isInLog && raft.durability.stored >= committed;
   }
 }

@@ -6,6 +6,7 @@ import type { SendingNode } from '../peers/transport.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { type CuttingNode, reportFailure } from './cut-task.ts';
 import { SnapshotRestore } from './restore.ts';
+import { Scrubber } from './scrubber.ts';
 import { sendSnapshot } from './sender.ts';
 import { SnapshotTaker } from './taker.ts';
 
@@ -17,6 +18,7 @@ export class Snapshots {
   readonly #node: SnapshotNode;
   readonly #taker: SnapshotTaker;
   readonly #checkpointer: Checkpointer;
+  readonly scrubber: Scrubber;
   /**
    * Last log index at startup. No snapshot is taken until this entry is applied, because an earlier snapshot would be
    * outdated before it was written.
@@ -32,6 +34,7 @@ export class Snapshots {
     this.#recovered = node.raft.log.lastIndex;
     this.#checkpointer = new Checkpointer(node);
     this.#taker = new SnapshotTaker(node);
+    this.scrubber = new Scrubber(node, this.#taker, this.#checkpointer);
   }
 
   /** Call this when entries that were committed earlier have become durable here. */

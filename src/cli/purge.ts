@@ -1,0 +1,117 @@
+import { backupsHolding, type HoldingBackup, openSource, type S3Options } from '../app/index.ts';
+import { type Cluster, type PurgeResult, purgeDatabase } from '../client/index.ts';
+import { messageOf, namesText, printable } from '../common/base/index.ts';
+import type { ClusterDatabase } from '../migrations/index.ts';
+
+/** A reason for waiting is printed once it has lasted this long, and again after `REPEAT_MS`. */
+const SILENCE_MS = 2_000;
+const REPEAT_MS = 30_000;
+const STATUS_MS = 5_000;
+
+const HOLDS: Readonly<Record<HoldingBackup['holds'], string>> = {
+  copy: 'has a copy',
+  log: 'may have it in its log',
+  unknown: 'is unfinished or unreadable, and may have it',
+};
+
+export interface PurgeSettings {
+  /** Where this machine finds the backups; undefined = where the members say that they write them. */
+  readonly backups: string | undefined;
+  readonly s3: S3Options;
+  readonly signal: AbortSignal;
+  /** Told repeatedly what the purge is waiting for. */
+  readonly onWaiting: (reasons: readonly string[]) => void;
+}
+
+/** Runs `quorate delete --purge`, and prints each step when it is done. */
+export async function runPurge(database: ClusterDatabase, settings: PurgeSettings): Promise<void> {
+  const { name, cluster } = database;
+  const report = waitReporter();
+  let isDeleted = false;
+  const result = await purgeDatabase(database, cluster, {
+    signal: settings.signal,
+    onRevoked: (token) => say(`revoked the token ${token}`),
+    onDeleted: () => {
+      isDeleted = true;
+      say(`deleted ${name}`);
+    },
+    onWaiting: (reasons) => {
+      settings.onWaiting(reasons);
+      report(reasons);
+    },
+  });
+  if (!isDeleted)
+    say(`there was no database ${name}: it was deleted earlier, or the name is wrong`);
+  const members = result.members.map(({ address }) => address).sort();
+  say(`purged: no member's directory holds data of ${name} (${members.join(', ')})`);
+  if (result.sharedTokens.length > 0) {
+    say(
+      `these tokens stay, since they also open other databases: ${namesText(result.sharedTokens)}`,
+    );
+  }
+  for (const line of await backupLines(cluster, name, result, settings)) say(line);
+}
+
+function say(line: string): void {
+  console.log(printable(line));
+}
+
+function waitReporter(): (reasons: readonly string[]) => void {
+  let dueAt = new Map<string, number>();
+  return (reasons) => {
+    const now = performance.now();
+    const next = new Map<string, number>();
+    for (const reason of reasons) {
+      // A reason stays the same while its details in parentheses change.
+      const key = reason.replace(/\(.*\)/s, '');
+      const due = dueAt.get(key) ?? now + SILENCE_MS;
+      if (now >= due) console.error(printable(`quorate: waiting: ${reason}`));
+      next.set(key, now >= due ? now + REPEAT_MS : due);
+    }
+    dueAt = next;
+  };
+}
+
+async function backupLines(
+  cluster: Cluster,
+  database: string,
+  { members, index }: PurgeResult,
+  { backups, s3 }: PurgeSettings,
+): Promise<string[]> {
+  const asking = members.map(({ address }) =>
+    cluster.status(address, { timeoutMs: STATUS_MS }).catch(() => undefined),
+  );
+  const states = await Promise.all(asking);
+  const reports = states.flatMap((state) => state?.backup ?? []);
+  const newest = reports.reduce((best, { last }) => (last > best ? last : best), '');
+  const places = new Set(
+    backups === undefined ? reports.flatMap(({ place }) => place ?? []) : [backups],
+  );
+  if (places.size === 0) {
+    return [
+      'no member reports scheduled backups. Earlier backups and dumps that you have elsewhere still hold the data',
+    ];
+  }
+  const lines = [];
+  for (const from of places) {
+    try {
+      const { place } = await openSource(from, s3);
+      // A directory of the same name on this machine may be another one than that of the members.
+      if (backups === undefined && newest !== '' && (await place.folder(newest)) === undefined) {
+        throw new Error(`the newest backup, ${newest}, is not there`);
+      }
+      const found = await backupsHolding(place, { database, index, newest });
+      lines.push(
+        found.length === 0
+          ? `no backup in ${from} holds it`
+          : `backups in ${from} that still hold it, until they are removed:`,
+      );
+      for (const { name, holds } of found) lines.push(`  ${name} ${HOLDS[holds]}`);
+    } catch (error) {
+      lines.push(
+        `ALL earlier backups in ${from} may still hold it. They cannot be listed from here: ${messageOf(error)}. Repeat the command where they can be read, or with --backups`,
+      );
+    }
+  }
+  return lines;
+}

@@ -1,0 +1,72 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
+import { Program, quorateInProcess, startInProcess, stopAll } from '../process/program.ts';
+import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
+import { buildCNode, interoperabilityRequired } from './peers.ts';
+import { freePort, NodeProcess } from './processes.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-purge-members-'));
+const MANUAL = { roles: 'manual' } as const;
+
+afterEach(stopAll);
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+const purgeCommand = (address: string) => ['delete', '-s', address, 'app', '--purge', '--yes'];
+
+async function startWithData(name: string) {
+  const node = await startInProcess(join(root, name), MANUAL);
+  await node.database('app').execute('create table t (a)');
+  await node.cluster.tokens.add('tenant', { databases: 'app' });
+  return node;
+}
+
+/** Adds a member that cannot purge, and checks that the command refuses before it changes anything. */
+async function expectRefusal(name: string, other: NodeProcess, reason: string): Promise<void> {
+  const node = await startWithData(name);
+  onTestFinished(async () => void (await other.stop('SIGKILL')));
+  await other.start();
+  await node.cluster.add(2n, other.address);
+  await node.cluster.assign(2n, 'stand-by');
+  const { code, stdout, stderr } = await quorateInProcess(purgeCommand(node.address));
+  expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
+  expect(stderr).toContain(`${other.address} ${reason}, and cannot purge its directory`);
+  expect(await node.cluster.databases('app')).toEqual(['app']);
+  expect(await node.cluster.tokens.list()).toHaveLength(1);
+}
+
+it('a purge is refused beside a member of an earlier release', async () => {
+  await buildRelease(RELEASE_2, join(root, 'earlier'));
+  const program = join(root, 'earlier', 'bin', 'quorate.js');
+  const flags = ['--start', 'wait', '--id', '2', '--roles', 'manual'];
+  const other = NodeProcess.inPlace(await freePort(), join(root, 'old'), flags, program);
+  await expectRefusal('beside-old', other, 'runs an older release');
+});
+
+it('a purge is refused beside a C node', async ({ skip }) => {
+  const program = join(root, 'c-node');
+  const missing = await buildCNode(program);
+  if (missing !== undefined && !interoperabilityRequired) skip(missing);
+  mkdirSync(join(root, 'c'));
+  const other = NodeProcess.c(program, 2, await freePort(), join(root, 'c'));
+  await expectRefusal('beside-c', other, 'is no Quorate node');
+});
+
+it('a purge does not end while a spare has an old replica', async () => {
+  const node = await startWithData('first');
+  const spare = await startInProcess(join(root, 'spare'), { ...MANUAL, join: [node.address] });
+  await node.cluster.assign(spare.id, 'stand-by');
+  await expect
+    .poll(async () => (await spare.status()).databases, { timeout: 60_000 })
+    .toContain('app');
+  await node.cluster.assign(spare.id, 'spare');
+  const purging = Program.quorate(purgeCommand(node.address));
+  await purging.says(`quorate cluster assign ${spare.id} stand-by`);
+  expect(purging.stdout).toBe('revoked the token tenant\ndeleted app\n');
+  await node.cluster.assign(spare.id, 'stand-by');
+  expect(await purging.finish()).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('purged'),
+  });
+});
