@@ -15,7 +15,7 @@ RUN npm ci --ignore-scripts \
 FROM node:24-alpine
 COPY --from=build /installed /usr/local
 # The user "node" comes with the image.
-RUN mkdir /data && chown node:node /data
+RUN mkdir /data /backups && chown node:node /data /backups
 USER node
 VOLUME /data
 EXPOSE 9001

@@ -1,10 +1,12 @@
 # Three nodes on one computer, to try a cluster. Their network is their own; only the HTTP ports are reachable, from this computer.
+# README.md makes the two keys. The commands differ only in --address.
 x-node: &node
   image: quorate
   build:
     context: ../..
   restart: unless-stopped
   stop_grace_period: 30s
+  secrets: [data.key, backup.key]
   healthcheck:
     test: [CMD, wget, -q, -O, '-', 'http://127.0.0.1:8080/readyz']
     interval: 10s
@@ -13,22 +15,34 @@ services:
   n1:
     <<: *node
     command: >-
-      start --dir /data --address n1:9001 --join n1:9001,n2:9001,n3:9001 --http 0.0.0.0:8080 --insecure
-      --start ${START:-auto}
-    volumes: ['n1:/data']
+      start --dir /data --address n1:9001 --peers n1:9001,n2:9001,n3:9001 --http 0.0.0.0:8080 --insecure
+      --key-file /run/secrets/data.key
+      --backup-every 1h --backup-to /backups/quorate --backup-key-file /run/secrets/backup.key
+    volumes: ['n1:/data', 'backups:/backups']
     ports: ['127.0.0.1:8081:8080']
   n2:
     <<: *node
-    command: start --dir /data --address n2:9001 --join n1:9001,n2:9001,n3:9001 --http 0.0.0.0:8080 --insecure
-    volumes: ['n2:/data']
+    command: >-
+      start --dir /data --address n2:9001 --peers n1:9001,n2:9001,n3:9001 --http 0.0.0.0:8080 --insecure
+      --key-file /run/secrets/data.key
+      --backup-every 1h --backup-to /backups/quorate --backup-key-file /run/secrets/backup.key
+    volumes: ['n2:/data', 'backups:/backups']
     ports: ['127.0.0.1:8082:8080']
   n3:
     <<: *node
-    command: start --dir /data --address n3:9001 --join n1:9001,n2:9001,n3:9001 --http 0.0.0.0:8080 --insecure
-    volumes: ['n3:/data']
+    command: >-
+      start --dir /data --address n3:9001 --peers n1:9001,n2:9001,n3:9001 --http 0.0.0.0:8080 --insecure
+      --key-file /run/secrets/data.key
+      --backup-every 1h --backup-to /backups/quorate --backup-key-file /run/secrets/backup.key
+    volumes: ['n3:/data', 'backups:/backups']
     ports: ['127.0.0.1:8083:8080']
+
+secrets:
+  data.key: { file: secrets/data.key }
+  backup.key: { file: secrets/backup.key }
 
 volumes:
   n1:
   n2:
   n3:
+  backups:

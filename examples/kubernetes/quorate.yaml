@@ -1,4 +1,4 @@
-# Three nodes with a certificate and a volume each. README.md makes the secret that they need.
+# Three nodes with an encrypted volume each, and hourly backups. README.md makes the secrets that they need.
 apiVersion: v1
 kind: Service
 metadata:
@@ -36,7 +36,7 @@ metadata:
 spec:
   serviceName: quorate
   replicas: 3
-  # After a loss of all pods none is ready before a majority runs: they must not wait for each other.
+  # No pod is ready before the others run, so they must start together.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: quorate }
@@ -56,18 +56,24 @@ spec:
         - name: quorate
           image: quorate
           env:
-            # The pod that founds the cluster. README.md makes this map for the first start only.
-            - name: FOUNDER
+            - name: POD
               valueFrom:
-                configMapKeyRef: { name: quorate-founder, key: pod, optional: true }
-          command: [sh, -c]
+                fieldRef: { fieldPath: metadata.name }
+          envFrom:
+            - secretRef: { name: quorate-backup }
           args:
-            - >-
-              exec quorate start --dir /data --address $HOSTNAME.quorate:9001
-              --join quorate-0.quorate:9001,quorate-1.quorate:9001,quorate-2.quorate:9001
-              --start $([ "$HOSTNAME" = "$FOUNDER" ] && echo bootstrap || echo auto)
-              --cert /secret/cluster.crt --key /secret/cluster.key
-              --http 0.0.0.0:8080 --http-token-file /secret/tokens
+            - start
+            - --dir=/data
+            - --address=$(POD).quorate:9001
+            - --peers=quorate-0.quorate:9001,quorate-1.quorate:9001,quorate-2.quorate:9001
+            - --cert=/secret/cluster.crt
+            - --key=/secret/cluster.key
+            - --key-file=/secret/data.key
+            - --http=0.0.0.0:8080
+            - --http-token-file=/secret/tokens
+            - --backup-every=1h
+            - --backup-to=$(BACKUP_TO)
+            - --backup-key-file=/secret/backup.key
           ports:
             - { name: node, containerPort: 9001 }
             - { name: https, containerPort: 8080 }

@@ -1,104 +1,136 @@
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
-import { afterAll, afterEach, expect, it } from 'vitest';
+import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { freePort } from '../interop/processes.ts';
-import { PROGRAM, Program } from './program.ts';
+import { S3Server } from '../support/s3-server.ts';
+import { PROGRAM, Program, quorateInProcess } from './program.ts';
 
-/* The commands of the manifests in examples/, as plain processes on this computer: names and ports are replaced, nothing else. */
+/* The commands of the manifests in examples/, as plain processes without a shell: names, paths and ports are replaced, nothing else. */
 
-const EXAMPLES = fileURLToPath(new URL('../../examples', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'quorate-manifests-'));
-symlinkSync(PROGRAM, join(root, 'quorate'));
-const env = { PATH: `${root}:${process.env.PATH}` };
+const example = (path: string) =>
+  readFileSync(new URL(`../../examples/${path}`, import.meta.url), 'utf8');
 
 afterEach(() => Program.killAll());
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-interface Place {
-  readonly name: string;
-  readonly address: string;
-  readonly http: string;
-  readonly data: string;
+/** Runs the `mkdir` and `openssl` lines of a README in a new directory, and returns it. */
+function secretsOf(readme: string): string {
+  const lines = example(readme).replaceAll('\\\n', '').split('\n');
+  const cwd = mkdtempSync(join(root, 'secrets-'));
+  const script = lines.filter((line) => /^(mkdir|openssl) /.test(line)).join('\n');
+  execFileSync('sh', ['-ec', script], { cwd, stdio: 'ignore' });
+  return cwd;
 }
 
-async function places(names: readonly string[]): Promise<readonly Place[]> {
-  const found: Place[] = [];
-  for (const name of names) {
-    const address = `127.0.0.1:${await freePort()}`;
+/** Starts a node for each host name. Returns their HTTP addresses once all are encrypted voters and have a backup. */
+async function startCluster(
+  commands: ReadonlyMap<string, readonly string[]>,
+  paths: Readonly<Record<string, string>>,
+  { env = {}, tls = [] as readonly string[] } = {},
+): Promise<readonly string[]> {
+  const addresses: Record<string, string> = {};
+  for (const host of commands.keys()) addresses[`${host}:9001`] = `127.0.0.1:${await freePort()}`;
+  const ports: string[] = [];
+  for (const args of commands.values()) {
     const http = `127.0.0.1:${await freePort()}`;
-    found.push({ name, address, http, data: mkdtempSync(join(root, 'data-')) });
+    const own = { ...addresses, ...paths, '0.0.0.0:8080': http };
+    const data = mkdtempSync(join(root, 'data-'));
+    const local = args.map((arg) =>
+      Object.entries(own).reduce(
+        (text, [from, to]) => text.replaceAll(from, to),
+        arg.replace(/(?<=^|=)\/data$/, data),
+      ),
+    );
+    new Program([process.execPath, PROGRAM, ...local], { env });
+    ports.push(http);
   }
-  return found;
+  const servers = Object.values(addresses).join();
+  const status = async () => (await quorateInProcess(['status', '-s', servers, ...tls])).stdout;
+  const patient = { timeout: 90_000, interval: 500 };
+  await expect.poll(status, patient).toMatch(/^OK: .*3 of 3 voters(.* key \w{16}){3}/s);
+  // A cluster without databases makes no backup.
+  await quorateInProcess(['shell', '-s', servers, ...tls, 'app', 'create table t (x)']);
+  await expect.poll(status, patient).toContain('newest backup: ');
+  return ports;
 }
 
-/** What the command of one node says, for this computer. */
-function local(command: string, own: Place, all: readonly Place[]): string {
-  const text = command.replace('0.0.0.0:8080', own.http).replace('/data', own.data);
-  return all.reduce((rest, { name, address }) => rest.replaceAll(`${name}:9001`, address), text);
+async function bucket(): Promise<Record<string, string>> {
+  const s3 = await S3Server.start();
+  onTestFinished(() => s3.close());
+  return { ...s3.env, BACKUP_TO: 's3://bucket/quorate' };
 }
+
+const tlsIn = (secrets: string) => ['-c', `${secrets}/cluster.crt`, '-k', `${secrets}/cluster.key`];
 
 it('the nodes of the compose file form a cluster, and are ready', async () => {
-  const { services } = parse(readFileSync(`${EXAMPLES}/compose/compose.yaml`, 'utf8'), {
-    merge: true,
-  }) as { services: Record<string, { command: string }> };
-  const all = await places(Object.keys(services));
-  for (const own of all) {
-    const command = services[own.name]?.command.replace(/\$\{START:-auto\}/, 'bootstrap') ?? '';
-    const shell = ['sh', '-c', `exec quorate ${local(command, own, all)}`];
-    await new Program(shell, { env }).says('serves', 60_000);
-  }
-  expect(all.length).toBe(3);
-  for (const { http } of all) {
+  const { services } = parse(example('compose/compose.yaml'), { merge: true }) as {
+    services: Record<string, { command: string }>;
+  };
+  const commands = Object.entries(services).map(
+    ([name, { command }]) => [name, command.split(' ')] as const,
+  );
+  const secrets = secretsOf('compose/README.md');
+  const paths = { '/run/secrets': `${secrets}/secrets`, '/backups': secrets };
+  for (const http of await startCluster(new Map(commands), paths)) {
     const ready = async () => (await fetch(`http://${http}/readyz`)).status;
     await expect.poll(ready, { timeout: 20_000 }).toBe(200);
   }
 });
 
 it('the pods of Kubernetes form a cluster with certificates, and answer the probes', async () => {
-  const secret = mkdtempSync(join(root, 'secret-'));
-  const readme = readFileSync(`${EXAMPLES}/kubernetes/README.md`, 'utf8');
-  const making = /openssl req [\s\S]*? > tokens/.exec(readme)?.[0] ?? '';
-  execFileSync('sh', ['-c', making], { cwd: secret, stdio: 'ignore' });
-  const documents = parseAllDocuments(readFileSync(`${EXAMPLES}/kubernetes/quorate.yaml`, 'utf8'));
+  const secrets = secretsOf('kubernetes/README.md');
+  const documents = parseAllDocuments(example('kubernetes/quorate.yaml'));
   expect(documents.flatMap(({ errors }) => errors)).toEqual([]);
-  const set = documents
-    .map((document) => document.toJS())
-    .find(({ kind }) => kind === 'StatefulSet');
-  const [container] = set.spec.template.spec.containers;
-  // What is in the manifest comes back with each `kubectl apply`.
-  const { name, key, optional } = container.env[0].valueFrom.configMapKeyRef;
-  const map = new RegExp(`create configmap ${name} --from-literal=${key}=(\\S+)`);
-  const [, founder = ''] = map.exec(readme) ?? [];
-  expect([founder, optional]).toEqual(['quorate-0', true]);
-  const certificate = new X509Certificate(readFileSync(join(secret, 'cluster.crt')));
-  for (const { kind, metadata } of documents.map((document) => document.toJS())) {
+  const objects = documents.map((document) => document.toJS());
+  const certificate = new X509Certificate(readFileSync(join(secrets, 'cluster.crt')));
+  for (const { kind, metadata } of objects) {
     if (kind === 'Service') expect(certificate.checkHost(metadata.name)).toBe(metadata.name);
   }
-  const names = Array.from({ length: set.spec.replicas }, (_, index) => `quorate-${index}`);
-  const all = await places(names.map((name) => `${name}.quorate`));
-  const programs = all.map((own, index) => {
-    const command = container.args[0].replace('$HOSTNAME.quorate', own.name);
-    const text = local(command, own, all).replaceAll('/secret', secret);
-    const variables = { HOSTNAME: `${names[index]}`, FOUNDER: founder };
-    return new Program([...container.command, text], { env: { ...env, ...variables } });
+  const { spec } = objects.find(({ kind }) => kind === 'StatefulSet');
+  const [container] = spec.template.spec.containers;
+  expect(container.command).toBeUndefined();
+  const env = await bucket();
+  const commands = Array.from({ length: spec.replicas }, (_, index) => {
+    const variables: typeof env = { ...env, [container.env[0].name]: `quorate-${index}` };
+    const args = (container.args as string[]).map((arg) =>
+      arg.replace(/\$\((\w+)\)/, (_text, name) => variables[name]),
+    );
+    return [`quorate-${index}.quorate`, args] as const;
   });
-  for (const program of programs) await program.says('serves', 60_000);
-  const probes = [container.livenessProbe, container.readinessProbe];
-  for (const { httpGet } of probes) {
+  const options = { env, tls: tlsIn(secrets) };
+  const ports = await startCluster(new Map(commands), { '/secret/': `${secrets}/` }, options);
+  for (const { httpGet } of [container.livenessProbe, container.readinessProbe]) {
     expect(httpGet.scheme).toBe('HTTPS');
-    for (const { http } of all) {
+    for (const http of ports) {
       await expect
         .poll(() => answer(`https://${http}${httpGet.path}`), { timeout: 20_000 })
         .toBe(200);
     }
   }
+});
+
+it('the systemd unit forms a cluster on three hosts', async () => {
+  const secrets = secretsOf('kubernetes/README.md');
+  const unit = example('systemd/quorate.service').replaceAll('\\\n', '');
+  const [, line] = /^ExecStart=\S+ (.*)$/m.exec(unit) ?? [];
+  const env = await bucket();
+  const variables = {
+    ...env,
+    STATE_DIRECTORY: '/data',
+    CREDENTIALS_DIRECTORY: secrets,
+  } as typeof env;
+  const command = line.replace(/\$\{(\w+)\}/g, (_text, name) => variables[name]);
+  const commands = ['n1', 'n2', 'n3'].map(
+    (host) => [host, command.replace('%H', host).split(/ +/)] as const,
+  );
+  await startCluster(new Map(commands), { '/etc/quorate': secrets }, { env, tls: tlsIn(secrets) });
 });
 
 /** As the kubelet asks: without a certificate, and without looking at that of the server. */
