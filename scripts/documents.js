@@ -1,7 +1,7 @@
 // Checks documents: links inside the repository lead to existing files and headings, the site lists every page, every
 // limit that users meet is documented, and no text names a path of the machine on which it was written.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { PAGES } from '../site/.vitepress/pages.js';
@@ -11,10 +11,10 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp', 'api']);
 const errors = [];
 
-/** Returns the documents in a folder, relative to the root. */
+/** Returns the documents in a folder, relative to the root and with slashes on every system. */
 function documents(folder) {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-    const name = join(folder, entry.name);
+    const name = posix.join(folder, entry.name);
     if (entry.isDirectory()) return SKIPPED.has(entry.name) ? [] : documents(name);
     return name.endsWith('.md') ? [name] : [];
   });
@@ -47,7 +47,7 @@ for (const name of documents('.')) {
 
 const listed = Object.values(PAGES).flatMap((pages) => Object.values(pages));
 for (const page of documents('docs')) {
-  const isListed = listed.includes(page) || dirname(page) === join('docs', 'spec');
+  const isListed = listed.includes(page) || dirname(page) === 'docs/spec';
   if (!isListed) errors.push(`${page}: name it in site/.vitepress/pages.js`);
 }
 for (const page of listed) {

@@ -1,7 +1,7 @@
 // Compares the public declarations of the package, without comments, with test/public-api.md. A difference fails until
 // `npm run api` has written it there, so that a review sees each change of the public types. Needs `npm run build`.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
@@ -22,7 +22,9 @@ function declarations(name) {
   return `## ${name}\n\n\`\`\`ts\n${code}\`\`\`\n`;
 }
 
-const names = readdirSync(types, { recursive: true }).filter((name) => name.endsWith('.d.ts'));
+const names = readdirSync(types, { recursive: true })
+  .map((name) => name.replaceAll(sep, '/'))
+  .filter((name) => name.endsWith('.d.ts'));
 const sections = [
   '# Public types\n\nWritten by `npm run api`.\n',
   ...names.sort().map(declarations),

@@ -3,7 +3,7 @@
 // not know what is built on them, and only app uses core (S13). Imports between the parts of a room go one way. Pure
 // rooms have no await, clock, timer, randomness, process or I/O. No file is longer than 700 lines.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, normalize, relative, sep } from 'node:path';
+import { dirname, join, posix, relative, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
@@ -38,7 +38,7 @@ const inWing = Object.fromEntries(
 
 /** Returns the room of a file, and its path there. The folders of src/ and proof/, and bench/, are rooms, too. */
 function placeOf(file) {
-  const [folder, ...rest] = file.split(sep);
+  const [folder, ...rest] = file.split('/');
   if (folder === 'bench') return [folder, ...rest];
   return WINGS.includes(rest[0]) ? rest.slice(1) : rest;
 }
@@ -90,13 +90,13 @@ function checkImports(file, room, text) {
       }
       continue;
     }
-    const target = relative(root, normalize(join(dirname(join(root, file)), specifier)));
+    const target = posix.join(posix.dirname(file), specifier);
     importsOf.get(file).push(target);
     const [targetRoom, ...rest] = placeOf(target);
     if (targetRoom === room) checkInside(file, room, placeOf(file).slice(1), rest);
     else if (!rooms[room].includes(targetRoom))
       errors.push(`${file}: ${room} -> ${targetRoom} is not allowed`);
-    else if (!ROOM_DOORS.includes(rest.join(sep)))
+    else if (!ROOM_DOORS.includes(rest.join('/')))
       errors.push(`${file}: use the door of ${targetRoom}, not ${specifier}`);
   }
 }
@@ -140,20 +140,17 @@ function checkCycles(arrows, name, path = []) {
 }
 
 for (const path of ['src', 'proof', 'bench'].flatMap((name) => sourceFiles(join(root, name)))) {
-  const file = relative(root, path);
+  // With slashes on every system, as in rooms.json.
+  const file = relative(root, path).replaceAll(sep, '/');
   const text = readFileSync(path, 'utf8');
   // Tests and their helpers are not built, and may use any rooms.
-  const isTest = file.endsWith('.test.ts') || file.split(sep).includes('testing');
+  const isTest = file.endsWith('.test.ts') || file.split('/').includes('testing');
   const [room, ...rest] = placeOf(file);
   const lines = text.split('\n').length - 1;
   if (lines > LINES_MAX) errors.push(`${file}: longer than ${LINES_MAX} lines`);
   // Test helpers, and the few files in which a room uses the platform, are not part of its logic.
   if (isTest || platform.includes(file)) continue;
-  if (
-    file.startsWith(join('src', 'core')) &&
-    lines > CORE_LINES &&
-    !/\blong because\b/i.test(text)
-  ) {
+  if (file.startsWith('src/core') && lines > CORE_LINES && !/\blong because\b/i.test(text)) {
     errors.push(`${file}: longer than ${CORE_LINES} lines, and does not say "long because …"`);
   }
   if (rest.length === 0) {
