@@ -7,6 +7,7 @@ import { Nemesis, type Rhythm } from './faults/nemesis.ts';
 import { Answers } from './load/answers.ts';
 import { BadClients, type Deeds } from './load/bad-clients.ts';
 import { HOUSE_TABLES, Housekeeping } from './load/housekeeping.ts';
+import { GAUGE_TABLE, HttpReads } from './load/http-reads.ts';
 import { Ledger } from './load/ledger.ts';
 import { PlainPulse } from './load/plain-pulse.ts';
 import { PULSE_TABLE, Pulse } from './load/pulse.ts';
@@ -37,6 +38,8 @@ interface Load {
 export interface RunReport {
   readonly ledgers: ReadonlyMap<string, Ledger>;
   readonly workloads: WorkloadCounts;
+  /** Number of reads in the processes of the nodes, by consistency level. */
+  readonly httpReads: ReadonlyMap<string, number>;
   readonly answers: Answers;
   /** undefined: there were no bad clients. */
   readonly badClients: Deeds | undefined;
@@ -58,6 +61,7 @@ export class RandomRun {
   readonly #plain: Ledger;
   readonly #house: Ledger;
   readonly #workloads: Workloads;
+  readonly #httpReads: HttpReads;
   readonly #answers = new Answers();
   readonly #badClients: BadClients | undefined;
   /** Times of faults on machines that led. */
@@ -74,6 +78,8 @@ export class RandomRun {
     this.#plain = new Ledger({ withCNodes });
     this.#house = new Ledger({ withCNodes });
     this.#uses = new ProcessUses(fleet.machines);
+    // A C leader does not promise fresh reads.
+    this.#httpReads = new HttpReads(withCNodes ? [] : fleet.machines, DATABASE);
     const { seed, lie, diskMegabytes } = options;
     this.#workloads = new Workloads({
       fleet,
@@ -136,7 +142,7 @@ export class RandomRun {
     const { client, close } = this.#fleet.client('founder');
     const database = client.database(DATABASE);
     await database.executeMultiple(
-      `${PULSE_TABLE}; CREATE TABLE plain (id INTEGER PRIMARY KEY); ${HOUSE_TABLES}`,
+      `${PULSE_TABLE}; CREATE TABLE plain (id INTEGER PRIMARY KEY); ${GAUGE_TABLE}; ${HOUSE_TABLES}`,
     );
     await close();
     await this.#workloads.createTables();
@@ -167,7 +173,7 @@ export class RandomRun {
       ledger: this.#house,
       random: new SeededRandom(this.#options.seed * 16 + 15),
     });
-    const all: Load[] = [...pulses, housekeeping, plain, this.#workloads];
+    const all: Load[] = [...pulses, housekeeping, plain, this.#workloads, this.#httpReads];
     if (this.#badClients !== undefined) all.push(this.#badClients);
     for (const one of all) one.start();
     return all;
@@ -232,6 +238,7 @@ export class RandomRun {
         ['plain dqlite', this.#plain],
       ]),
       workloads: this.#workloads.counts,
+      httpReads: this.#httpReads.reads,
       answers: this.#answers,
       badClients: this.#badClients?.deeds,
       faults: new Map(nemeses.flatMap(({ counts }) => [...counts])),
@@ -241,6 +248,7 @@ export class RandomRun {
       anomalies: [
         ...this.#anomalies,
         ...this.#workloads.anomalies,
+        ...this.#httpReads.anomalies,
         ...(this.#badClients?.anomalies ?? []),
         ...[this.#own, this.#house, this.#plain].flatMap(({ anomalies }) => anomalies),
       ],

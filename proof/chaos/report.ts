@@ -16,6 +16,7 @@ export function reportLines(report: RunReport, startedMs: number): string[] {
   );
   lines.push(`writes of these clients: ${callTimes(report, 'write')}`);
   lines.push(`reads of these clients: ${callTimes(report, 'read')}`);
+  lines.push(`reads in the processes of the nodes: ${counts(report.httpReads)}`);
   for (const [habit, results] of report.badClients ?? []) {
     lines.push(`bad clients, ${habit}: ${counts(results)}`);
   }

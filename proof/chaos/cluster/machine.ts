@@ -41,6 +41,9 @@ export class Machine {
   readonly address: string;
   /** Address on which it listens. */
   readonly bind: string;
+  /** Address of its HTTP port, which has no proxy, and the consistency level of the reads there. */
+  readonly httpAddress: string;
+  readonly httpConsistency: 'linearizable' | 'lease';
   readonly process: NodeProcess;
   readonly disk: SmallDisk | undefined;
   /** Set by the harness if roles are manual. */
@@ -55,6 +58,8 @@ export class Machine {
     this.id = BigInt(number);
     this.address = `127.0.1.${number}:${style.port}`;
     this.bind = `127.0.2.${number}:${style.port}`;
+    this.httpAddress = `127.0.3.${number}:${style.port}`;
+    this.httpConsistency = number % 3 === 0 ? 'linearizable' : 'lease';
     this.#style = style;
     const home = `${style.root}/${this.name}`;
     mkdirSync(home);
@@ -135,6 +140,12 @@ export class Machine {
       this.address,
       '--bind',
       this.bind,
+      '--http',
+      this.httpAddress,
+      '--http-consistency',
+      this.httpConsistency,
+      '--http-dashboard',
+      'off',
       '--log-format',
       'json',
       '--log-level',

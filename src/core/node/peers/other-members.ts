@@ -186,7 +186,10 @@ export class OtherMembers {
   }
 
   #announce(): void {
-    const text = JSON.stringify(this.programs);
+    const text = JSON.stringify([
+      this.programs,
+      this.#others.map(({ known }) => `${known.abilities}`),
+    ]);
     if (text === this.#told) return;
     this.#told = text;
     this.#node.tellMembers();

@@ -1,5 +1,6 @@
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Cluster, failureOf } from '../testing/cluster.ts';
+import { PROMISE_MS } from './read-lease.ts';
 
 let cluster = new Cluster();
 afterEach(() => {
@@ -57,5 +58,97 @@ describe('the lease that a read round gives the leader', () => {
     await cluster.run(45);
     const late = cluster.submit(1n, 'SELECT a', { consistency: 'lease' });
     expect(failureOf(await cluster.until(late))).toMatchObject({ retryable: true });
+  });
+});
+
+describe('the read lease of a follower (M26)', () => {
+  /** Reads at the level `lease`. Returns the value, and whether the read has needed no message. */
+  async function read(id: bigint): Promise<{ rows: string; isLeased: boolean }> {
+    const before = cluster.node(id).status().counters.leasedReads;
+    const { rows } = await cluster.execute(id, 'SELECT a', { consistency: 'lease' });
+    return { rows, isLeased: cluster.node(id).status().counters.leasedReads > before };
+  }
+
+  /** Reads for a while, and returns whether the node holds a lease in the end. */
+  async function getsLease(id: bigint): Promise<boolean> {
+    for (let i = 0; i < 10; i++) {
+      await read(id);
+      await cluster.run(50);
+    }
+    return (await read(id)).isLeased;
+  }
+
+  /** Returns the simulated time that a write takes, in ms. */
+  async function write(value: number): Promise<number> {
+    const begun = cluster.scheduler.now();
+    expect((await cluster.execute(1n, `SET a ${value}`)).result.kind).toBe('done');
+    return cluster.scheduler.now() - begun;
+  }
+
+  beforeEach(async () => {
+    await cluster.three();
+    await write(1);
+  });
+
+  test('serves reads on every voter without a round, and they see each write', async () => {
+    for (const id of [1n, 2n, 3n]) expect(await getsLease(id)).toBe(true);
+    for (let value = 2; value < 10; value++) {
+      await write(value);
+      for (const id of [1n, 2n, 3n]) expect((await read(id)).rows).toBe(String(value));
+    }
+  });
+
+  test('delays writes once when its holder is cut off, which then serves no old data', async () => {
+    expect(await getsLease(2n)).toBe(true);
+    cluster.isolate(2n);
+    expect(await read(2n)).toEqual({ rows: '1', isLeased: true });
+    const delayed = await write(2);
+    expect(delayed).toBeGreaterThan(100);
+    expect(delayed).toBeLessThanOrEqual(PROMISE_MS + 5);
+    expect(await read(2n)).toEqual({ rows: '', isLeased: false });
+    expect(await write(3)).toBeLessThan(20);
+  });
+
+  test('is given up when the reads have ended, so that writes no longer wait for that node', async () => {
+    expect(await getsLease(2n)).toBe(true);
+    await cluster.run(1_500);
+    cluster.isolate(2n);
+    expect(await write(2)).toBeLessThan(20);
+  });
+
+  test('is off while a member has not said that it knows leases, and for stand-bys', async () => {
+    const leader = cluster.node(1n);
+    await cluster.until(leader.add(4n, cluster.process(4n).address));
+    expect(await getsLease(2n)).toBe(false);
+    await cluster.start(4n, 'wait');
+    await cluster.until(leader.assign(4n, 'stand-by'));
+    await cluster.run(2_000);
+    expect(await getsLease(2n)).toBe(true);
+    expect(await getsLease(4n)).toBe(false);
+    expect((await read(4n)).rows).toBe('1');
+  });
+
+  test('is off with five voters, where reads go on as linearizable ones', async () => {
+    const leader = cluster.node(1n);
+    for (const id of [4n, 5n]) {
+      await cluster.start(id, 'wait');
+      await cluster.until(leader.add(id, cluster.process(id).address));
+      await cluster.until(leader.assign(id, 'voter'));
+    }
+    expect(await getsLease(2n)).toBe(false);
+    await write(2);
+    expect(await read(2n)).toEqual({ rows: '2', isLeased: false });
+  });
+
+  test('is not granted for a question that means another node or another cluster (M20)', () => {
+    const leader = cluster.node(1n);
+    const question = { asker: 2n, voter: 1n, cluster: '', wantsLease: true };
+    expect(leader.confirmVoter(question).term).toBe(leader.status().term);
+    for (const wrong of [{ voter: 3n }, { asker: 7n }, { cluster: 'f'.repeat(32) }]) {
+      expect(leader.confirmVoter({ ...question, ...wrong })).toMatchObject({
+        term: 0,
+        promiseMs: 0,
+      });
+    }
   });
 });
