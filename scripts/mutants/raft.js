@@ -253,8 +253,8 @@ export const raft = [
     patches: [
       [
         'core/raft/leadership.ts',
-        'return matches[Math.floor(matches.length / 2)]',
-        'return matches[Math.max(0, Math.floor(matches.length / 2) - 1)]',
+        '2 * reached > matches.length',
+        '2 * (reached + 1) > matches.length',
       ],
     ],
   },
