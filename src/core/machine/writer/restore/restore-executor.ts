@@ -69,7 +69,10 @@ function perform(work: RestoreWork, step: RestoreStep): object {
   if (step.step === 'commit') return commit(work, staging);
   if (step.step === 'pages') staging.receive(step.images);
   else staging.copy();
-  if (staging.goal.tables.length === 0) checkWrittenPages(state, staging.staged.differentPages);
+  // The members' lower limit counts only at the commit, since it also applies for a moment when a member reconnects.
+  const { differentPages } = staging.staged;
+  const isHopeless = differentPages * PAGE_SIZE_BYTES > state.limits.transactionBytes;
+  if (isHopeless && staging.goal.tables.length === 0) checkWrittenPages(state, differentPages);
   return {};
 }
 
