@@ -26,6 +26,8 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
   readonly at?: number | undefined;
   /** Only databases that match one of these patterns, in which `*` stands for any characters. Default: all. */
   readonly only?: string | readonly string[] | undefined;
+  /** Databases that match one of these patterns are left out, even if `only` selects them. */
+  readonly except?: readonly string[] | undefined;
   readonly s3?: S3Options | undefined;
   /** Text of the key file with which the backup was encrypted. */
   readonly backupKey?: string | undefined;
@@ -95,7 +97,7 @@ function checkApart(dir: string, place: string): void {
 }
 
 /** Which databases to take from backups, and from which moment. */
-interface WantedDatabases extends Pick<RestoreBackupOptions, 'at' | 'only' | 'signal'> {
+interface WantedDatabases extends Pick<RestoreBackupOptions, 'at' | 'only' | 'except' | 'signal'> {
   /** Directory for temporary files. */
   readonly temporary: string;
 }
@@ -115,11 +117,13 @@ export interface BackupDatabases {
  */
 export async function withBackupDatabases<T extends object>(
   source: BackupSource,
-  { at, only, signal, temporary }: WantedDatabases,
+  { at, only, except = [], signal, temporary }: WantedDatabases,
   use: (found: BackupDatabases) => Promise<T>,
 ): Promise<T & Omit<RestoredBackup, 'databases'>> {
+  const matchesAny = (patterns: readonly string[], name: string): boolean =>
+    patterns.some((pattern) => matchesDatabase(pattern, name));
   const isWanted = (name: string): boolean =>
-    only === undefined || [only].flat().some((pattern) => matchesDatabase(pattern, name));
+    (only === undefined || matchesAny([only].flat(), name)) && !matchesAny(except, name);
   let point = await findRestorePoint(source, at, temporary, signal, isWanted);
   try {
     for (;;) {
@@ -181,7 +185,10 @@ async function damagedAmong(
 
 /** Returns the databases that match the patterns in `only`. Throws DATABASE_NOT_FOUND if a pattern matches none. */
 function matching(databases: Files, only: RestoreBackupOptions['only'], backup: string): Files {
-  if (only === undefined) return databases;
+  if (only === undefined) {
+    if (Object.keys(databases).length > 0) return databases;
+    throw new QuorateError('DATABASE_NOT_FOUND', `${backup} has no database left to restore`);
+  }
   const found = [only].flat().flatMap((pattern) => {
     const some = Object.entries(databases).filter(([name]) => matchesDatabase(pattern, name));
     if (some.length > 0) return some;

@@ -23,6 +23,8 @@ const NEW_CLUSTER_OPTIONS = {
   '--dir D': 'data directory of the new cluster, empty or missing',
   '--address HOST:PORT': 'with --dir: address of the node',
   '--id N': 'with --dir: id of the node; default: random',
+  "--except DATABASE|'PATTERN' …":
+    'with --dir: leave these databases of a backup out, such as one whose file is lost',
   ...KEY_FILE_OPTION,
 };
 
@@ -83,8 +85,11 @@ async function runRestore(input: CommandInput): Promise<number> {
     throw new UsageError(AT_NEEDS_BACKUPS);
   }
   const only = input.list('only');
-  if (only !== undefined && from === undefined) {
-    throw new UsageError('--only chooses among the databases of a backup');
+  const except = input.list('except');
+  if ((only ?? except) !== undefined && from === undefined) {
+    throw new UsageError(
+      `--${only === undefined ? 'except' : 'only'} chooses among the databases of a backup`,
+    );
   }
   const dir = input.required('dir');
   const address = checkAddress(input.required('address'), '--address');
@@ -100,7 +105,7 @@ async function runRestore(input: CommandInput): Promise<number> {
       return input.has('json') ? JSON.stringify(restored) : told(options, restored);
     }
     const s3 = s3Of(input);
-    const restored = await restoreBackup({ ...options, backupKey, from, at, only, s3 });
+    const restored = await restoreBackup({ ...options, backupKey, from, at, only, except, s3 });
     for (const each of restored.notes) console.error(printable(`quorate: ${each}`));
     if (input.has('json')) return JSON.stringify(restored);
     const moment = isoOf(restored.loggedTo);

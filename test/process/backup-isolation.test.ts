@@ -71,7 +71,19 @@ test('a damaged database is kept and named, and all others are backed up and res
 
   // The file of one database is lost.
   rmSync(join(folder, 'damaged.sqlite'));
-  await expect(restore(to)).rejects.toThrow('damaged.sqlite is missing');
+  await expect(restore(to)).rejects.toThrow(/damaged.sqlite is missing.*--except/);
+  await expect(restore(to, { except: ['*'] })).rejects.toThrow('no database left');
+  const rest = await answerOf([
+    'restore',
+    '--dir',
+    join(root, 'rest'),
+    '--address',
+    address,
+    '--except',
+    'damaged',
+    to,
+  ]);
+  expect(rest).toMatchObject({ code: 0, said: expect.stringMatching(/^intact: /m) });
   expect(await restore(to, { only: 'intact' })).toMatchObject({ notes: [] });
   const restored = await startInProcess(join(root, `restored-${restores}`), {
     address,

@@ -73,7 +73,14 @@ export async function findRestorePoint(
     const note = `${name} ${why}: taken from the one before it and the log since`;
     if (found !== undefined) return { ...found, notes: [...notes, note] };
     const before = `${from.replace(/\/+$/, '')}/${previous}`;
-    return fail(name, previous === undefined ? why : `${why}. The one before it: ${before}`);
+    const others =
+      manifest.databases.length > 1
+        ? '. To restore the other databases, leave that one out (--only, --except)'
+        : '';
+    return fail(
+      name,
+      `${why}${others}${previous === undefined ? '' : `. The backup before it: ${before}`}`,
+    );
   };
 
   const missing = missingFile(folder, manifest);
