@@ -20,8 +20,10 @@ export type ShippedFile =
 function installed(name: ShippedFile): URL | undefined {
   // Despite its declared type, this is undefined inside a bundle.
   const own: string | undefined = import.meta.url;
-  const file = own === undefined ? undefined : new URL(name, own);
-  return file !== undefined && existsSync(file) ? file : undefined;
+  if (own === undefined) return undefined;
+  // Tests run this module from its source, and take the files from the build.
+  const file = new URL(name, own.replace(/\/src\/app\/shipped-file\.ts$/, '/dist/app/'));
+  return existsSync(file) ? file : undefined;
 }
 
 /** The shipped files by name, each compressed with gzip and encoded as base64. */
