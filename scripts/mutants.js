@@ -131,7 +131,7 @@ async function directed(build, [file, test]) {
   const args = ['run', testFile(file), '-t', test, '--maxWorkers=1', '--testTimeout=600000'];
   let outcome = '';
   await run(vitest, args, build, (text) => {
-    outcome = /^\s*Tests\s+.*\d+ (failed|passed)/.exec(text)?.[1] ?? outcome;
+    outcome = /^\s*Tests\s+.*?\d+ (failed|passed)/.exec(text)?.[1] ?? outcome;
   });
   if (outcome === '') throw new Error(`no test ran: "${test}" in ${file}`);
   return outcome === 'failed';

@@ -61,7 +61,9 @@ export const reads = [
     name: 'reads-before-the-confirmed-index-is-applied',
     rule: 'M25',
     profiles,
-    patches: [['core/node/reads/application-reads.ts', 'this.#options.applied() >= index', 'true']],
+    patches: [
+      ['core/node/reads/application-reads.ts', 'this.#options.applied() >= index', 'index >= 0'],
+    ],
   },
   {
     name: 'reads-commit-passes-a-holder',
