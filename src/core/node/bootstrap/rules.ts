@@ -44,7 +44,10 @@ export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapSte
     if (!sameAddress(asked, address)) {
       return wait(`the node at ${asked} has the --address ${address}. Use the same name in both`);
     }
-    if (bootstrap === undefined || !isSameList(bootstrap.peers, peers)) {
+    if (bootstrap === undefined) {
+      return wait(`${asked} is still starting, or is not on a --peers list of its own`);
+    }
+    if (!isSameList(bootstrap.peers, peers)) {
       return wait(`${asked} does not have the same --peers list. Give all nodes ${peers.join()}`);
     }
   }
