@@ -2,9 +2,9 @@
 import process from 'node:process';
 import { startNode } from 'quorate';
 
-const { ADDRESS = '127.0.0.1:9001', JOIN, DATA = 'data/1' } = process.env;
+const { ADDRESS = '127.0.0.1:9001', PEERS, DATA = 'data/1' } = process.env;
 
-export const node = await startNode({ dir: DATA, address: ADDRESS, join: JOIN?.split(',') });
+export const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
 await node.ready();
 export const db = node.database('app');
 

@@ -33,7 +33,7 @@ function start(address) {
   if (isOver) return;
   const number = addresses.indexOf(address);
   const env = { ...process.env, ADDRESS: address, DATA: join(root, `${number}`) };
-  if (number > 0) env.JOIN = addresses[0];
+  env.PEERS = addresses.join();
   const worker = spawn(process.execPath, [queue], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   worker.stdout.on('data', (text) => {
     if (String(text).includes('is ready')) ready.add(address);
@@ -44,15 +44,14 @@ function start(address) {
   worker.once('exit', () => setTimeout(start, 1_000, address));
 }
 
-start(addresses[0]);
+for (const address of addresses) start(address);
 const db = connect({ servers: addresses, database: 'app' });
 const count = async (sql) => Number((await db.first(`SELECT count(*) AS n FROM ${sql}`))?.n);
 const until = async (what, reached) => {
   while (!(await reached().catch(() => false))) await sleep(200);
   console.log(what);
 };
-await until('the first worker is there', async () => (await count('task')) === 0);
-for (const address of addresses.slice(1)) start(address);
+await until('the workers are there', async () => (await count('task')) === 0);
 await until('all three vote', async () => {
   const members = await db.cluster.members();
   return members.filter(({ role }) => role === 'voter').length === 3;

@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { startNode } from 'quorate';
 
-const { ADDRESS = '127.0.0.1:9001', JOIN, DATA = 'data' } = process.env;
-const node = await startNode({ dir: DATA, address: ADDRESS, join: JOIN?.split(',') });
+const { ADDRESS = '127.0.0.1:9001', PEERS, DATA = 'data' } = process.env;
+const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
 await node.ready();
 const db = node.database('shop');
 await db.execute(

@@ -8,9 +8,9 @@ import { startNode } from 'quorate';
 import { drizzle, migrate } from 'quorate/drizzle';
 import { note } from './tables.mjs';
 
-const { ADDRESS = '127.0.0.1:9001', JOIN, PORT = '8001', DATA = `data/${PORT}` } = process.env;
+const { ADDRESS = '127.0.0.1:9001', PEERS, PORT = '8001', DATA = `data/${PORT}` } = process.env;
 
-const node = await startNode({ dir: DATA, address: ADDRESS, join: JOIN?.split(',') });
+const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
 await node.ready();
 const db = drizzle({ database: node.database('notes'), schema: { note } });
 // All copies call this when they start; each migration is applied once.

@@ -25,8 +25,8 @@ export function open(): Promise<Copy> {
 }
 
 async function start(): Promise<Copy> {
-  const { ADDRESS = '127.0.0.1:9001', JOIN, PORT = '3000', DATA = `data/${PORT}` } = process.env;
-  const node = await startNode({ dir: DATA, address: ADDRESS, join: JOIN?.split(',') });
+  const { ADDRESS = '127.0.0.1:9001', PEERS, PORT = '3000', DATA = `data/${PORT}` } = process.env;
+  const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
   try {
     await node.ready();
     const dialect = new QuorateDialect({ database: node.database('notes') });

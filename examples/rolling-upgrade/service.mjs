@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import process from 'node:process';
 import { startNode } from 'quorate';
 
-const [version, dir, address, port, ...join] = process.argv.slice(2);
+const [version, dir, address, port, ...peers] = process.argv.slice(2);
 const { release, migrations, handlers } = await import(`./releases/${version}.mjs`);
 
 /** @param {object} message */
@@ -20,7 +20,7 @@ const node = await startNode({
   dir,
   address,
   threads: process.env.EXAMPLE_THREADS !== '0',
-  ...(join.length > 0 ? { join } : {}),
+  peers,
 });
 const db = node.database('shop', {
   schema: {

@@ -74,7 +74,7 @@ it('a list in the browser shows what another copy adds', async () => {
       ADDRESS,
       DATA: join(root, `list-${number}`),
       PORT: '0',
-      JOIN: number === 0 ? undefined : first,
+      PEERS: `${first},${second}`,
     };
     return new Program([process.execPath, `${EXAMPLES}/coordination/live-list.mjs`], { env });
   });
@@ -124,9 +124,8 @@ it('three copies with Hono and Drizzle outlive the one that leads', async () => 
       PORT: `${ports[index]}`,
       DATA: mkdtempSync(join(root, 'data-')),
     };
-    const others = index === 0 ? {} : { JOIN: addresses.slice(0, index).join() };
     const program = `${EXAMPLES}/hono-drizzle/service.mjs`;
-    return new Program([process.execPath, program], { env: { ...env, ...others } });
+    return new Program([process.execPath, program], { env: { ...env, PEERS: addresses.join() } });
   });
   for (const copy of copies) await copy.says('notes at');
   const notes = (index: number) => `http://127.0.0.1:${ports[index]}/notes`;

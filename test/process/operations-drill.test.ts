@@ -211,11 +211,12 @@ test('an embedded node rotates its credentials with a method, as a whole or not 
 });
 
 test.each([
-  [['--join', '127.0.0.1:1'], 'replaces join'],
-  [['--start', 'bootstrap'], 'replaces join'],
-  [['--id', '1'], 'needs a new id'],
-  [['--encrypt'], 'needs encryptionKey'],
-])('--peers with %j is refused', async (more, message) => {
-  const place = ['--dir', join(root, 'refused'), '--address', servers[0], '--peers', servers[0]];
-  expect((await Program.quorate(['start', ...place, ...more]).finish()).stderr).toContain(message);
+  [{ join: ['127.0.0.1:1'] }, 'replaces join'],
+  [{ start: 'bootstrap' }, 'replaces join'],
+  [{ id: 1n }, 'needs a new id'],
+  [{ peers: ['127.0.0.1:1', '127.0.0.1:1'] }, 'lists 127.0.0.1:1 twice'],
+  [{ encrypt: true }, 'needs encryptionKey'],
+] as const)('options that contradict each other are refused: %#', async (more, message) => {
+  const options = { address: servers[0], peers: servers, ...more };
+  await expect(startInProcess(join(root, 'refused'), options)).rejects.toThrow(message);
 });

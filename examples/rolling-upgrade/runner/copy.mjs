@@ -18,7 +18,7 @@ export class Copy {
   #listeners = new Set();
   #options;
 
-  /** @param {{ name: string, dir: string, address: string, port: number, join: string[], onEvent: (copy: Copy, event: any) => void, threads: boolean }} options */
+  /** @param {{ name: string, dir: string, address: string, port: number, peers: string[], onEvent: (copy: Copy, event: any) => void, threads: boolean }} options */
   constructor(options) {
     this.#options = options;
   }
@@ -37,11 +37,11 @@ export class Copy {
 
   /** Resolves when it serves; throws what it says when it is refused, or its migration fails. */
   async start(version) {
-    const { dir, address, port, join, threads } = this.#options;
+    const { dir, address, port, peers, threads } = this.#options;
     this.state = 'starting';
     this.release = version;
     this.#told = [];
-    const child = fork(SERVICE, [version, dir, address, String(port), ...join], {
+    const child = fork(SERVICE, [version, dir, address, String(port), ...peers], {
       env: { ...process.env, EXAMPLE_THREADS: threads ? '1' : '0' },
     });
     this.#child = child;

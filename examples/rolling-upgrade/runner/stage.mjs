@@ -75,19 +75,24 @@ export class Stage {
 
   async #open() {
     const ports = await freePorts(6);
+    // Sorted, so that c1 creates the cluster and is its first leader.
+    const peers = ports
+      .slice(0, 3)
+      .map((port) => `127.0.0.1:${port}`)
+      .sort();
     for (let i = 0; i < 3; i++) {
       const copy = new Copy({
         name: `c${i + 1}`,
         dir: join(this.#root, String(i + 1)),
-        address: `127.0.0.1:${ports[i]}`,
+        address: peers[i],
         port: ports[3 + i],
-        join: i === 0 ? [] : [`127.0.0.1:${ports[0]}`],
+        peers,
         threads: !this.short,
         onEvent: (of, event) => this.#hear(of, event),
       });
       this.copies.push(copy);
-      await copy.start('v1');
     }
+    await Promise.all(this.copies.map((copy) => copy.start('v1')));
     this.say('three copies of v1 serve; the load begins');
     // In a test on a busy computer, wrong and refused requests count, not slow ones.
     const rate = this.short
