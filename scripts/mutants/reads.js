@@ -135,7 +135,7 @@ export const reads = [
     name: 'reads-follower-promises-more-than-it-keeps',
     rule: 'M26',
     patches: [[leases, 'Math.min(raft.hurriedMs, raft.promiseMs)', 'raft.promiseMs']],
-    directed: [rules, 'find the port of the leader closed'],
+    directed: [rules, 'is as long as that follower refuses votes'],
   },
   {
     name: 'reads-lease-covers-only-what-is-known-committed',
