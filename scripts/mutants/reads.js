@@ -165,6 +165,10 @@ export const reads = [
     rule: 'M26',
     profiles,
     patches: [[writer, ' || isPartOfTransaction(data)', '']],
+    fallback: [
+      'core/node/reads/read-state-writer.test.ts',
+      'the last entry of a large transaction',
+    ],
   },
   {
     name: 'reads-forget-cached-pages',

@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { type Entry, term } from '../../../common/base/index.ts';
+import { encodeFrames, type FramesPart } from '../../../common/wire/index.ts';
+import { SharedReadState } from '../shared-reads/shared-read-state.ts';
+import { type ReadStateNode, ReadStateWriter } from './read-state-writer.ts';
+
+const clock = { now: () => 0, wallMs: () => 0 };
+
+function command(pages: readonly number[], part?: FramesPart): Entry {
+  return {
+    term: term(1),
+    type: 'command',
+    data: encodeFrames('shop', pages, () => undefined, part),
+  };
+}
+
+/** Lets a follower with a lease acknowledge entries 1 to n. Returns whether a query that read a page must wait. */
+function acknowledge(entries: readonly Entry[]): (applied: number, page: number) => boolean {
+  const raft = {
+    role: 'follower',
+    partners: [],
+    configurations: {},
+    leasedUntil: 100,
+    leasedIndex: 0,
+    log: { hotIndex: 1, lastIndex: entries.length },
+    entries: (first: number, last: number) => entries.slice(first - 1, last),
+  };
+  const node = {
+    raft,
+    options: { clock },
+    cluster: { name: '' },
+    otherMembers: { can: () => true },
+  };
+  const shared = new SharedReadState(clock);
+  const writer = new ReadStateWriter(node as unknown as ReadStateNode, shared);
+  writer.update(true);
+  raft.leasedIndex = entries.length;
+  writer.update(true);
+  return (applied, page) => shared.isChanged(shared.read(), applied, 'shop', [page]);
+}
+
+test('a query waits only for unapplied entries that have one of its pages (M26)', () => {
+  const mustWait = acknowledge([command([2]), command([3])]);
+  expect([mustWait(0, 2), mustWait(1, 2), mustWait(1, 3), mustWait(0, 4)]).toEqual([
+    true,
+    false,
+    true,
+    false,
+  ]);
+});
+
+test('a query waits for the last entry of a large transaction, which shows the pages of applied ones (M18, M26)', () => {
+  const mustWait = acknowledge([
+    command([2], { before: 0, isLast: false }),
+    command([3], { before: 1, isLast: true }),
+  ]);
+  expect(mustWait(1, 2)).toBe(true);
+});
+
+test('a query waits for a command that cannot be read', () => {
+  const mustWait = acknowledge([{ term: term(1), type: 'command', data: new Uint8Array(8) }]);
+  expect(mustWait(0, 2)).toBe(true);
+});
