@@ -5,11 +5,11 @@ groups:
       - alert: QuorateNodeDown
         expr: up{job="quorate"} == 0 or quorate_state{state=~"busy|stopped"} == 1
         for: 1m
-        annotations: { summary: '{{ $labels.instance }} does not answer', see: 'repair.md#a-computer-is-down' }
+        annotations: { summary: '{{ $labels.instance }} does not answer', see: 'repair.md#a-host-is-down' }
       - alert: QuorateMemberSilent
         expr: quorate_member_reachable == 0
         for: 1m
-        annotations: { summary: 'the leader does not hear {{ $labels.address }}', see: 'repair.md#a-computer-is-down' }
+        annotations: { summary: 'the leader does not hear {{ $labels.address }}', see: 'repair.md#a-host-is-down' }
       - alert: QuorateNoLeader
         expr: sum by (job) (quorate_is_leader) == 0 or absent(quorate_is_leader)
         for: 30s
@@ -17,11 +17,11 @@ groups:
       - alert: QuorateServesNobody
         expr: quorate_is_member == 0 or (quorate_is_voter == 1 and quorate_has_leader == 0)
         for: 2m
-        annotations: { summary: '{{ $labels.instance }} knows no leader', see: 'operating.md#growing-and-shrinking' }
+        annotations: { summary: '{{ $labels.instance }} knows no leader', see: 'operating.md#adding-and-removing-nodes' }
       - alert: QuorateTwoClusters
         expr: sum by (job) (quorate_is_leader) > 1
         for: 1m
-        annotations: { summary: 'two nodes lead', see: 'repair.md#there-are-two-clusters' }
+        annotations: { summary: 'two nodes lead', see: 'repair.md#split-brain-there-are-two-clusters' }
       - alert: QuorateQuarantined
         expr: quorate_quarantined == 1
         for: 1m
@@ -35,25 +35,25 @@ groups:
         annotations: { summary: '{{ $labels.instance }} has little room left on its disk', see: 'repair.md#a-full-disk' }
       - alert: QuorateLeaderChanges
         expr: changes(quorate_raft_term[15m]) > 4
-        annotations: { summary: 'elections again and again', see: 'operating.md#what-to-watch' }
+        annotations: { summary: 'elections again and again', see: 'operating.md#checking-cluster-health' }
       - alert: QuorateMemberBehind
         expr: quorate_member_lag_entries > 10000 and quorate_member_reachable == 1
         for: 5m
-        annotations: { summary: '{{ $labels.address }} does not keep up', see: 'operating.md#what-to-watch' }
+        annotations: { summary: '{{ $labels.address }} does not keep up', see: 'operating.md#checking-cluster-health' }
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, rate(quorate_log_write_duration_seconds_bucket[5m])) > 0.5
         for: 5m
-        annotations: { summary: 'the disk of {{ $labels.instance }} is slow', see: 'operating.md#what-to-watch' }
+        annotations: { summary: 'the disk of {{ $labels.instance }} is slow', see: 'operating.md#checking-cluster-health' }
       - alert: QuorateLateTimers
         expr: histogram_quantile(0.99, rate(quorate_timer_delay_seconds_bucket[5m])) > 0.25
         for: 5m
-        annotations: { summary: '{{ $labels.instance }} has too little processor', see: 'operating.md#what-to-watch' }
+        annotations: { summary: '{{ $labels.instance }} has too little processor', see: 'operating.md#checking-cluster-health' }
       - alert: QuorateWritersWait
         expr: rate(quorate_request_failures_total{code="WRITE_QUEUE_TIMEOUT"}[5m]) > 0
-        annotations: { summary: 'a long statement keeps writers waiting', see: 'operating.md#long-statements' }
+        annotations: { summary: 'a long statement keeps writers waiting', see: 'operating.md#long-running-statements' }
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_expiry_time_seconds - time() < 30 * 86400
-        annotations: { summary: 'rotate the certificate of {{ $labels.instance }}', see: 'operating.md#certificates' }
+        annotations: { summary: 'rotate the certificate of {{ $labels.instance }}', see: 'operating.md#tls-certificates' }
       - alert: QuoratePartlyEncrypted
         expr: quorate_encrypted == 0 and on (job) (max by (job) (quorate_encrypted) == 1)
         for: 15m
