@@ -71,6 +71,11 @@ const SURROUNDINGS = {
       while (db.local?.snapshot((reader) => reader.state.ageMs) === Infinity) await new Promise(setImmediate);`,
     after: "if (report === undefined) throw new Error('no local reads');",
   },
+  'guarantees-when-to-choose-lease-reads': {
+    before: `import { startNode } from 'quorate';
+      const node = await startNode({ temporary: true });`,
+    after: "await db.query('SELECT 1');",
+  },
   'concepts-without-a-node': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ dir: 'data', address: '127.0.0.1:9001' });
