@@ -1,20 +1,22 @@
-// Checks docs/errors.md: it lists every code that the sources report to users, and no other.
+// Checks that docs/errors.md and the type `KnownErrorCode` list every code that the sources report to users, and no
+// other, and that both mark the same codes as synonyms.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 const root = join(fileURLToPath(new URL('.', import.meta.url)), '..');
-/** The demo reports only to developers. */
-const SKIPPED = /\.test\.ts$|\btesting\b|^cli.demo\b/;
+const TYPE_FILE = 'src/common/base/error-codes.ts';
+/** The demo reports only to developers, and being listed in the type does not count as being reported. */
+const SKIPPED = /\.test\.ts$|\btesting\b|^cli.demo\b|\berror-codes\.ts$/;
 /** Matches a code as the first argument of an error, as a property, and in the tables of failures. */
 const GIVEN = [
-  /(?:QuorateError|[fF]ail(?:ure)?)\(\s*(?:\w+,\s*)?'([A-Z][A-Z_]+)'/g,
-  /(?:QuorateError|[fF]ail(?:ure)?)\(\s*\w+ \? '([A-Z][A-Z_]+)' : '([A-Z][A-Z_]+)'/g,
-  /\bownFailure\(\s*[\w.]+,\s*'([A-Z][A-Z_]+)'/g,
-  /\bHttpError\(\s*\d+,\s*'([A-Z][A-Z_]+)'/g,
-  /\bcode: '([A-Z][A-Z_]+)'/g,
-  /super\('([A-Z][A-Z_]+)'/g,
+  /(?:QuorateError|[fF]ail(?:ure)?)\(\s*(?:\w+,\s*)?'([A-Z][A-Z0-9_]{2,})'/g,
+  /(?:QuorateError|[fF]ail(?:ure)?)\(\s*\w+ \? '([A-Z][A-Z0-9_]{2,})' : '([A-Z][A-Z0-9_]{2,})'/g,
+  /\bownFailure\(\s*[\w.]+,\s*'([A-Z][A-Z0-9_]{2,})'/g,
+  /\bHttpError\(\s*\d+,\s*'([A-Z][A-Z0-9_]{2,})'/g,
+  /\bcode: '([A-Z][A-Z0-9_]{2,})'/g,
+  /super\('([A-Z][A-Z0-9_]{2,})'/g,
 ];
 
 function sourceFiles(folder) {
@@ -41,7 +43,7 @@ for (const file of sourceFiles('.')) {
 const document = readFileSync(join(root, 'docs', 'errors.md'), 'utf8');
 const rows = document.split('\n').filter((line) => line.startsWith('| `'));
 const documented = rows.flatMap((line) =>
-  [...(line.split('|')[1] ?? '').matchAll(/`([A-Z][A-Z_]+)`/g)].map(([, code]) => code),
+  [...(line.split('|')[1] ?? '').matchAll(/`([A-Z][A-Z0-9_]{2,})`/g)].map(([, code]) => code),
 );
 const errors = [];
 for (const [code, file] of given) {
@@ -57,6 +59,23 @@ for (const code of documented) {
 }
 for (const code of documented.filter((each, at) => documented.indexOf(each) !== at))
   errors.push(`docs/errors.md: ${code} is there twice`);
+
+const type = readFileSync(join(root, TYPE_FILE), 'utf8');
+const typed = [...type.matchAll(/^ {2}\| '(\w+)'/gm)].map(([, code]) => code);
+// SQLite's primary codes are listed in the type only. The test beside the type compares them with result-codes.ts.
+const isOwn = (code) => !code.startsWith('SQLITE_');
+for (const code of new Set([...documented.filter(isOwn), ...given.keys()])) {
+  if (!typed.includes(code)) errors.push(`${TYPE_FILE}: add ${code} to KnownErrorCode`);
+}
+for (const code of typed.filter(isOwn)) {
+  if (!documented.includes(code)) errors.push(`${TYPE_FILE}: ${code} is not in docs/errors.md`);
+}
+const synonyms = (source, pattern) =>
+  [...source.matchAll(pattern)].map(([, code, usual]) => `${code} = ${usual}`).join(', ');
+const inType = synonyms(type, /'(\w+)' \/\/ Synonym of (\w+)/g);
+const inDocument = synonyms(document, /^\| `(\w+)` \| Synonym of `(\w+)`/gm);
+if (inType !== inDocument)
+  errors.push(`synonyms differ: ${TYPE_FILE} has ${inType}; docs/errors.md has ${inDocument}`);
 if (given.size < 50) errors.push(`only ${given.size} codes found in src: the patterns are stale`);
 
 for (const error of errors) console.error(error);

@@ -18,11 +18,15 @@ export {
 export type * from './client/public.ts';
 export {
   type BackupReport,
+  type ErrorCode,
+  type KnownErrorCode,
   type LogIndex,
   type Member,
+  type NodeId,
   type Outcome,
   QuorateError,
   type QuorateErrorOptions,
+  type Readiness,
   type Role,
   type Term,
   type Value,

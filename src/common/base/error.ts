@@ -1,3 +1,5 @@
+import type { ErrorCode } from './error-codes.ts';
+
 /** Whether a write took effect, as far as is known. */
 export type Outcome = 'committed' | 'rolled-back' | 'unknown';
 
@@ -10,30 +12,47 @@ export interface QuorateErrorOptions {
   readonly extendedCode?: string | undefined;
   /** For an error from SQLite: its extended result code as a number. */
   readonly rawCode?: number | undefined;
-  /** For an error from SQLite: the byte offset of the error in the statement's text. */
+  /** For an error from SQLite: the byte offset of the error in the SQL. */
   readonly offset?: number | undefined;
-  /** Index of the failing statement in a batch or a multi-statement text. */
+  /** Index of the failing statement in a batch or a script. */
   readonly statementIndex?: number | undefined;
   readonly cause?: unknown;
 }
 
 const BRAND: unique symbol = Symbol.for('quorate.error');
 
-/** Every error that Quorate reports to its users. `code` is stable and documented in docs/errors.md. */
+/**
+ * The error class for every failure that Quorate reports. Check `code`, which is stable and documented in
+ * docs/errors.md, rather than the message, which may change.
+ * @example
+ * try {
+ *   await db.execute('insert into user (email) values (?)', [email]);
+ * } catch (error) {
+ *   if (error instanceof QuorateError && error.extendedCode === 'SQLITE_CONSTRAINT_UNIQUE') return 'already taken';
+ *   throw error;
+ * }
+ */
 export class QuorateError extends Error {
   override readonly name = 'QuorateError';
-  readonly code: string;
+  /** What went wrong, such as 'TIMEOUT' or 'SQLITE_CONSTRAINT'. */
+  readonly code: ErrorCode;
   /** True when the same call may succeed later and repeating it cannot apply a write twice. */
   readonly retryable: boolean;
+  /** What happened to a write. After 'unknown', check the data before you retry, or use an idempotency key. */
   readonly outcome: Outcome | undefined;
+  /** Address of the leader, when known. */
   readonly leader: string | undefined;
+  /** For an error from SQLite: the name of its extended result code, such as 'SQLITE_CONSTRAINT_UNIQUE'. */
   readonly extendedCode: string | undefined;
+  /** For an error from SQLite: its extended result code as a number. */
   readonly rawCode: number | undefined;
+  /** For an error from SQLite: the byte offset of the error in the SQL. */
   readonly offset: number | undefined;
+  /** Index of the failing statement in a batch or a script. */
   readonly statementIndex: number | undefined;
   readonly [BRAND] = true;
 
-  constructor(code: string, message: string, options: QuorateErrorOptions = {}) {
+  constructor(code: ErrorCode, message: string, options: QuorateErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = options.retryable ?? false;
