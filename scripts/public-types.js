@@ -1,11 +1,15 @@
 // Compares the public declarations of the package, without comments, with test/public-api.md. A difference fails until
-// `npm run api` has written it there, so that a review sees each change of the public types. Needs `npm run build`.
+// `npm run api` has written it there, so that a review sees each change of the public types.
+// Also checks that every type in a public signature is exported. Needs `npm run build`.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { unexportedTypes } from './exported-types.js';
 
 const RECORD = 'test/public-api.md';
+/** Types of the members of `Migrations` that only Quorate calls. Exporting them would make them permanent. */
+const INTERNAL = ['Program', 'PlacedTask', 'RecordedMigration', 'Variant'];
 /**
  * Matches a comment with its line break if it has a line of its own, and a text, which may contain something like a
  * comment.
@@ -16,10 +20,13 @@ const COMMENT_OR_TEXT =
 const root = fileURLToPath(new URL('..', import.meta.url));
 const types = join(root, 'dist/types');
 
-function declarations(name) {
+function withoutComments(name) {
   const text = readFileSync(join(types, name), 'utf8');
-  const code = text.replaceAll(COMMENT_OR_TEXT, (found) => (/^ *\//.test(found) ? '' : found));
-  return `## ${name}\n\n\`\`\`ts\n${code}\`\`\`\n`;
+  return text.replaceAll(COMMENT_OR_TEXT, (found) => (/^ *\//.test(found) ? '' : found));
+}
+
+function declarations(name) {
+  return `## ${name}\n\n\`\`\`ts\n${withoutComments(name)}\`\`\`\n`;
 }
 
 const names = readdirSync(types, { recursive: true })
@@ -33,5 +40,14 @@ const found = sections.join('\n');
 if (process.argv.includes('--write')) writeFileSync(join(root, RECORD), found);
 else if (found !== readFileSync(join(root, RECORD), 'utf8')) {
   console.error(`The public types have changed: npm run api writes them to ${RECORD}.`);
+  process.exitCode = 1;
+}
+
+const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const entries = Object.values(manifest.exports).flatMap(
+  (entry) => entry.require?.types.replace('./dist/types/', '') ?? [],
+);
+for (const type of unexportedTypes(entries, withoutComments, INTERNAL)) {
+  console.error(`${type} occurs in a public signature, but no entry point exports it.`);
   process.exitCode = 1;
 }

@@ -1,8 +1,8 @@
 /**
- * The part of Quorate that needs no node in the process, and also runs in Bun and Deno: `connect` and migrations.
+ * The client on its own: `connect` and migrations, without an embedded node. It also runs in Bun and Deno.
  * @module quorate/client
  */
-// Makes `await using` type-check in programs whose compiler options do not list this library.
+// Makes `await using` type-check in applications whose compiler options do not list this library.
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type ConnectOptions, connect } from './app/connect.ts';
 export {
@@ -31,6 +31,13 @@ export {
   type Term,
   type Value,
 } from './common/base/public.ts';
+export type {
+  BootstrapReport,
+  LatencyHistogram,
+  NodeProfile,
+  ProfileReport,
+  WorkProgress,
+} from './common/metrics/public.ts';
 export type { TlsOptions } from './common/platform/public.ts';
 export { sql } from './common/sql/template.ts';
 export { timestamp } from './common/sql/timestamp.ts';

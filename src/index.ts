@@ -1,5 +1,6 @@
 /**
- * A node in the process (`startNode`), clients without one (`connect`), and the declaration of migrations.
+ * The main entry point: `startNode` embeds a node in this process, `connect` opens a client for a remote cluster, and
+ * `defineMigrations` declares schema migrations. docs/api.md lists the calls that most applications need.
  * @module quorate
  */
 export type {
@@ -23,7 +24,6 @@ export * from './client-entry.ts';
 export type { Limits, LogLevel } from './common/base/public.ts';
 export type {
   DatabaseMeasurements,
-  LatencyHistogram,
   LogMeasurements,
   MemberMeasurements,
   MemoryMeasurements,
@@ -31,7 +31,10 @@ export type {
   RaftMeasurements,
   RequestMeasurements,
   SlowStatement,
-  WorkProgress,
 } from './common/metrics/public.ts';
-export type { LeaderHint, NodeStatus } from './core/node/public.ts';
+export type {
+  LeaderHint,
+  NodeStatus,
+  ProgramReport as ApplicationReport,
+} from './core/node/public.ts';
 export type { HttpOptions } from './http/public.ts';

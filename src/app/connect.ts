@@ -16,25 +16,29 @@ import { checkTlsForms } from './option-rules.ts';
 import { restoreOnDemand } from './restore-on-demand.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 
+/** Options of `connect`. */
 export interface ConnectOptions extends DatabaseOptions {
   /** HOST:PORT of one or more members. The client finds the leader and the other members through any of them. */
   readonly servers: readonly string[];
+  /** Name of the database. */
   readonly database: string;
-  /** A certificate that the members accept; needed when they were started with `tls`. */
+  /** A client certificate that the members trust. Required if they were started with `tls`. */
   readonly tls?: TlsOptions | undefined;
 }
 
+/** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
+export function connect(
+  options: ConnectOptions & PlainRows,
+): Database<PlainRow> & { readonly cluster: Cluster };
 /**
- * Returns a database of a cluster of Quorate or of C dqlite. The first call on it connects. Throws QuorateError, among
- * others BAD_ADDRESS and BAD_CERTIFICATE. Many databases of one cluster share connections.
+ * Returns a database of a remote cluster (Quorate or C dqlite), without running a node in this process. The connection
+ * is opened by the first call, and the client follows the leader automatically. Many databases of one cluster share
+ * connections. Throws QuorateError, including BAD_ADDRESS and BAD_CERTIFICATE.
  * @example
  * const db = connect({ servers: ['127.0.0.1:9001'], database: 'app' });
  * console.log(await db.query('select 1 as one'));
  * await db.close();
  */
-export function connect(
-  options: ConnectOptions & PlainRows,
-): Database<PlainRow> & { readonly cluster: Cluster };
 export function connect(options: ConnectOptions): Database & { readonly cluster: Cluster };
 export function connect(options: ConnectOptions): ClusterDatabase {
   checkOption('the argument', options, OPTIONS);

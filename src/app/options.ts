@@ -23,35 +23,38 @@ import type { TlsOptions } from '../common/platform/public.ts';
 import type { NodeStatus } from '../core/node/public.ts';
 import type { HttpOptions } from '../http/public.ts';
 
-/** How a node with an empty directory begins; a directory with data is always resumed. */
+/** How a node starts when its data directory is empty. A node that has data always resumes from it. */
 export type StartMode = 'auto' | 'bootstrap' | 'wait';
 
 export type { S3Options };
 
-/** Backups that nodes make by themselves (docs/backups.md). */
+/** Scheduled backups, which the nodes make automatically (docs/backups.md). */
 export interface BackupSchedule {
   /**
    * One backup is made in each period of this length, as soon as it begins. Periods are counted from 1970 in UTC: with
    * 3 600 000 they begin on the hour. At least 1000.
    */
   readonly everyMs: number;
-  /** A directory, or 's3://BUCKET/PREFIX', the same for all members. One of them makes each backup. */
+  /**
+   * The backup destination: a directory or 's3://BUCKET/PREFIX'. Use the same destination on all members. Each backup
+   * is made by one of them.
+   */
   readonly to: string;
   /** Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. */
   readonly keep?: number | undefined;
   /**
-   * Whether the Raft log is also written to `to`, every 5 seconds. A restore can then choose any moment since the
-   * oldest backup, and losing all members loses only the last few seconds. Default true.
+   * Whether the Raft log is also archived to `to`, every 5 seconds. This allows point-in-time recovery to any moment
+   * since the oldest backup, and losing all members loses only the last few seconds. Default true.
    */
   readonly log?: boolean | undefined;
-  /** Text of a key file with which backups are encrypted. The key should differ from the node's own. */
+  /** Contents of the key file that encrypts the backups. The key should differ from the node's own. */
   readonly encryptionKey?: string | undefined;
   readonly s3?: S3Options | undefined;
 }
 
 /** Options of `startNode`. */
 export interface NodeOptions {
-  /** Data directory of this node alone; created if missing. */
+  /** The node's data directory, which no other node may use. It is created if it is missing. */
   readonly dir: string;
   /** HOST:PORT at which other nodes and clients reach this node. It never changes for a directory; see `moved`. */
   readonly address: string;
@@ -62,12 +65,13 @@ export interface NodeOptions {
   readonly moved?: boolean | undefined;
   /** HOST:PORT to listen on. Default: `address`. */
   readonly bind?: string | undefined;
-  /** Number of this node in the cluster, for a new directory. Default: a random one. */
+  /** The node's ID in the cluster. It applies only to a new data directory. Default: a random ID. */
   readonly id?: bigint | undefined;
   /**
    * Addresses of all nodes of the cluster, including this one. Give every node the same list, at every start. The
-   * cluster is created when all of them answer and none has ever been a member. Later, a node with an empty directory
-   * can only join it, as does a node that is not on the list. Not together with `join`, `start` or `id`.
+   * cluster is bootstrapped when all of them answer and none has ever been a member. Later, a node with an empty
+   * directory can only join it, as does a node that is not on the list. Cannot be combined with `join`, `start` or
+   * `id`.
    */
   readonly peers?: readonly string[] | undefined;
   /**
@@ -77,10 +81,10 @@ export interface NodeOptions {
    */
   readonly join?: readonly string[] | undefined;
   /**
-   * How a node with an empty directory begins. 'auto' (default) joins if `join` is given, and otherwise bootstraps a
-   * cluster of one. 'wait' waits until a client adds the node. 'bootstrap' creates a cluster unless a member in `join`
-   * answers within seconds. Use it for the first start only, or use `peers`: a node whose disk was wiped while the
-   * others are unreachable would create a second, empty cluster.
+   * How a node starts when its data directory is empty. 'auto' (default) joins if `join` is given, and otherwise
+   * bootstraps a cluster of one. 'wait' waits until a client adds the node. 'bootstrap' creates a cluster unless a
+   * member in `join` answers within seconds. Use it for the first start only, or use `peers`: a node whose disk was
+   * wiped while the others are unreachable would create a second, empty cluster.
    */
   readonly start?: StartMode | undefined;
   /** Numbers of voters and stand-bys that the leader maintains, default 3 and 3. 'manual': clients assign the roles. */
@@ -112,8 +116,9 @@ export interface NodeOptions {
    */
   readonly threads?: boolean | undefined;
   /**
-   * Encrypts all files of the node. The text is that of a key file: 32 random bytes in hexadecimal digits or base64
-   * (docs/security.md). Further lines hold older keys, until all files use the first one. Default: no encryption.
+   * Encrypts all of the node's files at rest. Pass the contents of a key file: 32 random bytes in hexadecimal digits or
+   * base64 (docs/security.md). Further lines hold older keys, until all files use the first one. Default: no
+   * encryption.
    */
   readonly encryptionKey?: string | undefined;
   /**
@@ -124,35 +129,38 @@ export interface NodeOptions {
   /** Number of reader threads, 1 to 16. Default 2, or 1 with less than 128 MiB of memory for pages. */
   readonly readers?: number | undefined;
   /**
-   * Consistency of reads by clients with dqlite's own protocol, such as go-dqlite and the C client, which cannot choose
-   * it. See `Consistency`. Default 'linearizable'.
+   * Consistency level for clients of the dqlite protocol, such as go-dqlite and the C client, which cannot choose one
+   * themselves. See `Consistency`. Default 'linearizable'.
    */
   readonly dqliteReads?: 'linearizable' | 'lease' | undefined;
   /**
-   * Memory for pages of databases, in bytes. Other pages are read from the disk when needed. At least 32 MiB. Default:
-   * a quarter of what this process may use.
+   * Size of the cache for database pages, in bytes. Other pages are read from the disk when needed. At least 32 MiB.
+   * Default: a quarter of what this process may use.
    */
   readonly memoryBytes?: number | undefined;
   /** Changes the limits that docs/limits.md marks as options. Any other limit is ignored, with a warning in the log. */
   readonly limits?: Partial<Limits> | undefined;
-  /** Form of rows from all databases of this node, unless a database or call chooses another. Default 'indexed'. */
+  /** Row format for all databases of this node, unless a database or call chooses another. Default 'indexed'. */
   readonly rows?: RowForm | undefined;
-  /** Opens a port for clients of libSQL (docs/http.md), on the caller's thread. Default: none. */
+  /**
+   * Opens an HTTP port for libSQL clients, health checks, metrics and the dashboard (docs/http.md). It is served on the
+   * caller's thread. Default: none.
+   */
   readonly http?: HttpOptions | undefined;
   /** Makes scheduled backups of all databases. Members with this option share that work. Default: none. */
   readonly backup?: BackupSchedule | undefined;
   /**
-   * Encrypts all connections, and accepts only nodes and clients with a certificate. Either all members and clients
-   * have one, or none has. Without it, a node listens on loopback only.
+   * Mutual TLS: encrypts all connections, and accepts only nodes and clients with a trusted certificate. Either all
+   * members and clients use TLS, or none does. Without it, a node listens on loopback only.
    */
   readonly tls?: TlsOptions | undefined;
-  /** Permits a non-loopback address without `tls`. Everybody who can connect can then read and write all data. */
+  /** Permits a non-loopback address without `tls`. Anyone who can connect can then read and write all data. */
   readonly insecure?: boolean | undefined;
   /** Cancels the start of the node and closes everything that was opened. */
   readonly signal?: AbortSignal | undefined;
   /** Receives the log of the node. Default: warnings and errors go to standard error. */
   readonly log?: LogSink | undefined;
-  /** `true` makes a node without a directory, with fewer options: `TemporaryNodeOptions`. */
+  /** `true` starts an in-memory node without a data directory. It takes fewer options: see `TemporaryNodeOptions`. */
   readonly temporary?: false | undefined;
 }
 
@@ -178,8 +186,8 @@ export interface TemporaryNodeOptions
     | 'log'
   > {
   /**
-   * The node keeps its data in memory, and the data is gone when it ends. It runs on the caller's thread, as with
-   * `threads: false`, and lets the process end while no call is running.
+   * The node keeps its data in memory, and the data is lost when the node stops. It runs on the caller's thread, as
+   * with `threads: false`, and lets the process exit while no call is running.
    */
   readonly temporary: true;
   /** HOST:PORT on loopback. Default: a free port of 127.0.0.1, which the node's `address` shows. */
@@ -194,17 +202,19 @@ export interface NodeCredentials {
   readonly tokens?: readonly string[] | undefined;
 }
 
+/** Receives the node's log messages, for example to pass them to the application's logger. */
 export type LogSink = (record: LogRecord) => void;
 
 export type { LogRecord };
 
+/** The events of `QuorateNode.on`, each with the argument that its listener receives. */
 export interface NodeEvents {
   role: { role: NodeStatus['role']; term: Term };
   leader: { id: NodeId; address: string } | undefined;
   members: readonly Member[];
   snapshot: { index: LogIndex; bytes: number; ms: number; installed: boolean };
   disk: { state: 'ok' | 'full' | 'damaged'; detail: string };
-  /** The node ended by itself, because its disk failed or an invariant broke. `close` does not cause this event. */
+  /** The node stopped by itself, because its disk failed or an invariant broke. `close` does not cause this event. */
   stopped: { reason: string };
 }
 
@@ -212,9 +222,18 @@ export interface NodeEvents {
 export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   readonly id: bigint;
   readonly address: string;
+  /** Membership, leadership and access tokens of the whole cluster. */
   readonly cluster: Cluster;
-  /** Returns a database of the cluster; equal arguments return the same object. Sends nothing before its first call. */
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   database(name: string, options: DatabaseOptions & PlainRows): Database<PlainRow>;
+  /**
+   * Returns a handle for a database of the cluster. Equal arguments return the same handle. Nothing is sent until the
+   * first call on it, and the database is created with its first table.
+   * @example
+   * const db = node.database('app', { schema: { migrations } });
+   * await node.ready();
+   * const items = await db.query('select * from item');
+   */
   database(name: string, options?: DatabaseOptions): Database<D>;
   /**
    * Resolves when the node is a member of its cluster. A node that joins one has to wait until that cluster has a
@@ -222,14 +241,18 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    */
   joined(): Promise<void>;
   /**
-   * Resolves when this instance of the program can replace an older one in a rolling upgrade: the node is a member,
+   * Resolves when this instance of the application can replace an older one in a rolling upgrade: the node is a member,
    * knows the leader and has caught up once, and each database opened with `schema` is usable or waits only for older
    * instances to stop. Throws the errors of `joined`, the error of a failed migration or an incompatible schema, and
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
+   * @example
+   * await node.ready();
+   * server.listen(8080);
    */
   ready(options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number }): Promise<void>;
   /** Returns this instance's state: 'serving', 'waiting' (for older instances to stop) or 'not-ready', and why. */
   readiness(): Promise<Readiness>;
+  /** Returns the node's role, its view of the cluster, and its position in the Raft log. */
   status(): Promise<NodeStatus>;
   /** Returns the node's measurements (docs/monitoring.md) within a second, even if the node is busy or stuck. */
   measurements(): Promise<NodeMeasurements>;
@@ -241,29 +264,39 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    * await node.updateCredentials({ tls: { cert, key, ca } });
    */
   updateCredentials(credentials: NodeCredentials): Promise<void>;
+  /**
+   * Adds a listener for an event of the node. Returns a function that removes the listener.
+   * @example
+   * node.on('stopped', ({ reason }) => { console.error(reason); process.exit(1); });
+   */
   on<E extends keyof NodeEvents>(event: E, listener: (event: NodeEvents[E]) => void): () => void;
   /**
-   * Stops the node gracefully. New calls are refused, and running writes and transactions have `graceMs` to finish.
-   * Those still waiting then are withdrawn with the outcome 'rolled-back'. The node gives its leadership, and its role
-   * as voter or stand-by, to other members, which takes 5 s at most. Further calls return the same promise.
+   * Shuts the node down gracefully. New calls are refused, and running writes and transactions have `graceMs` to
+   * finish. Those that are still waiting then are cancelled with the outcome 'rolled-back'. The node hands over its
+   * leadership, and its role as voter or stand-by, to other members, which takes 5 s at most. Further calls return the
+   * same promise.
+   * @example
+   * process.once('SIGTERM', () => void node.close());
    */
   close(options?: NodeCloseOptions): Promise<void>;
 }
 
+/** Options of `QuorateNode.close`. */
 export interface NodeCloseOptions extends CloseOptions {
   /**
-   * False: keep role and leadership, and cut off the clients of the node's port, as a crash would. `graceMs` then
-   * defaults to 1000. Default true.
+   * If false, the node hands over neither its role nor its leadership, and disconnects its clients abruptly, as a crash
+   * would. `graceMs` then defaults to 1000. Default true.
    */
   readonly handover?: boolean | undefined;
 }
 
+/** Options of `restoreCluster`. */
 export interface RestoreOptions {
   /** Empty or missing directory, which becomes the data directory of the first node. */
   readonly dir: string;
   /** HOST:PORT of the first node. Start that node with the same address. */
   readonly address: string;
-  /** Id of the first node. Default: random. */
+  /** ID of the first node. Default: random. */
   readonly id?: bigint | undefined;
   /** Maps the name of each database to a SQLite file with its content, for example from `Database.backup`. */
   readonly databases: Readonly<Record<string, string>>;
@@ -277,6 +310,7 @@ export interface RestoreOptions {
   readonly progress?: ((donePages: number, totalPages: number) => void) | undefined;
 }
 
+/** Result of `restoreCluster`: the restored databases, with their sizes in pages of 4096 bytes. */
 export interface RestoreResult {
   readonly databases: readonly { readonly name: string; readonly pages: number }[];
 }

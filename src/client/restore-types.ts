@@ -16,7 +16,7 @@ export interface S3Options {
 export interface CopyOptions {
   /** Whether a database that exists under the new name is replaced. Default: false, which throws DATABASE_EXISTS. */
   readonly replace?: boolean | undefined;
-  /** Aborts the work. Nothing has changed then, unless the error's `outcome` is 'unknown'. */
+  /** Aborts the operation. Nothing is changed in that case, unless the error's `outcome` is 'unknown'. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Called with the number of pages (4096 bytes each) that the leader has so far, and the total number. When both are
@@ -27,7 +27,9 @@ export interface CopyOptions {
 
 /** Options of `Database.restore`. */
 export interface DatabaseRestoreOptions extends CopyOptions {
-  /** The moment to restore, as a Date or in ms since 1970. Only for scheduled backups. Default: the newest state. */
+  /**
+   * The point in time to restore, as a Date or in ms since 1970. Only for scheduled backups. Default: the newest state.
+   */
   readonly at?: Date | number | undefined;
   /** Restores into the database of this name, and leaves the original as it is. */
   readonly as?: string | undefined;
@@ -35,7 +37,7 @@ export interface DatabaseRestoreOptions extends CopyOptions {
   readonly replace?: boolean | undefined;
   /** Restores only these tables, with their indexes, triggers and AUTOINCREMENT counters. */
   readonly tables?: readonly string[] | undefined;
-  /** Text of the key file with which the backups are encrypted. */
+  /** Contents of the key file that encrypts the backups. */
   readonly backupKey?: string | undefined;
   readonly s3?: S3Options | undefined;
   /** Accepts tables, indexes, views and triggers that cannot work in this build of SQLite. */
@@ -58,12 +60,12 @@ export interface CopyResult {
 export interface DatabaseRestoreResult extends CopyResult {
   /** With the option `tables`: the number of rows of each. */
   readonly tables: readonly { readonly table: string; readonly rows: number }[];
-  /** With the option `tables`: rows in or referring to these tables whose foreign keys now find no parent. */
+  /** With the option `tables`: rows in or referring to these tables that now violate a foreign key. */
   readonly dangling: readonly { readonly table: string; readonly rows: number }[];
   /** Name of the backup that was used; undefined for a SQLite file. */
   readonly backup: string | undefined;
-  /** Moment up to which the backup's log was applied, in ms since 1970; undefined if no log was used. */
+  /** Point in time up to which the backup's log was applied, in ms since 1970; undefined if no log was used. */
   readonly loggedTo: number | undefined;
-  /** Messages for the user, for example that the requested moment was not reached. */
+  /** Messages for the user, for example that the requested point in time was not reached. */
   readonly notes: readonly string[];
 }

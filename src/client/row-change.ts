@@ -1,6 +1,6 @@
 import type { Value } from '../common/base/public.ts';
 
-/** Options of `Database.changes` for changed rows. */
+/** Options of `Database.changes` for change data capture (CDC). */
 export interface RowChangesOptions {
   /** Tables whose changed rows are reported. */
   readonly rows: readonly string[];

@@ -20,7 +20,7 @@ export interface FollowerReport {
   readonly lag: number;
 }
 
-/** State of one node, for its operators. */
+/** State of one node, as `cluster.status(address)` reports it over the network. */
 export interface NodeStatusReport {
   readonly id: NodeId;
   readonly address: string;
@@ -51,7 +51,7 @@ export interface NodeStatusReport {
   readonly backup?: BackupReport | undefined;
   /** Whether the application that embeds the node can take over in a rolling upgrade. Set if it uses migrations. */
   readonly readiness?: Readiness | undefined;
-  /** Set while the node is creating a cluster with its peers. */
+  /** Set while the node is bootstrapping a cluster with its peers. */
   readonly bootstrap?: BootstrapReport | undefined;
   /** Long operations in progress. Nodes of earlier releases do not report them. */
   readonly work: readonly WorkProgress[];

@@ -1,5 +1,5 @@
 /** Abort signal and timeout for one call of a `Tokens` method. */
-interface TokenCall {
+export interface TokenCallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
 }
@@ -19,9 +19,14 @@ export interface TokenInfo extends Required<TokenOptions> {
 
 /** Access tokens for the HTTP API of all nodes, besides those configured at a node's start. Only hashes are stored. */
 export interface Tokens {
-  /** Makes a token and returns its text, which cannot be read again. Throws TOKEN_EXISTS. */
-  add(name: string, options: TokenOptions, call?: TokenCall): Promise<string>;
-  list(call?: TokenCall): Promise<TokenInfo[]>;
+  /**
+   * Creates a token and returns its secret, which cannot be retrieved again. Throws TOKEN_EXISTS.
+   * @example
+   * const secret = await node.cluster.tokens.add('reports', { databases: 'customer-*', readOnly: true });
+   */
+  add(name: string, options: TokenOptions, call?: TokenCallOptions): Promise<string>;
+  /** Returns the names and permissions of all stored tokens, without their secrets. */
+  list(call?: TokenCallOptions): Promise<TokenInfo[]>;
   /** Revokes a token: the next request with it is refused. Throws TOKEN_NOT_FOUND. */
-  remove(name: string, call?: TokenCall): Promise<void>;
+  remove(name: string, call?: TokenCallOptions): Promise<void>;
 }

@@ -7,6 +7,17 @@ import type {
 } from './restore-types.ts';
 import type { RowChange, RowChangesOptions } from './row-change.ts';
 import type { DatabaseEvents, Schema, SchemaOptions } from './schema/types.ts';
+import type {
+  Args,
+  BatchStatement,
+  InValue,
+  PlainRow,
+  PlainRows,
+  ResultSet,
+  Row,
+  RowForm,
+  Statement,
+} from './statement-types.ts';
 import type { NodeStatusReport } from './status-types.ts';
 import type { Tokens } from './token-types.ts';
 
@@ -15,99 +26,17 @@ export type * from './row-change.ts';
 export type * from './schema/events.ts';
 export type * from './schema/status-types.ts';
 export type * from './schema/types.ts';
+export type * from './statement-types.ts';
 export type * from './status-types.ts';
 export type * from './token-types.ts';
 
 /**
- * Values that a parameter can have. Booleans become 1 and 0, buffers become blobs, and a `Float32Array` becomes the blob
- * of a vector. A `Date` becomes a text like `2026-12-20T09:00:00.000Z`. To compare a date with results of datetime(),
- * use `timestamp(date)` or `datetime(?)`.
- */
-export type InValue = Value | boolean | Date | ArrayBuffer | Float32Array;
-
-/**
- * Positional parameters, or named ones with or without the prefix of the placeholder. Each placeholder needs a value,
- * which is null for an SQL NULL. A statement that lacks one is refused with the code PARAMETERS.
- */
-export type Args = readonly InValue[] | Readonly<Record<string, InValue>> | NamedObject;
-
-/**
- * Named parameters in an object whose type is an interface, which TypeScript does not accept as a Record. Its values
- * are checked at run time. The `never` properties rule out arrays, dates, maps, buffers and functions.
- */
-export type NamedObject = object & {
-  readonly [Symbol.iterator]?: never;
-  readonly [Symbol.toPrimitive]?: never;
-  readonly [Symbol.toStringTag]?: never;
-  readonly [Symbol.hasInstance]?: never;
-};
-
-/** SQL text, or an object with SQL and its arguments, such as the template tag `sql` returns. */
-export type Statement = string | { readonly sql: string; readonly args?: Args | undefined };
-
-/** One statement of a batch: a `Statement`, or a pair of SQL text and parameters. */
-export type BatchStatement = Statement | readonly [sql: string, args?: Args | undefined];
-
-/**
- * A row has an own enumerable property for each column name. Indices, an iterator over all values and `length` are on
- * the prototype, which all rows of a statement share. Some column names need care:
- * - a column named `length` or named by a number hides that property: in `select a, b as "0"`, `row[0]` is `b`. The
- *   iterator always yields all values in order, and the result's `columns` gives their number
- * - if several columns have the same name, the name refers to the first; the others are reached by index
- */
-export interface Row {
-  readonly length: number;
-  [Symbol.iterator](): IterableIterator<Value>;
-  [index: number]: Value;
-  [name: string]: Value;
-}
-
-/**
- * A row with the option `rows: 'plain'`: an object with only its columns. React's server components, SvelteKit and Nuxt
- * can serialise it, and `node:assert` can compare it. If several columns have the same name, the first keeps the name,
- * and the others become `name:1`, `name:2`, as SQLite names them in a subquery.
- */
-export interface PlainRow {
-  [name: string]: Value;
-}
-
-/** Form of rows: 'indexed' gives `Row`, 'plain' gives `PlainRow`. */
-export type RowForm = 'indexed' | 'plain';
-
-/** Options that select plain rows. Overloads use this type to return `PlainRow`. */
-export interface PlainRows {
-  readonly rows: 'plain';
-}
-
-/** The node that executed a statement. */
-export interface ExecutedBy {
-  readonly id: NodeId;
-  /** HOST:PORT that the node advertises. */
-  readonly address: string;
-}
-
-/** The result of a statement. */
-export interface ResultSet<R = Row> {
-  readonly columns: string[];
-  /** Declared types of the columns; '' for expressions. */
-  readonly columnTypes: string[];
-  readonly rows: R[];
-  readonly rowsAffected: number;
-  /** Id of the row that the statement inserted; 0 if it only changed other rows, undefined if it changed nothing. */
-  readonly lastInsertRowid: bigint | undefined;
-  /** Raft log index of a write, or of the state that a read has seen; 0 if the server does not report it. */
-  readonly index: LogIndex;
-  readonly executedBy: ExecutedBy;
-  /** Returns plain data for JSON, with 64-bit integers as text and blobs as base64. */
-  toJSON(): unknown;
-}
-
-/**
- * What a read is guaranteed to see:
+ * Consistency level, which says what a read is guaranteed to see:
  * - 'linearizable': every write that was acknowledged before the read began
  * - 'lease': the same, provided that clocks drift by at most 10% and no virtual machine is paused. A node that holds a
  *   read lease answers without asking another one; in a cluster of three voters, each of them can hold one
- * - 'session': the writes of this session, and never an older state than it has seen before
+ * - 'session': the writes of this session (read-your-writes), and never an older state than the session has already
+ *   seen
  * - 'local': the current state of the replica, which may be stale
  */
 export type Consistency = 'linearizable' | 'lease' | 'session' | 'local';
@@ -118,17 +47,17 @@ export type Integers = 'auto' | 'number' | 'bigint';
 /** Server for reads: the leader, any server, or the server with this address. */
 export type ReadFrom = 'leader' | 'any' | (string & {});
 
-/** Options of a single call. Options of a database apply to all of its calls that do not set their own. */
+/** Options of a single call. They override the defaults that were set for the database. */
 export interface CallOptions {
   /** Aborts the call. A write that was already sent may still take effect; the error's `outcome` says what is known. */
   readonly signal?: AbortSignal | undefined;
-  /** Time limit of the whole call with all its retries, in milliseconds. Default 30 000. */
+  /** Timeout for the whole call, including retries, in milliseconds. Default 30 000. */
   readonly timeoutMs?: number | undefined;
-  /** What a read is guaranteed to see. Default 'linearizable'; in a session 'session'. */
+  /** Consistency level of a read. Default 'linearizable', or 'session' inside a session. */
   readonly consistency?: Consistency | undefined;
   /** Type of integers in results. Default 'auto'. */
   readonly integers?: Integers | undefined;
-  /** Form of rows. Default 'indexed'. */
+  /** Row format. Default 'indexed'. */
   readonly rows?: RowForm | undefined;
   /** How far the replica may lag behind the leader. Applies only with consistency 'local'. */
   readonly maxStaleness?:
@@ -144,91 +73,133 @@ export interface CallOptions {
   readonly key?: string | undefined;
 }
 
-/** When a transaction waits for the write lock: as it begins ('write'), or at its first write ('deferred'). */
+/** A transaction takes the write lock when it begins ('write'), at its first write ('deferred'), or never ('read'). */
 export type TransactionMode = 'write' | 'read' | 'deferred';
 
 /** Options of `transaction`. */
 export interface TransactionOptions extends CallOptions {
   /**
-   * Time limit of the whole transaction in ms, including the wait for the write lock, the commit and all retries. Its
+   * Timeout for the whole transaction in ms, including the wait for the write lock, the commit and all retries. Its
    * calls may have shorter limits. Default: no overall limit, but each call has the database's `timeoutMs`.
    */
   readonly timeoutMs?: number | undefined;
   /** Whether the transaction takes the write lock at once, at its first write, or only reads. Default 'write'. */
   readonly mode?: TransactionMode | undefined;
-  /** The server rolls the transaction back when nothing arrives for this long, in milliseconds. Default 5 000. */
+  /**
+   * The server rolls the transaction back when it receives no statement for this long, in milliseconds. Default 5 000.
+   */
   readonly idleMs?: number | undefined;
-  /** Maximum number of times that the function is run again after a transient error caused a rollback. Default 0. */
+  /**
+   * How many times the callback may be run again after a transient error, such as a leader change, has rolled the
+   * transaction back. The callback must then have no side effects outside the transaction. Default 0.
+   */
   readonly retries?: number | undefined;
 }
 
-/** Common calls of a database, a session, a connection and a transaction. */
+/** The methods for running SQL, which a database, a session, a connection and a transaction all have. */
 export interface Executor<D extends object = Row> {
   /**
-   * Runs one statement.
+   * Runs one statement without parameters, or one from the `sql` template tag.
    * @example
-   * const result = await db.execute('insert into item (name) values (?)', ['lamp']);
-   * console.log(result.lastInsertRowid);
+   * await db.execute(sql`delete from item where id = ${id}`);
    */
   execute(statement: Statement): Promise<ResultSet<D>>;
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   execute(
     sql: string,
     args: Args | undefined,
     options: CallOptions & PlainRows,
   ): Promise<ResultSet<PlainRow>>;
+  /**
+   * Runs one statement with positional or named parameters, and returns its result. Outside a transaction, a write has
+   * been committed on a majority of the voters when the call resolves. If a write fails, the error's `outcome` says
+   * whether it took effect.
+   * @example
+   * const { lastInsertRowid } = await db.execute('insert into item (name) values (?)', ['lamp']);
+   * await db.execute('update item set name = :name where id = :id', { name: 'desk', id: 7 });
+   */
   execute(sql: string, args?: Args, options?: CallOptions): Promise<ResultSet<D>>;
   /**
-   * Runs one statement and returns its rows.
-   * @example const rows = await db.query<{ name: string }>('select name from item where id > ?', [10]);
+   * Returns all rows of a statement without parameters, or one from the `sql` template tag.
+   * @example
+   * const items = await db.query<{ name: string }>(sql`select name from item where id > ${id}`);
    */
   query<R extends object = D>(statement: Statement): Promise<R[]>;
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   query<R extends object = PlainRow>(
     sql: string,
     args: Args | undefined,
     options: CallOptions & PlainRows,
   ): Promise<R[]>;
+  /**
+   * Runs one statement with parameters, and returns all its rows. The row type `R` is not checked at run time. For a
+   * large result, use `stream`.
+   * @example
+   * const items = await db.query<{ name: string }>('select name from item where id > ?', [10]);
+   */
   query<R extends object = D>(sql: string, args?: Args, options?: CallOptions): Promise<R[]>;
   /**
-   * Runs one statement and returns its first row, or undefined.
-   * @example const item = await db.first('select * from item where id = :id', { id: 7 });
+   * Returns the first row, or undefined, of a statement without parameters, or one from the `sql` template tag.
+   * @example
+   * const row = await db.first<{ n: number }>('select count(*) as n from item');
    */
   first<R extends object = D>(statement: Statement): Promise<R | undefined>;
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   first<R extends object = PlainRow>(
     sql: string,
     args: Args | undefined,
     options: CallOptions & PlainRows,
   ): Promise<R | undefined>;
+  /**
+   * Runs one statement with parameters, and returns its first row, or undefined if it has no rows.
+   * @example
+   * const item = await db.first<{ name: string }>('select name from item where id = :id', { id: 7 });
+   */
   first<R extends object = D>(
     sql: string,
     args?: Args,
     options?: CallOptions,
   ): Promise<R | undefined>;
   /**
-   * Returns rows one after another, all from one version of the database. Memory stays bounded, however many there are.
-   * Leaving the loop early ends the statement on the server. The call's `timeoutMs` limits the whole stream; without
-   * it, each wait for more rows may take 30 s, or the database's `timeoutMs` if that is longer.
-   * @example for await (const row of db.stream('select * from log')) console.log(row);
+   * Streams the rows of a statement without parameters, or one from the `sql` template tag. The last overload describes
+   * the details.
+   * @example
+   * for await (const row of db.stream('select * from log')) console.log(row);
    */
   stream<R extends object = D>(statement: Statement): AsyncIterableIterator<R>;
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   stream<R extends object = PlainRow>(
     sql: string,
     args: Args | undefined,
     options: CallOptions & PlainRows,
   ): AsyncIterableIterator<R>;
+  /**
+   * Streams the rows of a statement, all from one snapshot of the database. Memory use stays bounded, however many rows
+   * there are. Leaving the loop early cancels the statement on the server. The call's `timeoutMs` limits the whole
+   * stream. Without it, each wait for more rows may take 30 s, or the database's `timeoutMs` if that is longer.
+   * @example
+   * for await (const row of db.stream('select * from log where level = ?', ['error'])) console.log(row);
+   */
   stream<R extends object = D>(
     sql: string,
     args?: Args,
     options?: CallOptions,
   ): AsyncIterableIterator<R>;
-  /**
-   * Runs several statements as one transaction, in one round trip: all of them take effect, or none.
-   * @example await db.batch(['delete from item', ['insert into item (name) values (?)', ['lamp']]]);
-   */
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   batch(
     statements: readonly BatchStatement[],
     mode: TransactionMode | undefined,
     options: CallOptions & PlainRows,
   ): Promise<ResultSet<PlainRow>[]>;
+  /**
+   * Runs several statements as one transaction, in one round trip: all of them take effect, or none. Returns one result
+   * for each statement. If a statement fails, the error's `statementIndex` identifies it.
+   * @example
+   * await db.batch([
+   *   ['insert into orders (item) values (?)', [7]],
+   *   ['update item set stock = stock - 1 where id = ?', [7]],
+   * ]);
+   */
   batch(
     statements: readonly BatchStatement[],
     mode?: TransactionMode,
@@ -248,7 +219,7 @@ export interface Executor<D extends object = Row> {
   prepare<R extends object = D>(sql: string): Prepared<R>;
 }
 
-/** Information from the server about a statement that has not run. */
+/** What the server reports about a statement without running it. */
 export interface StatementInfo {
   readonly readonly: boolean;
   readonly parameters: readonly string[];
@@ -256,14 +227,18 @@ export interface StatementInfo {
   readonly columnTypes: readonly string[];
 }
 
-/** A statement that runs several times, made by `prepare`. */
+/** A prepared statement, returned by `prepare`. It can run many times with different parameters. */
 export interface Prepared<R extends object = Row> extends Disposable {
   readonly sql: string;
-  /** Asks the server about the statement, and keeps the answer. Throws if the statement has an error. */
+  /** Returns the statement's parameters and columns, and caches the result. Throws if the statement has an error. */
   describe(options?: CallOptions): Promise<StatementInfo>;
+  /** Runs the statement and returns its result, like `db.execute`. */
   execute(args?: Args, options?: CallOptions): Promise<ResultSet<R>>;
+  /** Returns all rows, like `db.query`. */
   all(args?: Args, options?: CallOptions): Promise<R[]>;
+  /** Returns the first row, or undefined. */
   first(args?: Args, options?: CallOptions): Promise<R | undefined>;
+  /** Streams the rows, like `db.stream`. */
   stream(args?: Args, options?: CallOptions): AsyncIterableIterator<R>;
 }
 
@@ -284,9 +259,10 @@ export interface Transaction<D extends object = Row> extends Executor<D>, AsyncD
   close(): void;
   readonly closed: boolean;
   /**
-   * Runs a function, and undoes its statements if it fails. Savepoints of several tasks run one after another. Calls
-   * that the function makes on the outer transaction belong to the savepoint, too. The inner handle is valid until the
-   * function returns; a timer or worker that it started may then use the outer one, unless the savepoint was undone.
+   * Runs a function in a savepoint, and rolls back its statements if it throws. Savepoints of several tasks run one
+   * after another. Calls that the function makes on the outer transaction belong to the savepoint, too. The inner
+   * handle is valid until the function returns; a timer or worker that it started may then use the outer one, unless
+   * the savepoint was rolled back.
    * @example await tx.savepoint(async (inner) => { await inner.execute('delete from item'); });
    */
   savepoint<T>(run: (transaction: Transaction<D>) => Promise<T>): Promise<T>;
@@ -294,33 +270,47 @@ export interface Transaction<D extends object = Row> extends Executor<D>, AsyncD
 
 /** Methods that a database, a session and a connection have in common. All three can begin a transaction. */
 export interface Transactional<D extends object = Row> extends Executor<D>, AsyncDisposable {
-  /**
-   * Runs a function in a transaction, which commits when the function returns, and is rolled back when it throws.
-   * @example
-   * await db.transaction(async (tx) => {
-   *   await tx.execute('update account set amount = amount - 5 where id = 1');
-   *   await tx.execute('update account set amount = amount + 5 where id = 2');
-   * });
-   */
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   transaction<T>(
     run: (transaction: Transaction<PlainRow>) => Promise<T>,
     options: TransactionOptions & PlainRows,
   ): Promise<T>;
+  /**
+   * Runs a function in a transaction, and returns the function's result. The transaction commits when the function
+   * returns. If the function throws, the transaction is rolled back and the error is rethrown. Inside the function, run
+   * every statement on `tx`, not on `db`, and await it.
+   *
+   * If the leader changes before the commit, the transaction is rolled back and the call fails with a retryable error.
+   * With the option `retries`, the function runs again instead. If the leader is lost during the commit, the error's
+   * `outcome` may be 'unknown'.
+   *
+   * By default, the transaction holds the database's write lock from start to end, so keep it short. If you know all
+   * the statements in advance, `batch` needs only one round trip.
+   * @example
+   * await db.transaction(async (tx) => {
+   *   const from = await tx.first<{ amount: number }>('select amount from account where id = 1');
+   *   if (from === undefined || from.amount < 5) throw new Error('insufficient funds');
+   *   await tx.execute('update account set amount = amount - 5 where id = 1');
+   *   await tx.execute('update account set amount = amount + 5 where id = 2');
+   * }, { retries: 3 });
+   */
   transaction<T>(
     run: (transaction: Transaction<D>) => Promise<T>,
     options?: TransactionOptions,
   ): Promise<T>;
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
+  transaction(
+    mode: TransactionMode | undefined,
+    options: TransactionOptions & PlainRows,
+  ): Promise<Transaction<PlainRow>>;
   /**
-   * Opens a transaction that the caller commits or rolls back.
+   * Opens a transaction that the caller commits or rolls back. With `await using`, it is rolled back unless it was
+   * committed.
    * @example
    * await using tx = await db.transaction('write');
    * await tx.execute('delete from item');
    * await tx.commit();
    */
-  transaction(
-    mode: TransactionMode | undefined,
-    options: TransactionOptions & PlainRows,
-  ): Promise<Transaction<PlainRow>>;
   transaction(mode?: TransactionMode, options?: TransactionOptions): Promise<Transaction<D>>;
 }
 
@@ -331,11 +321,11 @@ export interface ConnectionOptions extends Pick<CallOptions, 'signal' | 'timeout
 }
 
 /**
- * One SQLite connection, which the program holds until it closes it. Everything that SQLite keeps on a connection lasts
- * from call to call: settings such as `PRAGMA foreign_keys = OFF`, temporary tables, attached databases,
- * last_insert_rowid(). Calls run one after another, and transactions and batches run on this connection. It ends if its
- * node loses leadership. Then every call fails with CONNECTION_LOST, and nothing is repeated on another connection,
- * which would lack the settings.
+ * A dedicated SQLite connection, which the application holds until it closes it. Everything that SQLite keeps on a
+ * connection lasts from call to call: settings such as `PRAGMA foreign_keys = OFF`, temporary tables, attached
+ * databases, last_insert_rowid(). Calls run one after another, and transactions and batches run on this connection. It
+ * ends if its node loses leadership. Then every call fails with CONNECTION_LOST, and nothing is retried on another
+ * connection, which would lack the settings.
  */
 export interface DatabaseConnection<D extends object = Row> extends Transactional<D> {
   readonly closed: boolean;
@@ -368,24 +358,38 @@ export interface LocalState {
  */
 export interface LocalReader<D extends object = Row> {
   /**
-   * Returns the rows of one query. Throws QuorateError: TOO_STALE, DATABASE_NOT_FOUND (this replica lacks the database,
-   * perhaps only for now), SQLITE_READONLY, STATEMENT_TOO_LONG, CLOSED, and SQLite's codes.
-   * @example const items = db.local?.all<{ name: string }>('select name from item', [], { maxStaleness: { ms: 500 } });
+   * Returns all rows of a query without parameters, or one from the `sql` template tag. Throws the same errors as the
+   * last overload.
+   * @example
+   * const items = db.local?.all<{ name: string }>('select name from item');
    */
   all<R extends object = D>(statement: Statement): R[];
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   all<R extends object = PlainRow>(
     sql: string,
     args: Args | undefined,
     options: LocalOptions & PlainRows,
   ): R[];
+  /**
+   * Returns all rows of a query. Throws QuorateError: TOO_STALE, DATABASE_NOT_FOUND (this replica lacks the database,
+   * perhaps only for now), SQLITE_READONLY, STATEMENT_TOO_LONG, CLOSED, and SQLite's codes.
+   * @example
+   * const items = db.local?.all<{ name: string }>('select name from item', [], { maxStaleness: { ms: 500 } });
+   */
   all<R extends object = D>(sql: string, args?: Args, options?: LocalOptions): R[];
-  /** Returns the first row of a query, or undefined, and does not compute the others. Throws what `all` throws. */
+  /** Returns the first row, or undefined, of a query without parameters, or one from the `sql` template tag. */
   get<R extends object = D>(statement: Statement): R | undefined;
+  /** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
   get<R extends object = PlainRow>(
     sql: string,
     args: Args | undefined,
     options: LocalOptions & PlainRows,
   ): R | undefined;
+  /**
+   * Returns the first row of a query, or undefined, without computing the other rows. Throws the same errors as `all`.
+   * @example
+   * const item = db.local?.get<{ name: string }>('select name from item where id = ?', [7]);
+   */
   get<R extends object = D>(sql: string, args?: Args, options?: LocalOptions): R | undefined;
   /**
    * Runs several queries on one version of the database. `run` must be synchronous: its reader closes when it returns.
@@ -398,10 +402,10 @@ export interface LocalReader<D extends object = Row> {
 
 /** Options of `Database.backup`. */
 export interface BackupOptions extends Pick<CallOptions, 'signal' | 'readFrom'> {
-  /** Time limit of the whole backup in milliseconds. Default: no limit as long as data arrives. */
+  /** Timeout for the whole backup in milliseconds. Default: no limit as long as data arrives. */
   readonly timeoutMs?: number | undefined;
   /**
-   * 'local' copies the node's present data, even if the cluster has no leader. 'linearizable', the default, copies
+   * 'local' copies the node's current data, even if the cluster has no leader. 'linearizable', the default, copies
    * everything committed before the call.
    */
   readonly consistency?: 'linearizable' | 'local' | undefined;
@@ -421,13 +425,14 @@ export interface BackupResult {
 export interface LockOptions {
   /** Aborting this signal ends the wait for the lock or, once the lock is held, aborts `Lock.signal`. */
   readonly signal?: AbortSignal | undefined;
-  /** Time limit for getting the lock, in milliseconds. 0 takes the lock only if it is free. Default 30 000. */
+  /** Timeout for acquiring the lock, in milliseconds. 0 takes the lock only if it is free. Default 30 000. */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * A lock that this program holds. Writes through its methods fail with LOCK_LOST once another program may hold the
- * lock, or once the function given to `Database.lock` has returned. Writes through the `Database` are not checked.
+ * A distributed lock that this instance holds. Writes through its methods fail with LOCK_LOST once another instance may
+ * hold the lock, or once the function given to `Database.lock` has returned. Writes through the `Database` are not
+ * checked.
  */
 export interface Lock<D extends object = Row> {
   readonly name: string;
@@ -443,8 +448,11 @@ export interface Lock<D extends object = Row> {
    * @example await trx.execute(lock.fence);
    */
   readonly fence: { readonly sql: string; readonly args: readonly InValue[] };
+  /** Like `db.execute`, but a write fails with LOCK_LOST unless the lock is still held. */
   execute(sql: string, args?: Args, options?: CallOptions): Promise<ResultSet<D>>;
+  /** Like `db.batch`, but writes fail with LOCK_LOST unless the lock is still held. */
   batch(statements: readonly BatchStatement[], options?: CallOptions): Promise<ResultSet<D>[]>;
+  /** Like `db.transaction`, but writes fail with LOCK_LOST unless the lock is still held. */
   transaction<T>(
     run: (transaction: Transaction<D>) => Promise<T>,
     options?: TransactionOptions,
@@ -469,16 +477,18 @@ export interface JobOptions extends Pick<CallOptions, 'signal'> {
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
+/** The interval of a scheduled job, such as '90s', '15m', '1h' or '1d'. */
 export type Every = `${number}${'s' | 'm' | 'h' | 'd'}`;
 
+/** Options of `Database.close`. */
 export interface CloseOptions {
-  /** Time in ms for running writes and open transactions to finish; 0 withdraws them at once. Default 5000. */
+  /** Time in ms for running writes and open transactions to finish; 0 cancels them immediately. Default 5000. */
   readonly graceMs?: number | undefined;
 }
 
-/** A scheduled job that this program has registered with `Database.once`. */
+/** A scheduled job that this instance has registered with `Database.once`. */
 export interface Job extends AsyncDisposable {
-  /** Stops running the job in this program. If a run is in progress here, aborts its signal and waits for its end. */
+  /** Stops running the job in this instance. If a run is in progress here, aborts its signal and waits for its end. */
   close(): Promise<void>;
 }
 
@@ -502,13 +512,14 @@ export interface Database<D extends object = Row> extends Transactional<D> {
   readonly name: string;
   readonly closed: boolean;
   /**
-   * Returns a session, whose reads see its writes and never go back in time, also on followers. The token of an earlier
-   * session, for example from a cookie, continues that session.
+   * Returns a session with read-your-writes consistency: its reads see its writes and never go back in time, even on
+   * followers. To resume an earlier session, pass its token, for example from a cookie.
    * @example const session = db.session(cookies.get('quorate'));
    */
   session(token?: string): Session<D>;
   /**
-   * Holds one SQLite connection, so that its state lasts between calls. A database's own calls may use any connection.
+   * Opens a dedicated connection, whose state (pragmas, temporary tables) lasts between calls. Calls on the database
+   * itself may use any connection.
    * @example
    * await using connection = await db.connection();
    * await connection.execute('PRAGMA foreign_keys = OFF');
@@ -518,34 +529,35 @@ export interface Database<D extends object = Row> extends Transactional<D> {
   /** Synchronous reads from the replica in this process. Undefined for a client from `connect()`, which has none. */
   readonly local: LocalReader<D> | undefined;
   /**
-   * Copies the database as it is at one moment into a new SQLite file, which appears when it is complete. Reads and
-   * writes continue. Throws FILE_EXISTS, FILE_FAILED, DISK_FULL, DATABASE_NOT_FOUND, CONNECTION_LOST.
+   * Writes a consistent backup of the database to a new SQLite file, which appears only when it is complete. Reads and
+   * writes continue in the meantime. Throws FILE_EXISTS, FILE_FAILED, DISK_FULL, DATABASE_NOT_FOUND, CONNECTION_LOST.
    * @example await db.backup(`backups/app-${new Date().toISOString().slice(0, 10)}.sqlite`);
    */
   backup(toFile: string, options?: BackupOptions): Promise<BackupResult>;
   /**
-   * Replaces the database in one transaction, while the cluster runs. `from` is a SQLite file, or the directory or
-   * `s3://BUCKET/PREFIX` of scheduled backups. Locks that are held stay held. Throws NOT_A_DATABASE, BACKUP_NOT_FOUND,
-   * DATABASE_NOT_FOUND, DATABASE_EXISTS, NO_SUCH_TABLE, TX_TOO_LARGE, and OUTCOME_UNKNOWN like other writes.
+   * Restores the database from a backup, in one transaction, while the cluster runs. The option `at` gives
+   * point-in-time recovery. `from` is a SQLite file, or the directory or `s3://BUCKET/PREFIX` of scheduled backups.
+   * Locks that are held stay held. Throws NOT_A_DATABASE, BACKUP_NOT_FOUND, DATABASE_NOT_FOUND, DATABASE_EXISTS,
+   * NO_SUCH_TABLE, TX_TOO_LARGE, and OUTCOME_UNKNOWN like other writes.
    * @example await db.restore('/mnt/backup/quorate', { at: new Date('2026-12-20T14:35:00Z') });
    * @example await db.restore('before.sqlite', { tables: ['customer'] });
    */
   restore(from: string, options?: DatabaseRestoreOptions): Promise<DatabaseRestoreResult>;
   /**
-   * Copies the database as it is at one moment to a new name in the same cluster. The copy appears whole or not at all.
-   * Throws DATABASE_NOT_FOUND, DATABASE_EXISTS, DATABASE_NAME, TX_TOO_LARGE, and OUTCOME_UNKNOWN like other writes.
+   * Copies a consistent snapshot of the database to a new name in the same cluster, atomically. Throws
+   * DATABASE_NOT_FOUND, DATABASE_EXISTS, DATABASE_NAME, TX_TOO_LARGE, and OUTCOME_UNKNOWN like other writes.
    * @example await node.database('template').copyTo('customer-18');
    */
   copyTo(name: string, options?: CopyOptions): Promise<CopyResult>;
   /**
-   * Deletes the database with all its data, on all members. If a program continues to use its name, it finds an empty
+   * Deletes the database with all its data, on all members. A client that continues to use the name finds an empty
    * database. Throws DATABASE_NOT_FOUND, and OUTCOME_UNKNOWN like other writes.
    */
   deleteDatabase(options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void>;
   /**
-   * Waits for a lock and runs a function while holding it. Only one function in the whole cluster holds the lock at a
-   * time. The lock is free again when the function has ended, or about 15 s after its process has died. Throws TIMEOUT,
-   * and LOCK_LOST if the lock was lost before the function had ended.
+   * Acquires a distributed lock, waiting if necessary, and runs a function while holding it. Only one function in the
+   * whole cluster holds the lock at a time. The lock is released when the function has ended, or about 15 s after its
+   * process has died. Throws TIMEOUT, and LOCK_LOST if the lock was lost before the function had ended.
    * @example
    * await db.lock('report', { timeoutMs: 5_000 }, async (lock) => {
    *   await lock.execute('update report set state = ?', ['sent']);
@@ -553,24 +565,26 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    */
   lock<T>(name: string, options: LockOptions, run: (lock: Lock<D>) => Promise<T>): Promise<T>;
   /**
-   * Runs a function on a schedule, each time in one of the programs that have called this with the same name. No
-   * scheduled run starts twice. If a program dies during a run, another program takes over from the next run.
+   * Registers a scheduled job, like cron for the whole cluster. Each run happens in only one of the instances that have
+   * registered the same name, and no run starts twice. If an instance dies during a run, another instance takes over
+   * from the next run.
    * @example db.once('newsletter', { every: '1h' }, async (lock, time) => { await send(time, lock.signal); });
    */
   once(name: string, options: JobOptions, run: (lock: Lock<D>, time: Date) => Promise<void>): Job;
   /**
-   * Yields the names of changed tables, in the order of the transactions, from any node. Changes in quick succession
-   * are combined.
+   * Subscribes to change notifications: yields the names of changed tables, in commit order, on any node. Changes in
+   * quick succession are combined.
    * @example for await (const { index, tables } of db.changes({ tables: ['item'] })) console.log(index, tables);
    */
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**
-   * Yields each changed row, in order, from any node. The first call makes the database log changes of these tables.
+   * Change data capture (CDC): yields every changed row, in commit order, on any node. The first call makes the
+   * database start recording the changes to these tables.
    * @example for await (const { table, old, new: row } of db.changes({ rows: ['item'] })) console.log(table, old, row);
    */
   changes(options: RowChangesOptions): AsyncIterableIterator<RowChange>;
   /**
-   * Yields the rows of a query, and yields them again whenever they have changed.
+   * Runs a live query: yields its result, and then the full result again whenever it has changed.
    * @example for await (const items of db.live('select * from item')) show(items);
    */
   live<R extends object = D>(
@@ -589,13 +603,13 @@ export interface Database<D extends object = Row> extends Transactional<D> {
     listener: (event: DatabaseEvents[E]) => void,
   ): () => void;
   /**
-   * Refuses new calls, and gives running writes and open transactions `graceMs` to finish. Then it ends all calls with
-   * CLOSED. A write that was still waiting has the outcome 'rolled-back'.
+   * Refuses new calls, and gives running writes and open transactions `graceMs` to finish. Calls that are still running
+   * then fail with CLOSED. A write that was still waiting has the outcome 'rolled-back'.
    */
   close(options?: CloseOptions): Promise<void>;
 }
 
-/** A database with any form of rows. */
+/** A database with either row format. */
 export type AnyDatabase = Database<PlainRow>;
 
 /** Runs SQL for one user, whose reads see their own writes and never go back in time. `token` resumes the session. */
@@ -606,7 +620,7 @@ export interface Session<D extends object = Row> extends Transactional<D> {
 /** Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. */
 export interface StatementEvent {
   readonly database: string;
-  /** For a batch, the texts of its statements one after another. */
+  /** For a batch, the SQL of all its statements, concatenated. */
   readonly sql: string;
   /** Time at which the call began, in ms since 1970. */
   readonly startedAt: number;
@@ -631,15 +645,23 @@ export interface DatabaseDigest {
 
 /** Reads and changes the cluster's membership, and queries the state of individual nodes. */
 export interface Cluster {
+  /** Creates and revokes access tokens for the HTTP API. */
   readonly tokens: Tokens;
   /** Returns the names of all databases, or those matching a pattern like `'customer-*'`. Not supported by C dqlite. */
   databases(pattern?: string, options?: CallOptions): Promise<string[]>;
   /** Returns the leader, or undefined if there is none at the moment. */
   leader(options?: CallOptions): Promise<Member | undefined>;
+  /**
+   * Returns all members with their IDs, addresses and roles.
+   * @example
+   * for (const { address, role } of await node.cluster.members()) console.log(address, role);
+   */
   members(options?: CallOptions): Promise<Member[]>;
   /** Adds a node to the cluster as a spare, which neither votes nor stores the log. `assign` changes its role. */
   add(id: NodeId, address: string, options?: CallOptions): Promise<void>;
+  /** Changes a member's role. Throws MEMBER_NOT_FOUND, BAD_ROLE, LAST_VOTER, NO_MAJORITY. */
   assign(id: NodeId, role: Role, options?: CallOptions): Promise<void>;
+  /** Removes a member from the cluster. Throws MEMBER_NOT_FOUND, LAST_VOTER, NO_MAJORITY. */
   remove(id: NodeId, options?: CallOptions): Promise<void>;
   /** Moves leadership to this voter. By default the leader chooses one. */
   transfer(to?: NodeId, options?: CallOptions): Promise<void>;
@@ -657,6 +679,6 @@ export interface Cluster {
 /** Defaults for all calls of a database. */
 export interface DatabaseOptions
   extends Pick<CallOptions, 'consistency' | 'integers' | 'rows' | 'timeoutMs' | 'readFrom'> {
-  /** Migrations that this program knows and takes part in. */
+  /** The application's migrations, and how this instance takes part in applying them (docs/migrations.md). */
   readonly schema?: SchemaOptions | undefined;
 }

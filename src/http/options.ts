@@ -1,10 +1,10 @@
-/** The HTTP port of a node, for clients of libSQL and their tools. */
+/** The HTTP port of a node, for libSQL clients and their tools. */
 export interface HttpOptions {
   /** HOST:PORT to listen on. */
   readonly address: string;
   /**
-   * Accepted tokens; each gives access to all databases. Without this option everybody who can connect has access, or,
-   * if the node has `tls`, everybody with a certificate that its members accept.
+   * Accepted tokens; each gives access to all databases. Without this option anyone who can connect has access, or, if
+   * the node has `tls`, anyone with a certificate that its members accept.
    */
   readonly tokens?: readonly string[] | undefined;
   /**

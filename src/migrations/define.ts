@@ -21,35 +21,40 @@ import {
 import type { NodeTask } from './node-task.ts';
 import type { SqlStep, Step } from './steps.ts';
 
-/** The migrations that a program declares. */
+/** Options of `defineMigrations`. */
 export interface MigrationsOptions {
   /** Name of an independent sequence of migrations in the database. Default 'app'. */
   readonly namespace?: string | undefined;
   /** The migrations in order. Only append to the list: applied migrations must never be edited, renamed or moved. */
   readonly entries: readonly (Step | NodeTask)[];
   /**
-   * Repeatable SQL outside of the history, such as triggers and views. These texts run after all migrations, and again
-   * whenever one of the texts or the schema has changed, so they should begin with `drop … if exists`.
+   * Repeatable SQL outside of the history, such as triggers and views. These scripts run after all migrations, and
+   * again whenever one of the scripts or the schema has changed, so they should begin with `drop … if exists`.
    */
   readonly repeatable?: readonly string[] | undefined;
-  /** Name of the last migration that the program needs to serve. Default: it needs all but the `contract` ones. */
+  /**
+   * Name of the last migration that the application needs before it can serve requests. Default: it needs all but the
+   * `contract` ones.
+   */
   readonly servesFrom?: string | undefined;
   /** Describes the older migrations that were removed from the start of the list (`Migrations.baseAt`). */
   readonly base?: SquashedHistory | undefined;
 }
 
 /**
- * Describes old migrations that were squashed (removed from the program). The program works with a database that has
- * applied them. An older database is refused with SCHEMA_EPOCH_GAP until an intermediate release has applied them.
+ * Describes old migrations that were squashed (removed from the application). The application works with a database
+ * that has applied them. An older database is refused with SCHEMA_EPOCH_GAP until an intermediate release has applied
+ * them.
  */
 export interface SquashedHistory extends Omit<Base, 'snapshot'> {
   /** A single migration that creates, in an empty database, the schema that the removed old migrations produced. */
   readonly snapshot?: SqlStep | undefined;
-  /** What the same migrations amount to in databases where an earlier version of Quorate renamed in three steps. */
+  /** The equivalent history in databases where an earlier version of Quorate applied a rename as three migrations. */
   readonly formerly?: readonly HistoryEnd[] | undefined;
 }
 
-type HistoryEnd = Pick<Base, 'version' | 'chain' | 'contracts'>;
+/** The state that a history of migrations ends in: its version, its hash chain, and its `contract` migrations. */
+export type HistoryEnd = Pick<Base, 'version' | 'chain' | 'contracts'>;
 
 export interface PlacedTask {
   readonly task: NodeTask;
@@ -73,7 +78,7 @@ export interface RecordedMigration {
 type Recorded = Pick<ManifestEntry, 'kind' | 'checksum'>;
 
 interface Variant {
-  /** Names of the migrations that the program may apply; undefined = all. */
+  /** Names of the migrations that the instance may apply; undefined = all. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly recorded?: ReadonlyMap<string, Recorded> | undefined;
   /** Names of the renames that the database has applied, or begun, in three steps. */
@@ -82,7 +87,7 @@ interface Variant {
   readonly formerBase?: HistoryEnd | undefined;
 }
 
-/** The migrations of one namespace, as a program knows them. */
+/** The migrations of one namespace, as one release of the application knows them. */
 export class Migrations {
   readonly namespace: string;
   readonly program: Program;
@@ -275,7 +280,7 @@ function isSameText(step: Step, { checksum, bare }: RecordedMigration): boolean 
 }
 
 /**
- * Declares the migrations of a program. Throws QuorateError BAD_MIGRATIONS.
+ * Declares the migrations of an application. Throws QuorateError BAD_MIGRATIONS.
  * @example
  * export const migrations = defineMigrations({ entries: [
  *   sqlMigration('0001_user', 'create table user (id integer primary key, name text)', { kind: 'expand' }),

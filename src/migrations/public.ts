@@ -1,9 +1,19 @@
 // The exports of src/migrations that belong to the package's public API.
 
-export type { DryRunReport, MigrationKind, TaskScope } from '../common/migration-rules/public.ts';
+export type {
+  Base as HistoryBase,
+  BrokenStatement,
+  DryRunReport,
+  MigrationDryRun,
+  MigrationKind,
+  RowCountChange,
+  SentStatement,
+  TaskScope,
+} from '../common/migration-rules/public.ts';
 export { changeColumns } from './change-columns.ts';
 export {
   defineMigrations,
+  type HistoryEnd,
   Migrations,
   type MigrationsOptions,
   type SquashedHistory,
@@ -11,7 +21,7 @@ export {
 export { type Adoption, type AdoptOptions, adoptHistory } from './import/adopt.ts';
 export type { HistoryTool } from './import/foreign-history.ts';
 export type { ModuleFiles, TransactionHandle } from './import/modules.ts';
-export type { FolderFormat, FolderOptions } from './import/types.ts';
+export type { FolderFormat, FolderOptions, MigrationFiles } from './import/types.ts';
 export {
   type MigrationPlan,
   type PlanOptions,
@@ -25,11 +35,14 @@ export { lintMigrations } from './lint/lint.ts';
 export { type NodeTask, nodeTask, type TaskContext } from './node-task.ts';
 export { type RebuildOptions, rebuildTable } from './rebuild.ts';
 export {
+  type BatchMigrationOptions,
   type BatchStep,
   batchMigration,
   type Check,
+  type CodeMigrationOptions,
   type CodeStep,
   codeMigration,
+  type NamedStep,
   type SqlStep,
   type Step,
   type StepHooks,

@@ -5,7 +5,8 @@
 import type { AnyDatabase, PlainRow } from '../../client/public.ts';
 import { asNumber, toArguments } from '../connection.ts';
 
-type Primitive = string | number | boolean | undefined | null;
+/** A parameter value, as db0 defines it. */
+export type Primitive = string | number | boolean | undefined | null;
 
 export interface RunResult {
   readonly success: true;

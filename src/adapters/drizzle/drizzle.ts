@@ -6,7 +6,8 @@ import type { AnyDatabase } from '../../client/public.ts';
 import { type Client, createClient, type ResultSet } from '../libsql/index.ts';
 import { allowMissingRow, type HasSession } from './missing-row.ts';
 
-type Tables = Record<string, unknown>;
+/** A Drizzle schema: its tables and relations by name. */
+export type Tables = Record<string, unknown>;
 
 export interface Config<T extends Tables = Record<string, never>> extends DrizzleConfig<T> {
   readonly database: AnyDatabase;

@@ -1,6 +1,6 @@
 /**
- * Drizzle on a database of Quorate.
+ * Drizzle on a Quorate database.
  * @module quorate/drizzle
  */
-export { type Config, drizzle, type QuorateDrizzle } from './drizzle.ts';
+export { type Config, drizzle, type QuorateDrizzle, type Tables } from './drizzle.ts';
 export { type MigrateConfig, migrate } from './migrate.ts';

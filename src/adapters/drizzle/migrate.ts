@@ -15,9 +15,10 @@ export interface MigrateConfig extends Omit<SchemaOptions, 'migrations'> {
 const opened = new WeakMap<AnyDatabase, Schema>();
 
 /**
- * Applies each missing migration of a drizzle-kit folder once, even if several instances of the program start together.
- * Resolves when this program may use the database. Until the database is closed, this instance coordinates migrations
- * with the others (docs/migrations.md). Migrations that Drizzle itself has applied are skipped. Throws QuorateError.
+ * Applies each missing migration of a drizzle-kit folder once, even if several instances of the application start
+ * together. Resolves when this instance may use the database. Until the database is closed, this instance coordinates
+ * migrations with the others (docs/migrations.md). Migrations that Drizzle itself has applied are skipped. Throws
+ * QuorateError.
  * @example await migrate(db, { migrationsFolder: 'drizzle' });
  */
 export async function migrate(

@@ -14,7 +14,7 @@ export interface QuorateClientConfig {
 }
 
 /**
- * Makes the `client` with which Knex uses a database of Quorate.
+ * Returns the `client` that lets Knex use a Quorate database.
  * @example const db = knex({ client: quorateClient({ database: node.database('app') }) });
  */
 export function quorateClient({
@@ -51,7 +51,7 @@ export function quorateClient({
 
     /**
      * Returns a connection to Knex's pool and resets its pragmas, so that they do not affect the next user. A pool of
-     * size 1 keeps the pragmas, as programs that were written for a single connection to an SQLite file expect.
+     * size 1 keeps the pragmas, as applications written for a single connection to an SQLite file expect.
      */
     override async releaseConnection(connection: KnexConnection): Promise<void> {
       const loses = this.config.pool?.max === 1 ? undefined : await connection.release();

@@ -1,5 +1,5 @@
 /**
- * Knex on a database of Quorate.
+ * Knex on a Quorate database.
  * @module quorate/knex
  */
 export { type QuorateClientConfig, quorateClient } from './client.ts';

@@ -29,7 +29,7 @@ export interface QuorateDialectConfig {
 }
 
 /**
- * Lets Kysely use a database of Quorate.
+ * Lets Kysely use a Quorate database.
  * @example const db = new Kysely<Tables>({ dialect: new QuorateDialect({ database: node.database('app') }) });
  */
 export class QuorateDialect implements Dialect {
@@ -79,7 +79,7 @@ class QuorateAdapter extends SqliteAdapter {
   }
 
   /**
-   * Takes the lock that lets only one instance of the program migrate. No lock is needed if `db` is a transaction,
+   * Takes the lock that lets only one application instance migrate. No lock is needed if `db` is a transaction,
    * which already excludes other writers. Kysely passes a transaction before version 0.29, and a connection since.
    */
   override async acquireMigrationLock(

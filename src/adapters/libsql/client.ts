@@ -21,7 +21,7 @@ export interface Config {
 const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
 
 /**
- * Returns a client for a database of Quorate with the interface of `@libsql/client`. Throws TypeError.
+ * Wraps a Quorate database in a client with the same API as `@libsql/client`. Throws TypeError.
  * @example
  * const client = createClient({ database: node.database('app') });
  * const { rows } = await client.execute('select * from item where id = ?', [1]);

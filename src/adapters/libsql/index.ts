@@ -1,5 +1,5 @@
 /**
- * The interface of `@libsql/client` on a database of Quorate.
+ * The interface of `@libsql/client` on a Quorate database.
  * @module quorate/libsql
  */
 export { type Config, createClient } from './client.ts';

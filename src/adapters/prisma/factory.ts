@@ -35,7 +35,7 @@ export interface PrismaQuorateOptions {
 }
 
 /**
- * Lets Prisma use a database of Quorate.
+ * Lets Prisma use a Quorate database.
  * @example const prisma = new PrismaClient({ adapter: new PrismaQuorate({ database: node.database('app') }) });
  */
 export class PrismaQuorate implements AdapterInfo {

@@ -3,3 +3,13 @@
  * @module quorate/prisma
  */
 export { PrismaQuorate, type PrismaQuorateOptions } from './factory.ts';
+export type {
+  AdapterInfo,
+  ColumnType,
+  SqlDriverAdapter,
+  SqlQuery,
+  SqlQueryable,
+  SqlResultSet,
+  SqlTransaction,
+} from './types.ts';
+export type { TimestampFormat } from './values.ts';

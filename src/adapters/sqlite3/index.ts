@@ -17,7 +17,7 @@ export interface Sqlite3Config {
 }
 
 /**
- * Returns a replacement for the package `sqlite3` that uses a database of Quorate.
+ * Returns a replacement for the package `sqlite3` that uses a Quorate database.
  * @example new Sequelize({ dialect: 'sqlite', storage: 'quorate', dialectModule: sqlite3({ database: db }) });
  */
 export function sqlite3({ database, transaction }: Sqlite3Config): Sqlite3Module {

@@ -36,7 +36,7 @@ export interface Sqlite3Database {
   close(callback?: (error: null) => void): void;
 }
 
-/** The part of the package `sqlite3` that programs use. */
+/** The part of the package `sqlite3` that applications use. */
 export interface Sqlite3Module {
   /** Opens a connection to the configured Quorate database. The file name and mode arguments are ignored. */
   readonly Database: new (

@@ -8,19 +8,19 @@ import { isDate } from '../../common/base/index.ts';
 import { AdapterConnection } from '../connection.ts';
 import { executeWithIds } from './inserted-ids.ts';
 
-interface ExpoResult {
+export interface ExpoResult {
   readonly changes: number;
   /** Id of the last inserted row, or an array with a number for each row if their ids are not consecutive. */
   readonly lastInsertRowId: number | number[] | undefined;
   getAllAsync(): Promise<unknown[]>;
 }
 
-interface ExpoStatement {
+export interface ExpoStatement {
   executeAsync(parameters?: readonly unknown[]): Promise<ExpoResult>;
   finalizeAsync(): Promise<void>;
 }
 
-interface ExpoDatabase {
+export interface ExpoDatabase {
   runAsync(sql: string): Promise<void>;
   prepareAsync(sql: string): Promise<ExpoStatement>;
   closeAsync(): Promise<void>;
@@ -32,7 +32,7 @@ export interface TypeormDriver {
 }
 
 /**
- * Returns the `driver` for TypeORM on a database of Quorate. `destroy()` leaves the database open.
+ * Returns the `driver` for TypeORM on a Quorate database. `destroy()` leaves the database open.
  * @example new DataSource({ type: 'expo', database: 'app', driver: typeormDriver({ database: db }) });
  */
 export function typeormDriver({ database }: { readonly database: Transactional }): TypeormDriver {

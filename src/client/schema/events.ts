@@ -1,6 +1,6 @@
 import type { QuorateError } from '../../common/base/public.ts';
 
-/** Events of the schema, for logs, metrics and screens. */
+/** Migration events, for logging, metrics and progress displays. */
 export type SchemaEvent =
   | {
       readonly kind: 'registered';
@@ -9,9 +9,12 @@ export type SchemaEvent =
       /** Counter that grows with every change of the schema's state. */
       readonly generation: number;
     }
-  /** The schema now fits this program's code, so the program may use the database. */
+  /** The schema is now compatible with this instance's code, so the instance may use the database. */
   | { readonly kind: 'serving'; readonly namespace: string; readonly version: number }
-  /** The schema does not fit this program's code, which may not use the database. `reason` says what would help. */
+  /**
+   * The schema is incompatible with this instance's code, so the instance may not use the database. `reason` says what
+   * would help.
+   */
   | {
       readonly kind: 'waiting';
       readonly namespace: string;
@@ -33,9 +36,9 @@ export type SchemaEvent =
       readonly pages: number;
       readonly ms: number;
     }
-  /** Another program has applied the migration `name` while this program was trying to. */
+  /** Another instance has applied the migration `name` while this instance was trying to. */
   | { readonly kind: 'superseded'; readonly namespace: string; readonly name: string }
-  /** A migration must wait for programs with older code, an operator's hold or earlier migrations. It is retried. */
+  /** A migration must wait for instances with older code, an operator's hold or earlier migrations. It is retried. */
   | {
       readonly kind: 'blocked';
       readonly namespace: string;
@@ -48,11 +51,11 @@ export type SchemaEvent =
       readonly name: string;
       readonly error: QuorateError;
     }
-  /** This program's migrations do not match the database, and waiting does not help. */
+  /** This instance's migrations do not match the database, and waiting does not help. */
   | { readonly kind: 'refused'; readonly error: QuorateError }
-  /** The program was using the database, but a migration that breaks its code has now been applied. */
+  /** The instance was using the database, but a migration that breaks its code has now been applied. */
   | { readonly kind: 'fenced'; readonly error: QuorateError }
-  /** A running program with older code has blocked a migration for longer than `policy.lagging` allows. */
+  /** A running instance with older code has blocked a migration for longer than `policy.lagging` allows. */
   | {
       readonly kind: 'lagging';
       readonly namespace: string;
@@ -61,7 +64,7 @@ export type SchemaEvent =
       readonly release: string;
       readonly waitedMs: number;
     }
-  /** A program with older code blocks a migration, and has been silent for longer than `policy.absent` allows. */
+  /** An instance with older code blocks a migration, and has been silent for longer than `policy.absent` allows. */
   | {
       readonly kind: 'absent';
       readonly namespace: string;
@@ -70,9 +73,9 @@ export type SchemaEvent =
       readonly release: string;
       readonly silentMs: number;
     }
-  /** Migrations no longer wait for the program `participant`, because of `policy.lagging` or `policy.absent`. */
+  /** Migrations no longer wait for the instance `participant`, because of `policy.lagging` or `policy.absent`. */
   | { readonly kind: 'excluded'; readonly namespace: string; readonly participant: string }
-  /** This program has run a migration task. If `error` is set, the task has failed and will be retried. */
+  /** This instance has run a migration task. If `error` is set, the task has failed and will be retried. */
   | {
       readonly kind: 'task';
       readonly namespace: string;

@@ -9,11 +9,11 @@ export type {
   Wait,
 } from '../../common/migration-rules/public.ts';
 
-/** A migration that is not applied yet, as reported by the programs that use the database. */
+/** A migration that is not applied yet, as reported by the instances that use the database. */
 export interface PendingStatus {
   readonly name: string;
   readonly kind: string;
-  /** Ids of the running programs whose code does not know this migration and would be broken by it. */
+  /** Ids of the running instances whose code does not know this migration and would be broken by it. */
   readonly blockedBy: readonly string[];
   /** Unfinished migration tasks that must complete before this migration can be applied; absent = none. */
   readonly openTasks?: readonly OpenTask[] | undefined;
@@ -22,9 +22,9 @@ export interface PendingStatus {
   readonly error: string;
   /** Number of rows that a backfill migration has processed in its current pass over the table. */
   readonly done: number;
-  /** True if the program that began the migration was stopped, and no running program's code contains it. */
+  /** True if the instance that began the migration was stopped, and no running instance's code contains it. */
   readonly leftBehind?: boolean | undefined;
-  /** Result of trying the migration on a copy of the data while outdated programs block it; absent = not tried. */
+  /** Result of the dry run that is made while older instances block the migration. Missing if there was none. */
   readonly trial?: Trial | undefined;
 }
 

@@ -9,18 +9,18 @@ export interface DeclaredMigrations {
 
 /** Options for taking part in the migrations of a database (docs/migrations.md). */
 export interface SchemaOptions {
-  /** The migrations that this program knows: one list, or several named lists (namespaces) that are independent. */
+  /** The application's migrations: one list, or several named lists (namespaces) that are independent. */
   readonly migrations: DeclaredMigrations | readonly DeclaredMigrations[];
   /**
-   * Who applies migrations. 'coordinate' (default): this program, as soon as nothing blocks them. 'wait': other
-   * programs. 'require': other programs, and `Schema.ready` fails instead of waiting if a migration is not applied.
+   * Who applies migrations. 'coordinate' (default): this instance, as soon as nothing blocks them. 'wait': other
+   * instances. 'require': other instances, and `Schema.ready` fails instead of waiting if a migration is not applied.
    */
   readonly mode?: 'coordinate' | 'wait' | 'require' | undefined;
-  /** Name of the program's release, as it is shown in messages and reports. */
+  /** Name or version of the application's release, as shown in messages and reports. */
   readonly release?: string | undefined;
   /**
    * Makes this database the template of all databases that match a pattern, such as `'customer-*'`. They get each
-   * migration after the template, and this program's requests to them are protected as if they had the option `schema`
+   * migration after the template, and this instance's requests to them are protected as if they had the option `schema`
    * (docs/many-databases.md).
    */
   readonly databases?: string | undefined;
@@ -34,22 +34,23 @@ export interface SchemaOptions {
  * reported as an event (`hook`), and the function runs again within seconds. So it must be safe to run it twice.
  */
 export interface SchemaHooks {
-  /** Runs before this program applies its first migration. While it fails, this program applies nothing. */
+  /** Runs before this instance applies its first migration. While it fails, this instance applies nothing. */
   readonly beforeAll?: SchemaHook | undefined;
-  /** Runs when this program has applied all migrations that it can apply now. */
+  /** Runs when this instance has applied all migrations that it can apply now. */
   readonly afterAll?: SchemaHook | undefined;
-  /** Runs when this program may use the database for the first time. */
+  /** Runs when this instance may use the database for the first time. */
   readonly onReady?: SchemaHook | undefined;
 }
 
 export type SchemaHook = (context: { readonly signal: AbortSignal }) => Promise<void> | void;
 
-/** Decisions about migrations that the program makes automatically, instead of waiting for an operator. */
+/** Policies that decide automatically what would otherwise wait for an operator. */
 export interface SchemaPolicy {
   /**
-   * What to do when a migration has waited `waitMs` for running programs with older code, which it would break. 'alert'
-   * emits the event `lagging`. 'exclude' alerts and stops waiting, so those programs are locked out once the migration
-   * is applied. 'fail-start' alerts and makes `ready` fail with MIGRATION_BLOCKED if this program needs the migration.
+   * What to do when a migration has waited `waitMs` for running instances with older code, which it would break.
+   * 'alert' emits the event `lagging`. 'exclude' alerts and stops waiting, so those instances are locked out once the
+   * migration is applied. 'fail-start' alerts and makes `ready` fail with MIGRATION_BLOCKED if this instance needs the
+   * migration.
    */
   readonly lagging?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }
@@ -67,7 +68,7 @@ export interface SchemaPolicy {
   readonly undeclaredSessions?: 'allow' | 'read-only' | 'refuse' | undefined;
 }
 
-/** Options of `Schema.hold`, `exclude` and similar calls. `namespace` is needed only if the program has several. */
+/** Options of `Schema.hold`, `exclude` and similar calls. `namespace` is needed only if the application has several. */
 export interface SchemaDecision {
   readonly namespace?: string | undefined;
   readonly reason?: string | undefined;
@@ -86,7 +87,7 @@ export interface SchemaGoal {
 export interface DatabaseEvents {
   /** The migration state of a namespace has changed. `gen` is a counter that grows with each such change. */
   schema: { readonly namespace: string; readonly gen: number; readonly version: number };
-  /** A migration that breaks this program's code was applied. */
+  /** A migration that breaks this instance's code was applied. */
   fenced: { readonly reason: string };
 }
 
@@ -98,21 +99,24 @@ export interface SchemaPlan {
   readonly waits: readonly Wait[];
 }
 
-/** The schema of a database, for a program that takes part in its migrations. */
+/** The schema of a database, for an instance that takes part in its migrations. */
 export interface Schema extends AsyncDisposable {
   /**
-   * Resolves when the program may use the database. Throws QuorateError: SCHEMA_TOO_NEW, SCHEMA_DIVERGED,
+   * Resolves when the instance may use the database. Throws QuorateError: SCHEMA_TOO_NEW, SCHEMA_DIVERGED,
    * SCHEMA_EPOCH_GAP, MIGRATION_OUT_OF_ORDER, the error of a failed migration, CLOSED.
+   * @example
+   * const db = connect({ servers, database: 'app', schema: { migrations } });
+   * await db.schema?.ready();
    */
   ready(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
-  /** Whether this program can take over traffic in a rolling upgrade, as of the last check of the migration state. */
+  /** Whether this instance can take over traffic in a rolling upgrade, as of the last check of the migration state. */
   readonly readiness: Readiness;
   /** The migration state that the database reported at the last check, one report for each namespace. */
   readonly reports: readonly NamespaceReport[];
   /** Checks the migration state now, instead of at the next regular check a few seconds later. */
   poke(): void;
   /**
-   * Returns the status of all namespaces of the database, even while this program may not use it. Throws QuorateError.
+   * Returns the status of all namespaces of the database, even while this instance may not use it. Throws QuorateError.
    */
   status(): Promise<readonly NamespaceStatus[]>;
   /**
@@ -122,26 +126,28 @@ export interface Schema extends AsyncDisposable {
   watch(options?: {
     readonly signal?: AbortSignal | undefined;
   }): AsyncIterableIterator<SchemaEvent>;
-  /** Returns this program's pending migrations. Throws QuorateError. */
+  /** Returns this instance's pending migrations. Throws QuorateError. */
   plan(): Promise<readonly SchemaPlan[]>;
   /**
    * Applies migrations up to the one named in `to`, or all, and resolves when they are applied. This works even with
-   * the option `mode: 'wait'`, with which the program applies nothing by itself. Throws QuorateError: the error of a
+   * the option `mode: 'wait'`, with which the instance applies nothing by itself. Throws QuorateError: the error of a
    * failed migration, MIGRATION_UNKNOWN, CLOSED, and the errors of `ready`.
    */
   up(options?: SchemaGoal): Promise<void>;
-  /** Waits until any program has applied the migrations up to `to`, or all. Throws the errors of `up`. */
+  /** Waits until any instance has applied the migrations up to `to`, or all. Throws the errors of `up`. */
   wait(options?: SchemaGoal): Promise<void>;
-  /** Checks that the database is as its migrations made it; reads all of it. Throws QuorateError. */
+  /** Checks that the database matches its migrations. This reads the whole database. Throws QuorateError. */
   verify(): Promise<readonly Finding[]>;
   /**
    * Pauses all migrations until `release` is called. Like the other decisions, such as `exclude` and `finalize`, the
-   * hold is recorded in the database with this program as its author.
+   * hold is recorded in the database with this instance as its author.
    */
   hold(decision?: SchemaDecision): Promise<void>;
+  /** Ends a `hold`, so that migrations continue. */
   release(decision?: SchemaDecision): Promise<void>;
   /** Lets migrations proceed without waiting for this node or client. Throws QuorateError PARTICIPANT_NOT_FOUND. */
   exclude(participant: string, decision?: SchemaDecision): Promise<void>;
+  /** Reverses `exclude`, so that migrations wait for this node or client again. */
   include(participant: string, decision?: SchemaDecision): Promise<void>;
   /** Lets this migration, or all, break older code. This is needed with the policy `finalize: 'manual'`. */
   finalize(migration?: string, decision?: SchemaDecision): Promise<void>;
@@ -152,8 +158,8 @@ export interface Schema extends AsyncDisposable {
    * MIGRATION_UNKNOWN.
    */
   baseline(migration: string, decision?: SchemaDecision): Promise<void>;
-  /** Returns metrics of the migrations in the text format of Prometheus. Throws QuorateError. */
+  /** Returns metrics of the migrations in the Prometheus text format. Throws QuorateError. */
   metrics(): Promise<string>;
-  /** Stops taking part in migrations, so that migrations of other programs no longer wait for this program. */
+  /** Stops taking part in migrations, so that migrations of other instances no longer wait for this instance. */
   close(): Promise<void>;
 }

@@ -23,7 +23,7 @@ export interface NodeMeasurements {
   /** State of the scheduled backups; missing if the node makes none. */
   readonly backup?: BackupReport | undefined;
   readonly requests: RequestMeasurements;
-  /** Delays of timers on the consensus thread: how long the thread was busy or had no processor. */
+  /** Delays of timers on the consensus thread: how long the thread was busy or was waiting for a CPU. */
   readonly timerDelay: LatencyHistogram;
   readonly memory: MemoryMeasurements;
   /** Measurements of each database, sorted by name. */
@@ -71,10 +71,10 @@ export interface ProfileReport extends NodeProfile {
   readonly commits: LatencyHistogram;
 }
 
-/** What a node with the option `peers` tells the others while they create their cluster. */
+/** What a node with the option `peers` tells the others while they bootstrap their cluster. */
 export interface BootstrapReport {
   readonly peers: readonly string[];
-  /** Id of the only node that this one allows to create the cluster; missing until all peers have answered. */
+  /** Id of the only node that this one allows to bootstrap the cluster; missing until all peers have answered. */
   readonly founder?: NodeId | undefined;
 }
 
@@ -148,7 +148,7 @@ export interface RequestMeasurements {
   readonly reads: LatencyHistogram;
   /** Number of failed requests by `QuorateError.code`. */
   readonly failures: Readonly<Record<string, number>>;
-  /** Number of writers that are waiting for the right to write to a database. */
+  /** Number of writers that are waiting for the write lock of a database. */
   readonly waitingWriters: number;
 }
 
@@ -182,10 +182,10 @@ export interface DatabaseMeasurements {
   readonly transactions: number;
 }
 
-/** Statements with the same text that took 100 ms or more. */
+/** Statements with the same SQL that took 100 ms or more. */
 export interface SlowStatement {
   readonly database: string;
-  /** The text as it was sent, without parameters. Long texts are truncated. */
+  /** The SQL as it was sent, without parameters. Long statements are truncated. */
   readonly sql: string;
   readonly count: number;
   readonly totalMs: number;

@@ -1,6 +1,10 @@
 // The part of this folder that belongs to the package's public API.
 
-export type { DryRunReport } from './dry-run-report.ts';
+export type {
+  DryRunReport,
+  MigrationDryRun,
+  RowChange as RowCountChange,
+} from './dry-run-report.ts';
 export {
   type Base,
   type ManifestEntry,
@@ -8,7 +12,7 @@ export {
   Program,
   type TaskScope,
 } from './manifest.ts';
-export type { SentStatement } from './sent-statement.ts';
+export type { BrokenStatement, SentStatement } from './sent-statement.ts';
 export { SchemaTables, type Situation, type Trial } from './situation.ts';
 export type { NamespaceReport } from './state.ts';
 export type { Obstacle, OpenTask, ParticipantStatus, Presence, Wait } from './waits.ts';

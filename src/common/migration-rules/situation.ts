@@ -58,16 +58,16 @@ export interface BrokenCode {
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };
 
-/** Result of trying all pending migrations on a private copy of the data while they wait for older programs to stop. */
+/** Result of a dry run of all pending migrations, made while they wait for older instances to stop. */
 export interface Trial {
-  /** 'unknown': the trial could not be run. */
+  /** 'unknown': the dry run could not be made. */
   readonly outcome: 'passed' | 'failed' | 'unknown';
-  /** Why the trial failed or could not be run; '' if it passed. */
+  /** Why the dry run failed or could not be made; '' if it passed. */
   readonly text: string;
-  /** End of the trial, in ms since 1970, and its duration. */
+  /** End of the dry run, in ms since 1970, and its duration. */
   readonly at: number;
   readonly ms: number;
-  /** Expected downtime after the older instances stop, in ms. Missing if the trial failed or older Quorate ran it. */
+  /** Expected downtime after the older instances stop, in ms. Missing if the dry run failed or older Quorate ran it. */
   readonly outageMs?: number | undefined;
 }
 

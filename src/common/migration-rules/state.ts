@@ -72,7 +72,7 @@ export interface Participant {
   readonly seenMs: number;
 }
 
-/** The state of one namespace, as the database reports it to a program. */
+/** The state of one namespace, as the database reports it to an instance. */
 export interface NamespaceReport {
   readonly namespace: string;
   /** Schema version: the number of applied migrations, not counting clean-up migrations (the kind `contract`). */
@@ -82,9 +82,9 @@ export interface NamespaceReport {
   /** Grows with every change of the namespace's state. */
   readonly generation: number;
   readonly phase: string;
-  /** Whether the program may use the database. */
+  /** Whether the instance may use the database. */
   readonly canServe: boolean;
-  /** Why the program cannot serve, and the error code; '' if it can. */
+  /** Why the instance cannot serve, and the error code; '' if it can. */
   readonly reason: string;
   readonly code: string;
   /** Names of the migrations that are due next, including delayed ones. */

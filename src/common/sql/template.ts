@@ -2,9 +2,11 @@ import { QuorateError } from '../base/index.ts';
 import { tokens } from './tokenizer.ts';
 
 /**
- * Tag for statements with arguments: sql`select * from t where id = ${id}` returns the text with `?` for each argument,
- * and the arguments in order. Throws QuorateError `INVALID_ARGUMENT` if an argument is inside a string or comment,
- * where it would not be a parameter, or if the text has parameters of its own.
+ * Template tag for statements with parameters: sql`select * from t where id = ${id}` returns the SQL with `?` for each
+ * argument, and the arguments in order. Throws QuorateError `INVALID_ARGUMENT` if an argument is inside a string or
+ * comment, where it would not be a parameter, or if the SQL has placeholders of its own.
+ * @example
+ * const users = await db.query(sql`select * from user where name = ${name}`);
  */
 export function sql<const T extends readonly unknown[]>(
   parts: TemplateStringsArray,

@@ -10,6 +10,7 @@ import type {
 } from '../../common/base/public.ts';
 import type { BootstrapReport, ProfileReport, WorkProgress } from '../../common/metrics/public.ts';
 
+/** The leader, as far as this node knows. */
 export interface LeaderHint {
   readonly id: NodeId;
   readonly address: string;
@@ -17,14 +18,15 @@ export interface LeaderHint {
 
 /** Facts that the application reports to its node. They are only shown in the status. */
 export interface ProgramReport {
-  /** Set while the node is creating a cluster with its peers. */
+  /** Set while the node is bootstrapping a cluster with its peers. */
   readonly bootstrap?: BootstrapReport | undefined;
   /** The state of this node's backups; undefined if it makes none. */
   readonly backup?: BackupReport | undefined;
-  /** Readiness of the databases whose schema the program declares; undefined = it declares none. */
+  /** Readiness of the databases whose schema the application declares; undefined = it declares none. */
   readonly readiness?: Readiness | undefined;
 }
 
+/** State of the node in this process, from `node.status()`. */
 export interface NodeStatus extends ProgramReport {
   readonly id: NodeId;
   readonly address: string;
@@ -65,6 +67,6 @@ export interface NodeStatus extends ProgramReport {
     readonly state: string;
     readonly lag: number;
   }[];
-  /** The node's software and computer; undefined = unknown. */
+  /** The node's software and host; undefined = unknown. */
   readonly profile?: ProfileReport | undefined;
 }

@@ -38,7 +38,7 @@ export interface Adoption {
 
 /**
  * Records the migrations that another tool has applied as the beginning of Quorate's history, without executing them.
- * The tool's own table stays. A running program that failed by trying to apply the first of them again then recovers,
+ * The tool's own table stays. A running instance that failed by trying to apply the first of them again then recovers,
  * even if it uses this `database` handle.
  *
  * Throws QuorateError: HISTORY_NOT_FOUND, HISTORY_AMBIGUOUS, HISTORY_DIRTY, HISTORY_MISMATCH, MIGRATION_UNKNOWN,
@@ -83,7 +83,7 @@ export async function adoptHistory(
 
 const OTHER_LIST = /^(?:SCHEMA|BAD|PARTICIPANT|MIGRATION_OUT)_/;
 
-/** Waits until the running program sees the imported history, and so stops failing on already applied migrations. */
+/** Waits until the running instance sees the imported history, and so stops failing on already applied migrations. */
 async function hasSeen(news: AsyncIterable<SchemaEvent>, namespace: string): Promise<void> {
   for await (const event of news) {
     // A program whose migration list does not match the imported history is refused for good, so stop waiting.

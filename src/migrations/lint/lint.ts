@@ -9,7 +9,7 @@ import { Review } from './review.ts';
 import { SchemaModel } from './schema-model.ts';
 
 /**
- * Checks the texts of migrations without a database: what destroys data, breaks older code, or cannot run.
+ * Checks the SQL of migrations, without a database, for statements that destroy data, break older code or cannot run.
  * `quorate migrate lint` prints the result. `planMigrations` with `dryRun` finds problems that depend on the data.
  * `only` restricts the findings to these migrations, such as the pending ones.
  * @example const errors = lintMigrations(migrations).filter(({ level }) => level === 'error');
