@@ -11,7 +11,8 @@ export const PAGES = {
     Comparison: 'docs/comparison.md',
   },
   'In a program': {
-    API: 'site/api/README.md',
+    'API overview': 'docs/api.md',
+    'API reference': 'site/api/README.md',
     'SQL and connections': 'docs/sql.md',
     'A database for each customer': 'docs/many-databases.md',
     'Copies that work together': 'docs/coordination.md',
