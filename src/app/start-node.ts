@@ -16,6 +16,7 @@ import {
   programName,
   SystemRandom,
   systemClock,
+  TcpNetwork,
 } from '../common/platform/index.ts';
 import type { NodeEvent, NodeStatus } from '../core/node/index.ts';
 import { openSchema } from '../migrations/index.ts';
@@ -82,7 +83,8 @@ export async function startWatchingNode(
   const options = checkedOptions(given);
   const { signal, log = standardErrorSink, rows: _rows, http: _http, backup, ...rest } = options;
   const tls = options.tls && new LiveCredentials(options.tls);
-  const network = openNetwork(tls);
+  // The connections of a temporary node must not keep the process alive.
+  const network = options.temporary ? new TcpNetwork(undefined, false) : openNetwork(tls);
   signal?.throwIfAborted();
   const measurements = new Measurements(options);
   const sink: LogSink = (record) => {

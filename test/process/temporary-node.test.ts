@@ -79,6 +79,26 @@ test('a program that leaves it open ends, but not before its calls have', () => 
   expect(said).toBe('[ { one: 1 } ]\n');
 });
 
+test('a cluster that is left open does not keep a program alive, after calls on every node', () => {
+  const program = `
+    import { startNode } from 'quorate';
+    const nodes = [await startNode({ temporary: true })];
+    for (const _ of [2, 3]) nodes.push(await startNode({ temporary: true, join: [nodes[0].address] }));
+    const hasThreeVoters = async () =>
+      (await nodes[0].status()).members.filter(({ role }) => role === 'voter').length === 3;
+    while (!(await hasThreeVoters())) await new Promise((resolve) => setTimeout(resolve, 20));
+    await nodes[0].database('app').execute('CREATE TABLE user (name TEXT)');
+    for (const node of nodes) {
+      await node.database('app').execute("INSERT INTO user VALUES ('Ada')");
+      for (const consistency of ['linearizable', 'lease']) {
+        console.log((await node.database('app', { consistency }).query('SELECT * FROM user')).length);
+      }
+    }`;
+  const args = ['--input-type=module', '-e', program];
+  const options = { cwd: CHECKOUT, encoding: 'utf8', timeout: 30_000 } as const;
+  expect(execFileSync(process.execPath, args, options)).toBe('1\n1\n2\n2\n3\n3\n');
+});
+
 test('a node with migrations does not keep a program alive either, once they are applied', () => {
   const program = `
     import { defineMigrations, sqlMigration, startNode } from 'quorate';

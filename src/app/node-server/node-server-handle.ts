@@ -8,7 +8,7 @@ import {
   type Resolvers,
   withResolvers,
 } from '../../common/base/index.ts';
-import { PageFileReader, TcpNetwork, ThreadPort } from '../../common/platform/index.ts';
+import { PageFileReader, ThreadPort } from '../../common/platform/index.ts';
 import { type DirectoryMessage, SharedDirectory } from '../../core/machine/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import { HostedNode } from '../in-process/hosted-node.ts';
@@ -49,8 +49,7 @@ export function handleOf(
     ...sqliteOptions(options),
     engineBytes: options.limits.engineBytes,
     ask: server.confirm,
-    // The connections of a temporary node must not keep the process alive.
-    network: options.temporary ? new TcpNetwork(undefined, false) : network,
+    network,
   };
   const pages = new NodePages(published);
   const inProcess = new HostedNode(server.id, server.address, published);
