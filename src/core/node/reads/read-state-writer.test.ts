@@ -15,14 +15,15 @@ function command(pages: readonly number[], part?: FramesPart): Entry {
 }
 
 /** Lets a follower with a lease acknowledge entries 1 to n. Returns whether a query that read a page must wait. */
-function acknowledge(entries: readonly Entry[]): (applied: number, page: number) => boolean {
+function acknowledge(entries: readonly Entry[], leaderTerm = 1) {
   const raft = {
     role: 'follower',
+    term: leaderTerm,
     partners: [],
     configurations: {},
     leasedUntil: 100,
     leasedIndex: 0,
-    log: { hotIndex: 1, lastIndex: entries.length },
+    log: { hotIndex: 1, termOf: (index: number) => entries[index - 1]?.term },
     entries: (first: number, last: number) => entries.slice(first - 1, last),
   };
   const node = {
@@ -36,7 +37,8 @@ function acknowledge(entries: readonly Entry[]): (applied: number, page: number)
   writer.update(true);
   raft.leasedIndex = entries.length;
   writer.update(true);
-  return (applied, page) => shared.isChanged(shared.read(), applied, 'shop', [page]);
+  return (applied: number, page: number) =>
+    shared.isChanged(shared.read(), applied, 'shop', [page]);
 }
 
 test('a query waits only for unapplied entries that have one of its pages (M26)', () => {
@@ -60,4 +62,9 @@ test('a query waits for the last entry of a large transaction, which shows the p
 test('a query waits for a command that cannot be read', () => {
   const mustWait = acknowledge([{ term: term(1), type: 'command', data: new Uint8Array(8) }]);
   expect(mustWait(0, 2)).toBe(true);
+});
+
+test('a query waits for entries of an earlier term, since the leader may have committed others in their place (M26)', () => {
+  const mustWait = acknowledge([command([2])], 2);
+  expect(mustWait(0, 3)).toBe(true);
 });

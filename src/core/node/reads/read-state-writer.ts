@@ -106,9 +106,9 @@ export class ReadStateWriter {
 
   #list(first: LogIndex, last: LogIndex): void {
     const { raft } = this.#node;
-    // The leader's commit index, which comes with a lease, may be beyond this log.
-    const entries =
-      last > raft.log.lastIndex ? [] : raft.entries(first, last, Number.POSITIVE_INFINITY);
+    // The commit index that comes with a lease may be beyond this log, or among entries that the leader will replace.
+    const isLeadersLog = raft.log.termOf(last) === raft.term;
+    const entries = isLeadersLog ? raft.entries(first, last, Number.POSITIVE_INFINITY) : [];
     if (entries.length === 0) this.#listedAfter = last;
     for (const [i, { type, data }] of entries.entries()) {
       if (type !== 'command') continue;
