@@ -116,6 +116,22 @@ describe('the read lease of a follower (M26)', () => {
     expect(await write(2)).toBeLessThan(20);
   });
 
+  test('is released before a planned stop, which then delays no write', async () => {
+    expect(await getsLease(2n)).toBe(true);
+    const released = cluster.node(2n).releaseLease();
+    expect(await read(2n)).toEqual({ rows: '1', isLeased: false });
+    await cluster.until(released);
+    cluster.isolate(2n);
+    expect(await write(2)).toBeLessThan(20);
+  });
+
+  test('does not delay the planned stop of the leader, or of a node without lease reads', async () => {
+    expect(await getsLease(1n)).toBe(true);
+    const begun = cluster.scheduler.now();
+    for (const id of [1n, 3n]) await cluster.node(id).releaseLease();
+    expect(cluster.scheduler.now()).toBe(begun);
+  });
+
   test('is off while a member has not said that it knows leases, and for stand-bys', async () => {
     const leader = cluster.node(1n);
     await cluster.until(leader.add(4n, cluster.process(4n).address));

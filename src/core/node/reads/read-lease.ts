@@ -29,6 +29,9 @@ export class ReadLease {
   #readAt = Number.NEGATIVE_INFINITY;
   /** The time of the next renewal. Set for as long as the lease is wanted. */
   #timer: Timer | undefined;
+  /** Until this time, the leader may hold back commits for this node. */
+  #awaitedUntil = Number.NEGATIVE_INFINITY;
+  #isReleased = false;
 
   constructor(node: ReadStateNode) {
     const { options } = node;
@@ -80,6 +83,17 @@ export class ReadLease {
     return { term: raft.term, commit: raft.commit, promiseMs };
   }
 
+  /** Gives up the lease for good. Resolves when the leader's promise has ended, so that no write waits for this node. */
+  async release(): Promise<void> {
+    const { clock } = this.#node.options;
+    this.#isReleased = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#writer.update(false);
+    const leftMs = this.#awaitedUntil - clock.now();
+    if (leftMs > 0) await new Promise<void>((resolve) => clock.after(leftMs, resolve));
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.reset();
@@ -87,7 +101,7 @@ export class ReadLease {
   }
 
   #begin(): void {
-    if (this.#node.stopping) return;
+    if (this.#node.stopping || this.#isReleased) return;
     this.#readAt = this.#node.options.clock.now();
     this.#renewAfter(0);
   }
@@ -110,6 +124,7 @@ export class ReadLease {
     }
     const { quorum } = this.#shared.read();
     this.#renewAfter(quorum === undefined ? KEEP_MS / 4 : RETRY_MS);
+    if (quorum?.isLeader === false) this.#awaitedUntil = askedAt + PROMISE_MS;
     this.#voter.ask(quorum, true, (answer) => {
       if (answer === undefined || answer.promiseMs === 0 || this.#timer === undefined) return;
       // The lease counts from the request, since the answer may have been delayed for any time.
