@@ -100,6 +100,8 @@ function checkApart(dir: string, place: string): void {
 interface WantedDatabases extends Pick<RestoreBackupOptions, 'at' | 'only' | 'except' | 'signal'> {
   /** Directory for temporary files. */
   readonly temporary: string;
+  /** Refuse an `at` that the log of the backups has not reached, instead of taking the newest state. */
+  readonly mustReachAt?: boolean;
 }
 
 /** The wanted databases of a backup, as they were at the wanted moment. */
@@ -117,7 +119,7 @@ export interface BackupDatabases {
  */
 export async function withBackupDatabases<T extends object>(
   source: BackupSource,
-  { at, only, except = [], signal, temporary }: WantedDatabases,
+  { at, only, except = [], signal, temporary, mustReachAt = false }: WantedDatabases,
   use: (found: BackupDatabases) => Promise<T>,
 ): Promise<T & Omit<RestoredBackup, 'databases'>> {
   const matchesAny = (patterns: readonly string[], name: string): boolean =>
@@ -125,6 +127,7 @@ export async function withBackupDatabases<T extends object>(
   const isWanted = (name: string): boolean =>
     (only === undefined || matchesAny([only].flat(), name)) && !matchesAny(except, name);
   let point = await findRestorePoint(source, at, temporary, signal, isWanted);
+  if (mustReachAt && at !== undefined) checkReached(point.backup, at);
   try {
     for (;;) {
       const { backup, stop, notes } = point;
@@ -146,6 +149,18 @@ export async function withBackupDatabases<T extends object>(
       `${point.backup.folder.name} was removed while it was being restored, as old backups are. Nothing was restored; choose a newer one`,
     );
   }
+}
+
+/** A log that ends before `at` may lack writes: it is some seconds behind, or much more while it cannot be copied. */
+function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
+  const end = chain.reduce((latest, { time }) => Math.max(latest, time), manifest.time);
+  // A backup made with `--backup-log off` never gets a log, and a note says so.
+  if (at <= end || manifest.logAfter === undefined) return;
+  const [last, wanted] = [end, at].map((time) => new Date(time).toISOString());
+  throw new QuorateError(
+    'BACKUP_NOT_FOUND',
+    `the last change in the backups is from ${last}, so writes between that and ${wanted} may be missing. Check the time and its zone. The log is copied every 5 seconds unless quorate status reports a problem, so try again, or restore what is there with --at ${last}`,
+  );
 }
 
 /** Decrypts a backup's files and replays its Raft log on them. */

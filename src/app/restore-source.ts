@@ -54,7 +54,7 @@ export async function withRestoreSource<T>(
   const place = temporaryPlace(existsSync(ON_DISK) ? ON_DISK : tmpdir());
   const temporary = await makeTemporary(place, 'quorate-restore-');
   try {
-    const wanted = { at, only, signal, temporary };
+    const wanted = { at, only, signal, temporary, mustReachAt: true };
     const source = await withBackupDatabases(backups, wanted, ({ databases, damaged }) =>
       Promise.resolve({ databases, damaged }),
     ).catch((error: unknown) => {

@@ -258,7 +258,8 @@ test('a pattern restores several databases from encrypted backups, also deleted 
   const at = await eventually('the log of the backups', async () => {
     await node.database('clock').execute('create table if not exists t (a)');
     await node.database('clock').execute('insert into t values (1)');
-    const loggedTo = (await node.status()).backup?.loggedTo ?? 0;
+    const listed = await answerOf(['restore', '--list', '--json', backups]);
+    const loggedTo = Date.parse(JSON.parse(listed.said).at(-1)?.loggedTo);
     return loggedTo > written + 1_500 ? new Date(loggedTo).toISOString() : undefined;
   });
   await a.execute('delete from t');
@@ -270,4 +271,20 @@ test('a pattern restores several databases from encrypted backups, also deleted 
   expect((await quorate('restore', '--only', 'nobody', ...args)).said).toContain(
     'DATABASE_NOT_FOUND',
   );
+});
+
+test('a moment that the backups have not reached is refused, since earlier writes would be lost', async () => {
+  const db = await withTable('ahead');
+  const written = Date.now();
+  await eventually('the log of the backups', async () =>
+    ((await node.status()).backup?.loggedTo ?? 0) > written ? true : undefined,
+  );
+  await db.execute('update t set v = 2');
+  const options = { at: Date.now() + 3_600_000, backupKey: KEY };
+  const refusal = await db.restore(backups, options).catch((error) => error);
+  expect(refusal).toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+  expect(await db.query('select v from t')).toEqual([{ v: 2 }]);
+  const at = new Date(/--at (\S+Z)/.exec(refusal.message)?.[1] ?? '');
+  await db.restore(backups, { ...options, at, as: 'behind' });
+  expect(await node.database('behind').query('select id from t')).toEqual([{ id: 1 }]);
 });
