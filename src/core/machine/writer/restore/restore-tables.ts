@@ -49,8 +49,10 @@ export function restoreTables(
   });
   for (const name of found.keys()) {
     // The triggers of the row log are left out. The engine creates them if the table is logged here.
-    for (const [object, sql] of dependentsOf(source, name)) {
-      if (!isInternalName(object)) define(target, sql);
+    for (const [object, sql, type] of dependentsOf(source, name)) {
+      if (isInternalName(object)) continue;
+      refuseTakenName(target, name, object, type);
+      define(target, sql);
     }
   }
   return { tables, dangling: danglingRows(target, [...found.keys()]) };
@@ -77,10 +79,21 @@ function noSuchTable(message: string): QuorateError {
   return new QuorateError('NO_SUCH_TABLE', message);
 }
 
-/** Returns the name and SQL of a table's indexes and triggers, in the order of their creation. */
+/** Returns the name, SQL and type of a table's indexes and triggers, in the order of their creation. */
 function dependentsOf(database: SchemaSql, table: string): string[][] {
-  return database.texts`select name, sql from sqlite_schema
+  return database.texts`select name, sql, type from sqlite_schema
     where type in ('index', 'trigger') and tbl_name = ${table} collate nocase and sql is not null order by rowid`;
+}
+
+/** A table that was renamed keeps the names of its indexes and triggers. */
+function refuseTakenName(target: SchemaSql, table: string, object: string, type: string): void {
+  const [[owner] = []] =
+    target.texts`select tbl_name from sqlite_schema where type = ${type} and name = ${object} collate nocase`;
+  if (owner === undefined) return;
+  throw new QuorateError(
+    'SCHEMA_UNUSABLE',
+    `${table} cannot be restored, because its ${type} ${object} already exists on ${owner}: drop that ${type} first, or restore into a new database (as, --as)`,
+  );
 }
 
 /** The triggers of a column change work together with other objects and with the history of migrations. */

@@ -380,7 +380,9 @@ describe('single tables', () => {
     for (const missing of ['none', 'w', 'sqlite_schema']) {
       expect(leader.restore(image, only('t', missing))).toMatchObject({ code: 'NO_SUCH_TABLE' });
     }
-    expect(leader.restore(image, only('u')).message).toContain('index i already exists');
+    expect(leader.restore(image, only('u')).message).toContain(
+      'index i already exists on t: drop that index',
+    );
     expect(leader.image()).toEqual(before);
     expect(leader.restore(image, only('u', 't')).tables).toHaveLength(2);
   });
