@@ -16,6 +16,8 @@ import type { CallOptions, Cluster, Database } from './types.ts';
 const REVOKE_MS = 1_000;
 const POLL_MS = 250;
 const MEMBER_MS = 5_000;
+/** Another member takes over the log of the backups within half a minute. A purge does not wait for ever if none does. */
+const BACKUP_LOG_MS = 60_000;
 
 export interface PurgeOptions {
   readonly signal?: AbortSignal | undefined;
@@ -72,6 +74,7 @@ class Purge {
     const sharedTokens = await this.#revokeTokens();
     await this.#delete();
     const index = await this.#persistently(() => this.#cluster.readIndex(this.#call));
+    await this.#awaitBackupLog();
     const members = await this.#scrubAll(index);
     await this.#requireAbsent();
     return { members, sharedTokens, index };
@@ -112,6 +115,32 @@ class Purge {
     if (!(await this.#exists())) return;
     const message = `a client has created ${this.#database.name} again by writing to it: stop that client, and repeat the purge`;
     throw new QuorateError('DATABASE_EXISTS', message);
+  }
+
+  /**
+   * A member keeps the entries that it is copying to the backups. While no member copies, as after a failure or a
+   * restart, a scrub would remove them everywhere, and no database could be restored past that gap.
+   */
+  async #awaitBackupLog(): Promise<void> {
+    const { clock } = wholeDatabase(this.#database).context;
+    const until = clock.now() + BACKUP_LOG_MS;
+    while (clock.now() < until && (await this.#isBackupLogInterrupted())) {
+      this.#options.onWaiting?.(['no member is copying the log to the backups yet']);
+      await this.#pause(POLL_MS);
+    }
+  }
+
+  /** False if a member reports a problem with the backups, since waiting would not solve that. */
+  async #isBackupLogInterrupted(): Promise<boolean> {
+    const call = { ...this.#call, timeoutMs: MEMBER_MS };
+    const asking = (await this.#members()).map(({ address }) =>
+      this.#cluster.status(address, call).catch(() => undefined),
+    );
+    const reports = (await Promise.all(asking)).flatMap((status) => status?.backup ?? []);
+    return (
+      reports.some(({ keepsLog }) => keepsLog === true) &&
+      reports.every(({ loggedTo, problem }) => loggedTo === undefined && problem === '')
+    );
   }
 
   /**

@@ -89,6 +89,7 @@ const STATUS = objectOf({
       problem: text(),
       loggedTo: optional(count),
       place: optional(text()),
+      keepsLog: optional(flag),
       keyIds: optional(listOf(text())),
       locked: optional(listOf(objectOf({ name: text(), keyId: text() }))),
       damaged: optional(listOf(text())),

@@ -438,6 +438,7 @@ export class BackupTask {
       last,
       problem: problem || logProblem,
       ...(loggedTo && { loggedTo }),
+      keepsLog: this.#log !== undefined,
       ...findings,
     };
     if (isDeepStrictEqual(told, this.#told)) return;

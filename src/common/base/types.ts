@@ -46,6 +46,8 @@ export interface BackupReport {
   readonly loggedTo?: number | undefined;
   /** The directory or bucket to which this member writes backups. Older releases omit this and the rest. */
   readonly place?: string | undefined;
+  /** Whether this member would archive the log beside the backups; false with `--backup-log off`. */
+  readonly keepsLog?: boolean | undefined;
   /** Ids of this member's keys for backups, beginning with the one that encrypts. */
   readonly keyIds?: readonly string[] | undefined;
   /** The backups whose key this member lacks. */

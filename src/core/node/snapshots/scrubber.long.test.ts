@@ -213,3 +213,18 @@ test('a scrub leaves the entries that the log of backups still needs', async () 
     async () => void (await cluster.until(node.readLog(index))),
   );
 });
+
+test('a scrub waits for a slow write to the backups, but not for ever', async () => {
+  const tenants = await Tenants.start(undefined);
+  const { cluster } = tenants;
+  const node = cluster.node(2n);
+  const after = node.status().applied;
+  await tenants.addSecret();
+  const index = await tenants.deleteSecrets();
+  await cluster.until(node.readLog(after));
+  for (let seconds = 0; seconds < 10; seconds++) {
+    expect(await tenants.scrub(2n, index)).not.toBe('');
+    await cluster.run(1_000);
+  }
+  await tenants.scrubToTheEnd(2n, index, () => cluster.run(1_000));
+});

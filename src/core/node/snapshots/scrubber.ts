@@ -7,6 +7,8 @@ import type { SnapshotTaker } from './taker.ts';
 const ANSWER_MS = 1_000;
 /** The log of backups is read once a second. A reader that has not asked for old entries for this long has them all. */
 const ARCHIVE_MS = 3_000;
+/** A reader that still lacks entries may be busy with a slow write. After this long it is no longer waited for. */
+const SLOW_ARCHIVE_MS = 30_000;
 /** Prefix of the folders in which backups and restores keep whole databases for a while. */
 const OWN_FOLDER = 'quorate-';
 const DONE = '';
@@ -41,6 +43,8 @@ export class Scrubber {
   /** When the log was last read for backups, and when that reader last lacked entries that the job will remove. */
   #archivedAt = Number.NEGATIVE_INFINITY;
   #archiveLaggedAt = Number.NEGATIVE_INFINITY;
+  /** The last entry that this reader had then. */
+  #archivedTo = 0;
 
   constructor(node: CuttingNode, taker: SnapshotTaker, checkpointer: Checkpointer) {
     this.#node = node;
@@ -51,6 +55,7 @@ export class Scrubber {
   /** Call this when the entries after `after` are read for the log of backups, so that a scrub leaves no gap there. */
   archiving(after: number): void {
     this.#archivedAt = this.#node.options.clock.now();
+    this.#archivedTo = after;
     if (after < (this.#job?.boundary ?? 0)) this.#archiveLaggedAt = this.#archivedAt;
   }
 
@@ -108,7 +113,7 @@ export class Scrubber {
   }
 
   async #removeLog(job: Job): Promise<string> {
-    const { log, replica, consensus, options } = this.#node;
+    const { log, replica, consensus } = this.#node;
     if (job.boundary === undefined) this.#archiveLaggedAt = this.#archivedAt;
     // Ask again each time, since uncommitted entries at the end of the segment may have been truncated.
     const boundary = await log.closeSegmentWith(job.index);
@@ -122,13 +127,18 @@ export class Scrubber {
         ? 'has a full disk, and needs space for a snapshot'
         : 'is taking a snapshot';
     }
-    if (options.clock.now() - this.#archiveLaggedAt < ARCHIVE_MS)
-      return 'is copying its log to the backups';
+    if (this.#isArchiving(boundary)) return 'is copying its log to the backups';
     // Drop the entries from memory too, or a leader would send them to the next member that joins.
     consensus.step({ kind: 'snapshot-taken', snapshot, trailing: snapshot.index - boundary });
     if ((await log.filesPredating(job.index)).length > 0) await log.makeRoom(boundary);
     const left = await log.filesPredating(job.index);
     return left.length === 0 ? DONE : stillHas(left);
+  }
+
+  #isArchiving(boundary: number): boolean {
+    const now = this.#node.options.clock.now();
+    if (now - this.#archiveLaggedAt < ARCHIVE_MS) return true;
+    return this.#archivedTo < boundary && now - this.#archivedAt < SLOW_ARCHIVE_MS;
   }
 
   async #erasePages(job: Job): Promise<string> {
