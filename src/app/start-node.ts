@@ -54,22 +54,30 @@ const CLOSE_MS_MAX = 60_000;
 /** Default grace period of a node that closes without a handover, which is meant to be quick. */
 const ABRUPT_GRACE_MS = 1_000;
 
-/**
- * Starts a node in this process and resolves when it listens. `joined` and `ready` tell when it can be used. Throws
- * QuorateError: INVALID_ARGUMENT, OPTIONS, BAD_ADDRESS, INSECURE, BAD_CERTIFICATE, DIRECTORY_LOCKED,
- * DIRECTORY_UNUSABLE, DIRECTORY_OF_ANOTHER_NODE, ALREADY_BOOTSTRAPPED, ADDRESS_IN_USE, CANNOT_LISTEN, LOG_DAMAGED,
- * FORMAT_UNSUPPORTED.
- * @example
- * const node = await startNode({ dir: 'data/1', address: '127.0.0.1:9001' });
- * await node.ready();
- * const db = node.database('app');
- * await node.close();
- * @example
- * await using node = await startNode({ temporary: true }); // for a test: no directory or port, nothing left
- */
+/** Like the overload below, but with `rows: 'plain'`, so all databases of the node return rows as plain objects. */
 export async function startNode(
   options: (NodeOptions | TemporaryNodeOptions) & PlainRows,
 ): Promise<QuorateNode<PlainRow>>;
+/**
+ * Starts a node in this process and resolves once it is listening. Await `node.ready()` before you serve requests, or
+ * `node.joined()` to wait only for its membership.
+ *
+ * Throws QuorateError: INVALID_ARGUMENT, OPTIONS, BAD_ADDRESS, INSECURE, BAD_CERTIFICATE, DIRECTORY_LOCKED,
+ * DIRECTORY_UNUSABLE, DIRECTORY_OF_ANOTHER_NODE, ALREADY_BOOTSTRAPPED, ADDRESS_IN_USE, CANNOT_LISTEN, LOG_DAMAGED,
+ * FORMAT_UNSUPPORTED.
+ * @example
+ * // One of three nodes. Each has its own `dir` and `address`, and the same `peers`.
+ * const peers = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
+ * const node = await startNode({ dir: 'data/1', address: peers[0], peers });
+ * await node.ready();
+ * const db = node.database('app');
+ * @example
+ * // A single node, which other nodes can join later.
+ * const node = await startNode({ dir: 'data/1', address: '127.0.0.1:9001' });
+ * @example
+ * // An in-memory node for a test. It needs no directory or port, and leaves nothing behind.
+ * await using node = await startNode({ temporary: true });
+ */
 export async function startNode(options: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode>;
 export function startNode(given: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode> {
   return startWatchingNode(given, []);
