@@ -65,7 +65,7 @@ function dataLost(founderAddress: string): string {
   return (
     'these nodes have had a cluster before, but none of them has its data any more, and an empty cluster would hide that loss. ' +
     `If the original data directory of ${founderAddress} or another member still exists, restart that node with it. ` +
-    'Otherwise stop all nodes and empty their data directories, then restore a backup or start afresh'
+    'Otherwise stop all nodes and move their data directories away, then restore a backup or start afresh'
   );
 }
 

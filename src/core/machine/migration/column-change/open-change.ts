@@ -79,8 +79,9 @@ export function recordSql(change: ColumnChange, record: ChangeRecord): string {
 
 /** Returns the column changes that are open in a database, in a fixed order. */
 export function openChanges(sql: SchemaSql): readonly OpenChange[] {
+  // The fence also runs this on the connections of short reads, which do not allow GLOB.
   const views = sql.texts`select sql from sqlite_schema
-    where type = 'view' and name glob ${`${CHANGE_PREFIX}*`} order by name`;
+    where type = 'view' and substr(name, 1, ${CHANGE_PREFIX.length}) = ${CHANGE_PREFIX} order by name`;
   return views.flatMap(([definition]) => {
     const change = changeIn(definition);
     if (change === undefined) return [];
