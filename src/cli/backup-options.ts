@@ -14,7 +14,7 @@ export const BACKUP_OPTIONS: Options = {
   '--backup-every TIME':
     'make scheduled backups, together with the other members: 30m, 1h, 1d; needs --backup-to',
   '--backup-to DIR|s3://BUCKET/PREFIX':
-    'place of the backups: the same for all members, or one for each',
+    'destination of the backups; use the same one for all members',
   '--backup-log on|off':
     'also keep the log there, so that a restore can choose any moment; default on',
   '--keep N': 'number of backups to keep; default 24',

@@ -11,8 +11,6 @@ import { NOW_MS } from '../common/sql/index.ts';
 import { invalidArgument } from './errors.ts';
 import type { BatchStatement, CallOptions, Cluster, Database, Row, Tokens } from './types.ts';
 
-/** The database of the tokens, replicated and backed up like any other. It has only checksums of the tokens. */
-export const TOKENS_DATABASE = '_quorate-tokens';
 const TABLE = `create table if not exists token (
   name text primary key not null,
   id text not null unique,

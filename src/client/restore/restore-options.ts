@@ -7,6 +7,7 @@ import {
   type OptionRule,
   type OptionRules,
   QuorateError,
+  TOKENS_DATABASE,
 } from '../../common/base/index.ts';
 import { invalidArgument } from '../errors.ts';
 import { checkOptions } from '../options.ts';
@@ -63,6 +64,12 @@ export function checkCopyArguments(from: string, to: string, options: CopyOption
 }
 
 function checkNewName(name: string): void {
+  if (name === TOKENS_DATABASE) {
+    throw new QuorateError(
+      'DATABASE_NAME',
+      `${name} holds the tokens of the HTTP port: choose another name`,
+    );
+  }
   if (isNewNameAllowed(name)) return;
   throw new QuorateError(
     'DATABASE_NAME',

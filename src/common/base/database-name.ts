@@ -14,3 +14,6 @@ export function isNewNameAllowed(
 ): boolean {
   return name.length <= lengthMax && NEW_NAME.test(name) && !FILE_OF_ANOTHER.test(name);
 }
+
+/** The database of the tokens, replicated and backed up like any other. It has only checksums of the tokens. */
+export const TOKENS_DATABASE = '_quorate-tokens';
