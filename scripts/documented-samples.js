@@ -84,25 +84,25 @@ const SURROUNDINGS = {
     after: `await node.close();
       if (user?.name !== 'Grace') throw new Error('another user');`,
   },
-  'coordination-a-write-must-happen-once': {
+  'coordination-idempotency-keys': {
     before: `${START}await db.execute('CREATE TABLE payment (id INTEGER PRIMARY KEY, order_id TEXT, amount INTEGER)');`,
     after: "if (payment.id !== 1) throw new Error('another payment');",
   },
-  'coordination-only-one-copy-at-a-time': {
+  'coordination-distributed-locks': {
     before: `${ITEMS}await db.execute('CREATE TABLE report (items INTEGER)');`,
   },
-  'coordination-a-job-at-fixed-times': {
+  'coordination-scheduled-jobs-cron': {
     before: `${START}await db.execute('CREATE TABLE newsletter (hour TEXT)');`,
     after: `while ((await db.query('SELECT hour FROM newsletter')).length === 0);
       await job.close();`,
   },
-  'coordination-others-learn-that-a-table-has-changed': {
+  'coordination-change-notifications': {
     before: `${ITEMS}${CHANGE_LATER}const cache = { clear: () => process.exit() };`,
   },
-  'coordination-a-list-stays-current': {
+  'coordination-live-queries': {
     before: `${ITEMS}${CHANGE_LATER}const browsers = [{ send: (text) => text.includes('candle') && process.exit() }];`,
   },
-  'coordination-each-changed-row': {
+  'coordination-change-data-capture-cdc': {
     before: `${ITEMS}${CHANGE_LATER}const search = {
         last: async () => 0,
         setLast: async () => undefined,
@@ -165,18 +165,20 @@ const SURROUNDINGS = {
       await db.schema.ready();
       await db.query('SELECT id FROM user');`,
   },
-  'migrations-everyday-life': {
+  'migrations-write-check-and-deploy-a-migration': {
     files: { 'migrations/0001_user.sql': 'create table user (id integer primary key);' },
     after: "await db.query('SELECT id FROM user'); await node.close();",
   },
-  'migrations-reference-you-need-the-same-data-every-time': {
+  'migrations-reference-seed-data-and-test-databases': {
     before: `${MIGRATIONS}import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });
       const number = 1;`,
     after: "await db.query('SELECT id FROM orders');",
   },
-  'migrations-reference-the-list-has-become-long': { before: MIGRATIONS },
-  'migrations-reference-in-a-program-2': { before: "import { rebuildTable } from 'quorate';" },
+  'migrations-reference-squash-old-migrations': { before: MIGRATIONS },
+  'migrations-reference-migrations-in-code-2': {
+    before: "import { rebuildTable } from 'quorate';",
+  },
   'migrations-reference-hooks-and-tasks': {
     before: `import { defineMigrations, nodeTask, sqlMigration, startNode } from 'quorate';
       const node = await startNode({ temporary: true });
@@ -222,7 +224,7 @@ const SURROUNDINGS = {
     after:
       "for (const name of ['one', 'two']) test(name, () => db.execute('CREATE TABLE item (id)'));",
   },
-  'testing-applications-a-cluster-and-the-end-of-its-leader': {
+  'testing-applications-testing-a-failover': {
     before: "import { startNode } from 'quorate';",
     after: 'await others[0].database("app").query("SELECT 1");',
   },

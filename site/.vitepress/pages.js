@@ -15,7 +15,7 @@ export const PAGES = {
     'API reference': 'site/api/README.md',
     'SQL and connections': 'docs/sql.md',
     'A database for each customer': 'docs/many-databases.md',
-    'Copies that work together': 'docs/coordination.md',
+    Coordination: 'docs/coordination.md',
     'Frameworks and bundlers': 'docs/frameworks.md',
     'ORMs and query builders': 'docs/orms.md',
     'HTTP and libSQL clients': 'docs/http.md',
