@@ -10,10 +10,18 @@ import { ENDLESS } from '../support/wire-client.ts';
 /* Reads that a client in the process of a node runs itself, beside the same reads by a client elsewhere. */
 
 const counts = { read: 0, declined: 0 };
-const { read } = HostedNode.prototype;
+const { read, readLeased } = HostedNode.prototype;
 HostedNode.prototype.read = function counted(this: HostedNode, ...args) {
   const answer = read.apply(this, args);
   counts[answer === undefined ? 'declined' : 'read']++;
+  return answer;
+};
+
+// A read under the lease runs again if an unapplied entry may change its result. Only its second run counts.
+HostedNode.prototype.readLeased = function counted(this: HostedNode, ...args) {
+  const before = counts.read;
+  const answer = readLeased.apply(this, args);
+  if (answer === 'unconfirmed') counts.read = before;
   return answer;
 };
 
