@@ -59,6 +59,8 @@ export const STRING: Field<string> = { write: writeString, read: readString };
 
 /** Size of the protocol's *identifier* field. All zeroes mean that there is no identifier. */
 const IDENTIFIER_BYTES = 16;
+/** The identifier that was written last. Most requests repeat it, and parsing it took 3 % of a short read. */
+const written = { identifier: '', bytes: new Uint8Array(IDENTIFIER_BYTES) };
 
 /** Appends the protocol's *identifier* field, given as 32 hexadecimal digits or '' for none. */
 export function writeIdentifier(writer: ByteWriter, identifier: string): void {
@@ -66,10 +68,14 @@ export function writeIdentifier(writer: ByteWriter, identifier: string): void {
     writer.zeros(IDENTIFIER_BYTES);
     return;
   }
-  for (let i = 0; i < IDENTIFIER_BYTES; i++) {
-    const digits = identifier.slice(2 * i, 2 * i + 2);
-    writer.u8(digits === '' ? 0 : Number.parseInt(digits, 16));
+  if (identifier !== written.identifier) {
+    written.identifier = identifier;
+    for (let i = 0; i < IDENTIFIER_BYTES; i++) {
+      const digits = identifier.slice(2 * i, 2 * i + 2);
+      written.bytes[i] = digits === '' ? 0 : Number.parseInt(digits, 16);
+    }
   }
+  writer.raw(written.bytes);
 }
 
 export function readIdentifier(reader: ByteReader): string {
