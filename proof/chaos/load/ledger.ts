@@ -58,6 +58,7 @@ export class Ledger {
     const code = error instanceof QuorateError ? error.code : String(error);
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
     if (this.#withCNodes && isOfUnappliedLog(error)) return;
+    if (isOfTemporaryFile(error)) return;
     if (!isExpected(error)) this.anomalies.push(`unexpected error: ${describe(error)}`);
   }
 
@@ -103,6 +104,12 @@ export class Ledger {
     }
     return findings;
   }
+}
+
+/** Whether a statement found no disk space for a temporary file. VACUUM needs as much as the whole database. */
+function isOfTemporaryFile(error: unknown): boolean {
+  if (!(error instanceof QuorateError) || error.outcome !== 'rolled-back') return false;
+  return error.code === 'SQLITE_FULL' && error.message.includes('ENOSPC');
 }
 
 function describe(error: unknown): string {

@@ -1,6 +1,5 @@
-import { DiskError, isDiskFull, SQLITE } from '../../common/base/index.ts';
-import { sqliteError } from './sqlite-library.ts';
-import { BufferedFile, type CreateFile } from './temporary-files.ts';
+import { DiskError } from '../../common/base/index.ts';
+import { BufferedFile, type CreateFile, temporaryFileError } from './temporary-files.ts';
 
 /** A record begins with three 32-bit numbers: the table, and the lengths of the old and the new row (0 = no row). */
 const HEADER_BYTES = 12;
@@ -118,11 +117,6 @@ function onDisk(action: () => void): void {
   try {
     action();
   } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    const code = isDiskFull(error) ? SQLITE.FULL : SQLITE.IOERR;
-    throw sqliteError(
-      code,
-      `the changed rows cannot be kept in a temporary file: ${error.message}`,
-    );
+    throw error instanceof DiskError ? temporaryFileError(error) : error;
   }
 }

@@ -53,6 +53,8 @@ export class SqliteLibrary {
   words: Int32Array = new Int32Array(0);
   /** Error that a JavaScript callback threw during the last call into SQLite. `takeFailure` clears it. */
   failure: unknown;
+  /** The last error of a temporary file. SQLite may ignore it, so it only explains a result code, and fails nothing. */
+  temporaryFileError: QuorateError | undefined;
   /** JavaScript callbacks that have a reserved slot in the WASM function table, but are not yet installed in it. */
   readonly #unlinked: TypedFunction[] = [];
   readonly #constants = new Map<string, Pointer>();

@@ -2,6 +2,11 @@ import { expect, test } from 'vitest';
 import { EnginePair, one } from '../../../test/support/engine-pair.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
 
+const NO_SPACE = expect.objectContaining({
+  code: 'SQLITE_FULL',
+  message: expect.stringContaining('no space for a temporary file'),
+});
+
 function filled(disk: TemporaryDisk): EnginePair {
   const k = new EnginePair({ temporaryFile: () => disk.file() }, { cachePages: 16 });
   k.write('create table t(a integer primary key, b)');
@@ -30,9 +35,7 @@ test('a disk that is full ends the statement and nothing else', () => {
   const disk = new TemporaryDisk();
   const k = filled(disk);
   disk.roomBytes = disk.written + 500_000;
-  expect(() => k.write('create index t_b on t(b)')).toThrow(
-    expect.objectContaining({ code: 'SQLITE_FULL' }),
-  );
+  expect(() => k.write('create index t_b on t(b)')).toThrow(NO_SPACE);
   expect(disk.open).toBe(0);
   disk.roomBytes = Number.POSITIVE_INFINITY;
   expect(one(k.writer, 'select count(*) from t')).toBe(3000);
@@ -81,9 +84,7 @@ test('a full disk rolls back the statement, but not the rest of its transaction'
       for (const begin of sql === 'vacuum' ? [''] : ['', 'begin; insert into log values (1)']) {
         k.writer.execute(begin);
         disk.roomBytes = disk.written + room;
-        expect(() => k.writer.execute(sql), sql).toThrow(
-          expect.objectContaining({ code: 'SQLITE_FULL' }),
-        );
+        expect(() => k.writer.execute(sql), sql).toThrow(NO_SPACE);
         disk.roomBytes = Number.POSITIVE_INFINITY;
         expect(sum(), sql).toBe(all);
         if (!k.writer.autocommit) k.writer.execute('commit');

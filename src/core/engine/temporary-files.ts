@@ -2,11 +2,12 @@ import {
   DiskError,
   isDiskFull,
   must,
+  type QuorateError,
   SQLITE,
   type TemporaryFile,
 } from '../../common/base/index.ts';
 import type { Pointer } from './sqlite-exports.ts';
-import type { SqliteLibrary } from './sqlite-library.ts';
+import { type SqliteLibrary, sqliteError } from './sqlite-library.ts';
 
 const SECTOR_BYTES = 4096;
 /** Maximum size of the part of a file that is in memory. */
@@ -15,6 +16,18 @@ const FIRST_BYTES = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 export type CreateFile = (() => TemporaryFile) | undefined;
+
+/** Returns SQLite's error for a temporary file that the disk has refused, with a message that names the cause. */
+export function temporaryFileError(error: DiskError): QuorateError {
+  if (!isDiskFull(error)) {
+    return sqliteError(SQLITE.IOERR, `disk I/O error in a temporary file: ${error.message}`);
+  }
+  return sqliteError(
+    SQLITE.FULL,
+    "database or disk is full: the disk of the node's data directory has no space for a temporary file that the " +
+      `statement needs. Free some disk space or enlarge the volume (${error.message})`,
+  );
+}
 
 /**
  * A temporary file whose end is buffered in memory. A small file never reaches the disk, and a journal's many
@@ -186,6 +199,7 @@ export class TemporaryFiles {
         return run(this.#fileAt(at), a, b, c);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
+        this.#library.temporaryFileError = temporaryFileError(error);
         return isDiskFull(error) ? SQLITE.FULL : SQLITE.IOERR;
       }
     });
