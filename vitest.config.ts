@@ -1,6 +1,6 @@
 import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
 
-const FOLDERS = '{src,proof,bench,test/doors,test/fuzz,test/paths}';
+const FOLDERS = '{src,proof,bench,test/apis,test/fuzz,test/paths}';
 /** Tests that take long: whole clusters, many seeds, every crash. `npm test` leaves them to `npm run test:long`. */
 const LONG_TESTS = `${FOLDERS}/**/*.long.test.ts`;
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 const root = join(fileURLToPath(new URL('.', import.meta.url)), '..');
 const TYPE_FILE = 'src/common/base/error-codes.ts';
 /** The demo reports only to developers, and being listed in the type does not count as being reported. */
-const SKIPPED = /\.test\.ts$|\btesting\b|^cli.demo\b|\berror-codes\.ts$/;
+const SKIPPED = /\.test\.ts$|^cli.demo\b|\berror-codes\.ts$/;
 /** Matches a code as the first argument of an error, as a property, and in the tables of failures. */
 const GIVEN = [
   /(?:QuorateError|[fF]ail(?:ure)?)\(\s*(?:\w+,\s*)?'([A-Z][A-Z0-9_]{2,})'/g,

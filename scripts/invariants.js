@@ -1,5 +1,6 @@
-// Checks the invariants, which src/core/DESIGN.md and the DESIGN.md of the rooms explain. Each is explained once, and cited by code that enforces it and
-// by a test that fails without it: `(M5)` in a comment, a test's name or a transcript. A mutant whose rule is M5 is such a test, too.
+// Checks the invariants, which src/core/DESIGN.md and the DESIGN.md files of the modules explain. Each is explained
+// once, and cited by code that enforces it and by a test that fails without it: `(M5)` in a comment, a test's name or a
+// transcript. A mutant whose rule is M5 is such a test, too.
 // `node scripts/invariants.js M5` lists where M5 is explained and cited.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';

@@ -17,7 +17,7 @@ const CONFIGURATION = {
     noUnusedParameters: false,
   },
   include: ['src', 'proof/sim'],
-  exclude: ['**/*.test.ts', '**/testing/**', 'src/dashboard'],
+  exclude: ['**/*.test.ts', 'src/dashboard'],
 };
 
 /**

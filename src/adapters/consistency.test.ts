@@ -11,7 +11,7 @@ import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { sqlite3 } from '../../dist/adapters/sqlite3/index.js';
 import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
 import { type Database, type QuorateNode, startNode } from '../../dist/index.js';
-import { startTestNode } from './testing/test-node.ts';
+import { startTestNode } from '../../test/support/adapters/test-node.ts';
 
 const SELECT = 'select name from item';
 

@@ -11,7 +11,7 @@ import { createClient } from '../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
 import type { Database, QuorateNode } from '../../dist/index.js';
-import { startTestNode } from './testing/test-node.ts';
+import { startTestNode } from '../../test/support/adapters/test-node.ts';
 
 /** Tables that refer to `parent`, in every possible way. */
 const TABLES = `

@@ -40,8 +40,8 @@ export class HttpPort {
     if (http === undefined) return undefined;
     const port = new HttpPort();
     // The import is dynamic, so that programs without an HTTP port never load the HTTP server's code.
-    const room = await import('../http/index.ts');
-    port.#server = await room.HttpServer.start({
+    const httpModule = await import('../http/index.ts');
+    port.#server = await httpModule.HttpServer.start({
       ...http,
       secure: tls?.current.options,
       onTlsServer: (server, verifiesClients) => tls?.serve(server, verifiesClients),

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { Release, SchemaCluster } from '../../test/support/machine/schema-cluster.ts';
+import { members, ReaderWorld, useSqlite, World } from '../../test/support/machine/world.ts';
 import { HELLO_WORD, SessionHarness } from '../../test/support/session-harness.ts';
 import { WireClient } from '../../test/support/wire-client.ts';
 import {
@@ -10,8 +12,6 @@ import {
   type Limits,
   logIndex,
 } from '../common/base/index.ts';
-import { Release, SchemaCluster } from '../core/machine/testing/schema-cluster.ts';
-import { members, ReaderWorld, useSqlite, World } from '../core/machine/testing/world.ts';
 import { MachineCalls } from '../core/node/machine-calls.ts';
 import { LogTail } from '../core/raft/log-tail.ts';
 import { startNode } from './start-node.ts';

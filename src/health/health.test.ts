@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import { answering, MEMBERS } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
 import { logIndex, type Member } from '../common/base/index.ts';
 import { type Answer, newestMembers } from './answer.ts';
 import { judge as judgeAsked } from './health.ts';
-import { answering, MEMBERS } from './testing/answers.ts';
 
 const judge = (members: readonly Member[], answers: ReadonlyMap<string, Answer>) =>
   judgeAsked({ members, answers });

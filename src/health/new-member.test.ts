@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { answering, MEMBERS } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
 import type { Member, Role } from '../common/base/index.ts';
 import type { NodeProfile } from '../common/metrics/index.ts';
 import { judge } from './health.ts';
-import { answering, MEMBERS } from './testing/answers.ts';
 
 const commits = { count: 0, totalMs: 0, boundsMs: [], counts: [] };
 const profileWith = (more: Partial<NodeProfile>) => ({

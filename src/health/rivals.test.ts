@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { answering, MEMBERS } from '../../test/support/health/answers.ts';
 import type { Member } from '../common/base/index.ts';
 import type { Answer } from './answer.ts';
 import { rivalryOf } from './rivals.ts';
-import { answering, MEMBERS } from './testing/answers.ts';
 
 /** Returns the message of node 1 if node 2 reports these members. */
 function said(members: readonly Member[], others: readonly (readonly [string, Answer])[] = []) {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { answering, MEMBERS, stateOf } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
 import type { Member, Role } from '../common/base/index.ts';
 import type { Answer } from './answer.ts';
 import { type Standing, standingOf } from './standing.ts';
-import { answering, MEMBERS, stateOf } from './testing/answers.ts';
 
 /** The conclusion of node 3, which hears no leader; `listed`: members according to the others' leader. */
 function standing(

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { TestPort } from '../../test/support/http/port.ts';
 import { QuorateError } from '../common/base/index.ts';
-import { TestPort } from './testing/port.ts';
 
 let port: TestPort;
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { TestPort } from './testing/port.ts';
+import { TestPort } from '../../test/support/http/port.ts';
 
 test.each(['lease', undefined] as const)(
   'with consistency %s, requests run on a Database with that default',

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { TestPort, TestSocket } from './testing/port.ts';
+import { TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 /** All streams share one connection to the node, and there are more of them than it has places. */
 const PLACES = 16;

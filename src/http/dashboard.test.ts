@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Answer, TestPort } from './testing/port.ts';
+import { type Answer, TestPort } from '../../test/support/http/port.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 const ENDLESS = 'with recursive c (n) as (select 1 union all select n + 1 from c) select';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TestPort, TestSocket } from './testing/port.ts';
+import { TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 let port: TestPort;
 

@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TestPort, TestSocket } from './testing/port.ts';
+import { TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 const TOKENS = ['first-token', 'second-token'];
 const SELECT = { requests: [{ type: 'execute', stmt: { sql: 'select 1' } }, { type: 'close' }] };

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { TestPort } from './testing/port.ts';
+import { TestPort } from '../../test/support/http/port.ts';
 
 let port: TestPort;
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { TestPort, TestSocket } from './testing/port.ts';
+import { TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 /** How tools rebuild a table. In libSQL the first statement changes nothing. */
 const REBUILD = [

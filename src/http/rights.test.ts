@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type Answer, TestPort, TestSocket } from '../../test/support/http/port.ts';
 import type { TokenOptions } from '../client/index.ts';
-import { type Answer, TestPort, TestSocket } from './testing/port.ts';
 
 let port: TestPort;
 let open: TestPort;

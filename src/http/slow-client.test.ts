@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TestPort } from './testing/port.ts';
+import { TestPort } from '../../test/support/http/port.ts';
 
 /** More than the system keeps for a client that does not read. */
 const BETWEEN_BYTES = 10 * 1024 * 1024;

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { type Answer, TestPort, TestSocket } from './testing/port.ts';
+import { type Answer, TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 const WAIT = { timeout: 20_000 };
 let port: TestPort;

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
+import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type MigrationsOptions } from './define.ts';
 import { planMigrations } from './inspect/plan.ts';
 import { type Step, sqlMigration } from './steps.ts';
-import { Copy, story, undeclared, until } from './testing/copies.ts';
 
 const ITEM = `create table item (id integer primary key, price real, note text);
   insert into item (price) values (19.99), (0.07)`;

@@ -1,17 +1,17 @@
 import sqliteAsItIs from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
-import { QuorateError } from '../common/base/index.ts';
-import { changeColumns } from './change-columns.ts';
-import { defineMigrations } from './define.ts';
-import { sqlMigration } from './steps.ts';
-import { Copy, story } from './testing/copies.ts';
+import { Copy, story } from '../../test/support/migrations/copies.ts';
 import {
   OPERATIONS,
   type OrdinaryChange,
   ordinaryChange,
   type Twins,
-} from './testing/ordinary-changes.ts';
+} from '../../test/support/migrations/ordinary-changes.ts';
+import { QuorateError } from '../common/base/index.ts';
+import { changeColumns } from './change-columns.ts';
+import { defineMigrations } from './define.ts';
+import { sqlMigration } from './steps.ts';
 
 /** Schemas for each operation. `CHANGE_SCHEMAS=250` runs 1,000 in all. */
 const SCHEMAS = Number(process.env.CHANGE_SCHEMAS ?? 3);

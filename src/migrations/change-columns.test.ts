@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
+import { Copy, story } from '../../test/support/migrations/copies.ts';
 import type { PlainRow } from '../client/index.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type Migrations } from './define.ts';
 import { lintMigrations } from './lint/lint.ts';
 import { type Step, sqlMigration } from './steps.ts';
-import { Copy, story } from './testing/copies.ts';
 
 interface Story {
   readonly table: string;

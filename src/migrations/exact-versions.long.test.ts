@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { Copy, story, until } from '../../test/support/migrations/copies.ts';
 import { defineMigrations, schemaStatus, sqlMigration } from './index.ts';
-import { Copy, story, until } from './testing/copies.ts';
 
 /*
  * The least that a cluster must do (dqlite issue 500, as LXD does it): one exact version for each release, everybody

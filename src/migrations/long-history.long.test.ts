@@ -3,8 +3,8 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { Release, SchemaCluster, type Step } from '../core/machine/testing/schema-cluster.ts';
-import { useSqlite, type World } from '../core/machine/testing/world.ts';
+import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
+import { useSqlite, type World } from '../../test/support/machine/world.ts';
 import { readFolder } from './index.ts';
 
 /*

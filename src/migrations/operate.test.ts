@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { Copy, story } from '../../test/support/migrations/copies.ts';
 import { asOperator, defineMigrations, operate, schemaStatus, sqlMigration } from './index.ts';
-import { Copy, story } from './testing/copies.ts';
 
 const ONE = sqlMigration('0001_a', 'create table a (x)', { kind: 'expand' });
 

@@ -1,11 +1,11 @@
 import { expect, test, vi } from 'vitest';
+import { Copy, story, until } from '../../test/support/migrations/copies.ts';
 import { type SchemaEvent, schemaAccess } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import { batchMigration, defineMigrations, operate, sqlMigration } from './index.ts';
 import { EventHub } from './run/event-hub.ts';
 import { SchemaClient } from './schema-client.ts';
 import { SchemaMeter } from './schema-metrics.ts';
-import { Copy, story, until } from './testing/copies.ts';
 
 const ONE = sqlMigration('0001', 'create table a (x, y)', { kind: 'expand' });
 const TWO = sqlMigration('0002', 'create table b (x)', { kind: 'expand' });

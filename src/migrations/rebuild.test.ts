@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { Release, SchemaCluster, type Step } from '../core/machine/testing/schema-cluster.ts';
-import { useSqlite } from '../core/machine/testing/world.ts';
+import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../test/support/machine/world.ts';
 import { type RebuildOptions, rebuildTable } from './rebuild.ts';
 
 useSqlite(

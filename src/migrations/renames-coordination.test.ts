@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Copy, story } from '../../test/support/migrations/copies.ts';
 import { defineMigrations } from './define.ts';
 import { sqlMigration } from './steps.ts';
-import { Copy, story } from './testing/copies.ts';
 
 /* The tables behind locks, keys and changed rows are created at first use, and have columns such as `name` and `key`. */
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
+import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type Migrations, type MigrationsOptions } from './define.ts';
 import { planMigrations } from './inspect/plan.ts';
 import { type SqlStep, type Step, sqlMigration } from './steps.ts';
-import { Copy, story, undeclared, until } from './testing/copies.ts';
 
 const PLAIN = { rows: 'plain' } as const;
 const expand = (name: string, sql: string): SqlStep => sqlMigration(name, sql, { kind: 'expand' });

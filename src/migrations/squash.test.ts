@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Copy, story, until } from '../../test/support/migrations/copies.ts';
 import { Program } from '../common/migration-rules/index.ts';
 import { defineMigrations, schemaStatus, sqlMigration } from './index.ts';
-import { Copy, story, until } from './testing/copies.ts';
 
 const TWO = sqlMigration('0002', 'create table b (y)', { kind: 'breaking' });
 const OFF = sqlMigration('0003', 'alter table a drop column x2', { kind: 'contract' });

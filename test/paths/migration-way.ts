@@ -1,7 +1,7 @@
 // Sends a program down the two paths of migrations: first as a dry run, then for real.
 import { schemaAccess } from '../../src/client/index.ts';
 import { QuorateError } from '../../src/common/base/index.ts';
-import { Release, type Step } from '../../src/core/machine/testing/schema-cluster.ts';
+import { Release, type Step } from '../support/machine/schema-cluster.ts';
 import { attempt, type Comparison } from './comparison.ts';
 import type { Call, Program } from './generator.ts';
 

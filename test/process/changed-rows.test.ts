@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Database, type QuorateNode, type RowChange, startNode } from '../../dist/index.js';
-import type { Door, Visit } from '../doors/door.ts';
-import { nativeDoors } from '../doors/native.ts';
-import { protocolDoors } from '../doors/protocols.ts';
+import type { Api, ApiSession } from '../apis/api.ts';
+import { nativeApis } from '../apis/native.ts';
+import { protocolApis } from '../apis/protocols.ts';
 import { freePort } from '../interop/processes.ts';
 import { RowMirror, rowTexts } from '../support/row-mirror.ts';
 import { type RowProgram, rowProgram } from '../support/row-programs.ts';
@@ -35,8 +35,8 @@ afterAll(async () => {
 function withoutTransactions(
   name: string,
   send: (db: Database, sql: string) => Promise<unknown>,
-): Door {
-  const open = async (database: string): Promise<Visit> => ({
+): Api {
+  const open = async (database: string): Promise<ApiSession> => ({
     run: async (sql) => {
       if (/^(?:insert|update|delete|create|alter)/.test(sql))
         await send(node.database(database), sql);
@@ -47,11 +47,11 @@ function withoutTransactions(
   return { name, open };
 }
 
-function allDoors(): Door[] {
+function allApis(): Api[] {
   let keys = 0;
   return [
-    ...nativeDoors(node).filter(({ name }) => !name.includes('named')),
-    ...protocolDoors(NODE, HTTP),
+    ...nativeApis(node).filter(({ name }) => !name.includes('named')),
+    ...protocolApis(NODE, HTTP),
     withoutTransactions('a script', (db, sql) => db.executeMultiple(`${sql}; ${sql}`)),
     withoutTransactions('an idempotency key', (db, sql) =>
       db.execute(sql, [], { key: `${++keys}` }),
@@ -107,19 +107,19 @@ class Listener {
 }
 
 /** Returns the number of changed rows. */
-async function check(door: Door, name: string, program: RowProgram): Promise<number> {
+async function check(api: Api, name: string, program: RowProgram): Promise<number> {
   const db = node.database(name);
   await db.batch([...program.schema, 'create table mark as select 0 as n']);
   const listener = new Listener(db, program.tables);
   await listener.readToMark();
-  const visit = await door.open(name);
+  const session = await api.open(name);
   for (const { statements, changesColumns } of program.steps) {
     if (changesColumns) await listener.expectEqualTables();
     // Many statements violate a constraint, as they are meant to.
-    for (const sql of statements) await visit.run(sql).catch(() => undefined);
+    for (const sql of statements) await session.run(sql).catch(() => undefined);
     if (changesColumns) await listener.reload();
   }
-  await visit.close();
+  await session.close();
   await listener.expectEqualTables();
   await listener.close();
   await db.deleteDatabase();
@@ -130,18 +130,18 @@ async function check(door: Door, name: string, program: RowProgram): Promise<num
 test('the changed rows are exact on every way to write', {
   timeout: 300_000 + SCHEMAS * 5_000,
 }, async () => {
-  const doors = allDoors();
+  const apis = allApis();
   let changes = 0;
   // The ways run side by side, since each mostly waits for the disk.
-  const runs = doors.map(async (door, i) => {
-    for (let seed = FIRST_SEED + i; seed < FIRST_SEED + SCHEMAS; seed += doors.length) {
-      const count = await check(door, `d${seed}`, rowProgram(seed)).catch((cause) => {
-        throw new Error(`seed ${seed}, through ${door.name}`, { cause });
+  const runs = apis.map(async (api, i) => {
+    for (let seed = FIRST_SEED + i; seed < FIRST_SEED + SCHEMAS; seed += apis.length) {
+      const count = await check(api, `d${seed}`, rowProgram(seed)).catch((cause) => {
+        throw new Error(`seed ${seed}, through ${api.name}`, { cause });
       });
       changes += count;
     }
   });
   await Promise.all(runs);
-  expect(SCHEMAS).toBeGreaterThanOrEqual(doors.length);
+  expect(SCHEMAS).toBeGreaterThanOrEqual(apis.length);
   expect(changes).toBeGreaterThan(SCHEMAS * 10);
 });

@@ -55,7 +55,7 @@ interface Life {
 }
 
 /**
- * The node in the process of a program, like `HostedNode` (room `app`), with pauses in which the program is frozen.
+ * The node in the process of a program, like `HostedNode` (module `app`), with pauses in which the program is frozen.
  * After the node has died, the program continues with the next one, and whatever it does with pages of the dead one
  * must have no effect.
  */

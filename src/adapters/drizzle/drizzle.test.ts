@@ -6,7 +6,7 @@ import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { drizzle, migrate } from '../../../dist/adapters/drizzle/index.js';
 import { connect, type QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../testing/test-node.ts';
+import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
 const author = sqliteTable('author', {
   id: integer().primaryKey(),

@@ -2,7 +2,7 @@ import createKnex, { type Knex } from 'knex';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { quorateClient } from '../../../dist/adapters/knex/index.js';
 import type { Database, QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../testing/test-node.ts';
+import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
 let node: QuorateNode;
 let database: Database;

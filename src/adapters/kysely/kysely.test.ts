@@ -2,7 +2,7 @@ import { type Generated, Kysely, type KyselyConfig, Migrator, sql } from 'kysely
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { QuorateDialect } from '../../../dist/adapters/kysely/index.js';
 import type { Database, QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../testing/test-node.ts';
+import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
 interface Tables {
   person: { id: Generated<number>; name: string; born: string | null };

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { story } from '../../../test/support/migrations/copies.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { story } from '../../migrations/testing/copies.ts';
 import { takeMigrationLock } from './migration-lock.ts';
 
 const OPTIONS = { lockTable: 'kysely_migration_lock', lockRowId: 'migration_lock' };

@@ -2,8 +2,8 @@ import type { SqlDriverAdapter, SqlDriverAdapterFactory } from '@prisma/driver-a
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PrismaQuorate, type PrismaQuorateOptions } from '../../../dist/adapters/prisma/index.js';
 import type { Database, QuorateNode } from '../../../dist/index.js';
+import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { startTestNode } from '../testing/test-node.ts';
 import { prismaError } from './errors.ts';
 
 let node: QuorateNode;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Sqlite3Database, sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import type { Database, QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../testing/test-node.ts';
+import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
 let node: QuorateNode;
 let database: Database;

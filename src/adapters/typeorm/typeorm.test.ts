@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { typeormDriver } from '../../../dist/adapters/typeorm/index.js';
 import type { QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../testing/test-node.ts';
+import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
 let node: QuorateNode;
 

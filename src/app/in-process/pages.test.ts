@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { afterEach, describe, expect, it } from 'vitest';
+import { Release, SchemaCluster, type Step } from '../../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../../test/support/machine/world.ts';
 import { DatabaseReader } from '../../client/in-process/local-reader.ts';
 import { must, SeededRandom } from '../../common/base/index.ts';
 import { declarationOf } from '../../common/migration-rules/index.ts';
 import { compileSqlite } from '../../core/engine/index.ts';
-import { Release, SchemaCluster, type Step } from '../../core/machine/testing/schema-cluster.ts';
-import { useSqlite } from '../../core/machine/testing/world.ts';
 import { NodePages } from './pages.ts';
 import { SharedFreshness } from './shared-freshness.ts';
 

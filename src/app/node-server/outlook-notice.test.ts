@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
+import { stateOf } from '../../../test/support/health/answers.ts';
 import type { Node, NodeEvent } from '../../core/node/index.ts';
-import { stateOf } from '../../health/testing/answers.ts';
 import { watchOutlook } from './outlook-notice.ts';
 
 const MEGABYTE = 2 ** 20;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, formed } from '../../../test/support/migrations/copies.ts';
 import type { Database } from '../../client/index.ts';
 import {
   adoptHistory,
@@ -9,7 +10,6 @@ import {
   schemaStatus,
   sqlMigration,
 } from '../../migrations/index.ts';
-import { Copy, formed } from '../../migrations/testing/copies.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
 
 const LIMIT_MS = 120_000;

@@ -7,13 +7,13 @@ import { CommandInput } from '../command.ts';
 import { declaredMigrations } from './source.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-source-'));
-const door = pathToFileURL(join(import.meta.dirname, '../../migrations/index.ts')).href;
+const entryPoint = pathToFileURL(join(import.meta.dirname, '../../migrations/index.ts')).href;
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function file(name: string, text: string): string {
   const path = join(root, name);
-  writeFileSync(path, `import { defineMigrations } from '${door}';\n${text}`);
+  writeFileSync(path, `import { defineMigrations } from '${entryPoint}';\n${text}`);
   return path;
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { story } from '../../migrations/testing/copies.ts';
+import { story } from '../../../test/support/migrations/copies.ts';
 import { createClient } from '../client.ts';
 import type { Change } from '../types.ts';
 

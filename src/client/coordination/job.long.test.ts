@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
-import { story } from '../../migrations/testing/copies.ts';
+import { story } from '../../../test/support/migrations/copies.ts';
 import { createClient } from '../client.ts';
 import type { Job } from '../types.ts';
 

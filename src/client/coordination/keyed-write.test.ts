@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { story } from '../../../test/support/migrations/copies.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
-import { story } from '../../migrations/testing/copies.ts';
 import type { Lock } from '../types.ts';
 
 const TABLE = 'create table paid (id integer primary key, amount integer, note blob)';

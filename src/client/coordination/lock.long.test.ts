@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, story } from '../../../test/support/migrations/copies.ts';
 import { defineMigrations, operate, sqlMigration } from '../../migrations/index.ts';
-import { Copy, story } from '../../migrations/testing/copies.ts';
 import { createClient } from '../client.ts';
 import type { Database, Lock } from '../types.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { story } from '../../../test/support/migrations/copies.ts';
 import { codeOf } from '../../common/base/index.ts';
-import { story } from '../../migrations/testing/copies.ts';
 import type { Database, RowChange, RowChangesOptions } from '../types.ts';
 
 /** The next changes of a listener. */

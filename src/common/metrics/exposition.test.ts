@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { parseExposition } from '../../../test/support/exposition-parser.ts';
+import { measured } from '../../../test/support/metrics/measured.ts';
 import { exposition, formatFor } from './exposition.ts';
 import { DATABASES_SHOWN, nodeMetrics } from './families.ts';
 import type { DatabaseMeasurements, NodeMeasurements } from './public.ts';
-import { measured } from './testing/measured.ts';
 
 const database = (name: string, bytes = 1): DatabaseMeasurements => ({
   name,

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { type ParsedSample, parseExposition } from '../../../test/support/exposition-parser.ts';
+import { measured } from '../../../test/support/metrics/measured.ts';
 import { exposition } from './exposition.ts';
 import { nodeMetrics } from './families.ts';
 import type { NodeMeasurements } from './public.ts';
-import { measured } from './testing/measured.ts';
 
 /* The monitoring files of docs/monitoring.md use only metrics that exist. */
 

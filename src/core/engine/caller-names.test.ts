@@ -1,8 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { EnginePair, one, rows } from '../../../test/support/engine-pair.ts';
+import {
+  ordinarySchema,
+  type SpelledSql,
+} from '../../../test/support/migrations/ordinary-schemas.ts';
 import { QuorateError, randomBelow, SeededRandom, utf8 } from '../../common/base/index.ts';
 import type { Rename } from '../../common/sql/index.ts';
-import { ordinarySchema, type SpelledSql } from '../../migrations/testing/ordinary-schemas.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 import { type Connection, type DoubleQuotes, eitherNames, oldNames } from './index.ts';
 

@@ -9,6 +9,18 @@ import {
   SimulatedDisk,
 } from '../../../proof/sim/twins/disk.ts';
 import {
+  applies,
+  diskWith,
+  drawOf,
+  failing,
+  type Image,
+  imageOf,
+  WAYS,
+  type Way,
+} from '../../../test/support/log/disk-faults.ts';
+import { LogDriver } from '../../../test/support/log/log-driver.ts';
+import { EVERYTHING, SCENARIOS, type Scenario } from '../../../test/support/log/scenarios.ts';
+import {
   logIndex,
   QuorateError,
   type Random,
@@ -18,18 +30,6 @@ import {
 } from '../../common/base/index.ts';
 import { forgetNode } from './forget.ts';
 import { scanClosedSegment } from './segment-scan.ts';
-import {
-  applies,
-  diskWith,
-  drawOf,
-  failing,
-  type Image,
-  imageOf,
-  WAYS,
-  type Way,
-} from './testing/disk-faults.ts';
-import { LogDriver } from './testing/log-driver.ts';
-import { EVERYTHING, SCENARIOS, type Scenario } from './testing/scenarios.ts';
 
 /** Random draws per call and kind of failure (npm run test:crash). 0: the kinds take turns from call to call. */
 const DRAWS = Number(process.env.CRASH_DRAWS ?? 0);

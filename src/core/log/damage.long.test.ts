@@ -6,11 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { SimulatedDisk as Disk } from '../../../proof/sim/twins/disk.ts';
+import { diskWith, type Image, imageOf } from '../../../test/support/log/disk-faults.ts';
+import { LogDriver } from '../../../test/support/log/log-driver.ts';
+import { regionsOf } from '../../../test/support/log/regions.ts';
 import { assert, QuorateError, SeededRandom } from '../../common/base/index.ts';
 import { openLog, type SnapshotSink } from './index.ts';
-import { diskWith, type Image, imageOf } from './testing/disk-faults.ts';
-import { LogDriver } from './testing/log-driver.ts';
-import { regionsOf } from './testing/regions.ts';
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', 'testdata', 'dirs');
 

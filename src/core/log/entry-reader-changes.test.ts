@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { CONFIGURATION, SEGMENT_BYTES } from '../../../test/support/log/log-driver.ts';
 import { type Disk, type Entry, logIndex, SeededRandom, term } from '../../common/base/index.ts';
 import type { DurableLog } from './durable-log.ts';
 import { openLog } from './index.ts';
-import { CONFIGURATION, SEGMENT_BYTES } from './testing/log-driver.ts';
 
 const EVERYTHING = 1e9;
 

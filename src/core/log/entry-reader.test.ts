@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { LogDriver, SEGMENT_BYTES, textOf } from '../../../test/support/log/log-driver.ts';
 import { SeededRandom } from '../../common/base/index.ts';
-import { LogDriver, SEGMENT_BYTES, textOf } from './testing/log-driver.ts';
 
 async function started(seed = 1): Promise<{ disk: SimulatedDisk; driver: LogDriver }> {
   const disk = new SimulatedDisk({ random: new SeededRandom(seed) });

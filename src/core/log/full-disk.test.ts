@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { LogDriver, SEGMENT_BYTES } from '../../../test/support/log/log-driver.ts';
 import { SeededRandom } from '../../common/base/index.ts';
-import { LogDriver, SEGMENT_BYTES } from './testing/log-driver.ts';
 
 /** A disk with a snapshot, segments that it replaces, and an open segment behind it. */
 async function superseded(seed: number): Promise<{ disk: SimulatedDisk; driver: LogDriver }> {

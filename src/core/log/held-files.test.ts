@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { LogDriver } from '../../../test/support/log/log-driver.ts';
+import { EVERYTHING } from '../../../test/support/log/scenarios.ts';
 import { type Clock, logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
-import { LogDriver } from './testing/log-driver.ts';
-import { EVERYTHING } from './testing/scenarios.ts';
 
 /** A clock on which every pause ends at once, after `onPause` has seen the time that has passed in all. */
 function hastyClock(onPause: (nowMs: number) => void): Clock {

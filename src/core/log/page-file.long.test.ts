@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { encryptedDisk } from '../../../proof/sim/platform.ts';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { diskWith, failing, imageOf, WAYS } from '../../../test/support/log/disk-faults.ts';
 import {
   type ChangedPages,
   type Disk,
@@ -16,7 +17,6 @@ import { crc32 } from '../../common/wire/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
 import { type Checkpoint, loadCheckpoint } from './checkpoint-file.ts';
 import { PageFile } from './page-file.ts';
-import { diskWith, failing, imageOf, WAYS } from './testing/disk-faults.ts';
 
 /** Number of runs with random changes and faults. */
 const SEEDS = Number(process.env.PAGE_FILE_SEEDS ?? 4);

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { raftOn } from '../../../test/support/log/raft-on.ts';
 import {
   type Entry,
   encodeConfiguration,
@@ -8,7 +9,6 @@ import {
   term,
 } from '../../common/base/index.ts';
 import { type DurableLog, openLog, type Recovered } from './index.ts';
-import { raftOn } from './testing/raft-on.ts';
 
 const MEMBERS: Entry = {
   term: term(1),

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { diskWith, type Image, imageOf } from '../../../test/support/log/disk-faults.ts';
+import { raftOn } from '../../../test/support/log/raft-on.ts';
 import {
   CHECKPOINT_NAME,
   type Configuration,
@@ -12,8 +14,6 @@ import {
   term,
 } from '../../common/base/index.ts';
 import { type DurableLog, findCheckpoint, openLog, removeLog } from './index.ts';
-import { diskWith, type Image, imageOf } from './testing/disk-faults.ts';
-import { raftOn } from './testing/raft-on.ts';
 
 const CONFIGURATION: Configuration = {
   members: [{ id: 1n, address: '10.0.0.1:9001', role: 'voter' }],

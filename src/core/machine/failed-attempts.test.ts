@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import { ForkClient, forksOf } from '../../../test/support/machine/fork-client.ts';
+import { ReaderWorld, sqlite, useSqlite, World } from '../../../test/support/machine/world.ts';
 import { LIMITS, SeededRandom } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../common/sql/index.ts';
 import { Forks } from './fork/forks.ts';
 import type { Published } from './fork/homes.ts';
 import { ShortReader } from './fork/short-reader.ts';
-import { ForkClient, forksOf } from './testing/fork-client.ts';
-import { ReaderWorld, sqlite, useSqlite, World } from './testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

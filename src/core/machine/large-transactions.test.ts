@@ -1,9 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import {
+  content,
+  Follower,
+  members,
+  useSqlite,
+  World,
+} from '../../../test/support/machine/world.ts';
 import { logIndex } from '../../common/base/index.ts';
 import { decodeCommand } from '../../common/wire/index.ts';
-import { content, Follower, members, useSqlite, World } from './testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

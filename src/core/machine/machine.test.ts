@@ -1,7 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { content, Follower, ReaderWorld, rowsOf, useSqlite, World } from './testing/world.ts';
+import {
+  content,
+  Follower,
+  ReaderWorld,
+  rowsOf,
+  useSqlite,
+  World,
+} from '../../../test/support/machine/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -3,9 +3,6 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { packed } from '../../../test/support/batches.ts';
-import { logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
-import type { Submit } from './messages.ts';
-import { SqlGuard } from './statement/guard.ts';
 import {
   content,
   Follower,
@@ -14,7 +11,10 @@ import {
   submission,
   useSqlite,
   World,
-} from './testing/world.ts';
+} from '../../../test/support/machine/world.ts';
+import { logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
+import type { Submit } from './messages.ts';
+import { SqlGuard } from './statement/guard.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

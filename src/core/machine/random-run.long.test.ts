@@ -2,8 +2,15 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import {
+  content,
+  Follower,
+  onSqlThread,
+  rowsOf,
+  useSqlite,
+  World,
+} from '../../../test/support/machine/world.ts';
 import { logIndex, must, randomBelow, SeededRandom } from '../../common/base/index.ts';
-import { content, Follower, onSqlThread, rowsOf, useSqlite, World } from './testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
+import { Cluster } from '../../../test/support/node/cluster.ts';
 import { type NodeId, SeededRandom } from '../../common/base/index.ts';
-import { Cluster } from './testing/cluster.ts';
 
 let cluster = new Cluster();
 afterEach(() => {

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
+import { Cluster, failureOf, request } from '../../../test/support/node/cluster.ts';
 import { fromUtf8, LIMITS, logIndex, QuorateError } from '../../common/base/index.ts';
 import type { RequestResult } from './contract.ts';
-import { Cluster, failureOf, request } from './testing/cluster.ts';
 
 let cluster = new Cluster();
 afterEach(() => {

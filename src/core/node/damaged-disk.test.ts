@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
+import { Cluster } from '../../../test/support/node/cluster.ts';
 import { must } from '../../common/base/index.ts';
-import { Cluster } from './testing/cluster.ts';
 
 it('a damaged snapshot is replaced when a new member needs it', async () => {
   const cluster = new Cluster();

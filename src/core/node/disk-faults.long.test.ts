@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { describe, expect, it } from 'vitest';
 import type { DiskCall, DiskFault } from '../../../proof/sim/twins/disk.ts';
+import { Cluster } from '../../../test/support/node/cluster.ts';
 import type { NodeId } from '../../common/base/index.ts';
-import { Cluster } from './testing/cluster.ts';
 
 /** In the short run every 29th call fails, in the long one every call (npm run test:crash). */
 const STEP = process.env.CRASH_DRAWS === undefined ? 29 : 1;

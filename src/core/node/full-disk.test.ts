@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Cluster, type Outcome } from '../../../test/support/node/cluster.ts';
 import type { NodeId } from '../../common/base/index.ts';
-import { Cluster, type Outcome } from './testing/cluster.ts';
 
 const SEGMENT_BYTES = 64 * 1024;
 /** Space for a few segments and the other files of the node. */

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Cluster } from '../../../test/support/node/cluster.ts';
 import type { NodeId } from '../../common/base/index.ts';
-import { Cluster } from './testing/cluster.ts';
 
 const MEGABYTE = 2 ** 20;
 const ROWS = 20;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { Cluster } from '../../../test/support/node/cluster.ts';
+import { encodeChanges } from '../../../test/support/node/fake-machine.ts';
 import { type Connection, type Entry, logIndex, term } from '../../common/base/index.ts';
 import { encodeRaftMessage } from '../../common/wire/index.ts';
 import { findLog } from '../log/index.ts';
-import { Cluster } from './testing/cluster.ts';
-import { encodeChanges } from './testing/fake-machine.ts';
 
 /* A node that starts knows how far its log was committed. */
 

@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest';
 import type { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { Cluster } from '../../../test/support/node/cluster.ts';
 import type { NodeId } from '../../common/base/index.ts';
 import { loadMembers } from '../log/index.ts';
-import { Cluster } from './testing/cluster.ts';
 
 /* A member is started on an old copy of its directory, for example from a snapshot of its virtual machine. */
 

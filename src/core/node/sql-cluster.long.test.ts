@@ -2,11 +2,11 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import { packed } from '../../../test/support/batches.ts';
+import { Cluster, failureOf, request } from '../../../test/support/node/cluster.ts';
 import { logIndex, type NodeId } from '../../common/base/index.ts';
 import { ExtensionRowsReader, Lz4FrameDecoder, Lz4FrameEncoder } from '../../common/wire/index.ts';
 import type { Work } from '../machine/index.ts';
 import type { NodeRequest, RequestResult } from './contract.ts';
-import { Cluster, failureOf, request } from './testing/cluster.ts';
 
 /** The frame of a snapshot, with changed content. */
 function recompressed(frame: Uint8Array, change: (content: Uint8Array) => void): Uint8Array {

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
+import { Cluster, request } from '../../../test/support/node/cluster.ts';
 import type { NodeId } from '../../common/base/index.ts';
 import type { NodeRequest, RequestResult } from './contract.ts';
-import { Cluster, request } from './testing/cluster.ts';
 
 let cluster = new Cluster();
 afterEach(() => {

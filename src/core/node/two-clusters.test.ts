@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { Cluster } from '../../../test/support/node/cluster.ts';
 import {
   type Connection,
   type ConnectionEvents,
@@ -12,7 +13,6 @@ import {
 import { encodeRaftConnect, encodeRaftMessage } from '../../common/wire/index.ts';
 import { openLog } from '../log/index.ts';
 import type { Node } from './node.ts';
-import { Cluster } from './testing/cluster.ts';
 
 /** The node that founds another cluster at the address of node 3. */
 const FOUNDER = 9n;

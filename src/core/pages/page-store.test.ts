@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { memoryFile } from '../../../proof/sim/twins/temporary-file.ts';
+import { type Model, PageFileTwin } from '../../../test/support/pages/page-file-twin.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
 import { LIMITS, PAGE_SIZE_BYTES, type TemporaryFile } from '../../common/base/index.ts';
 import {
@@ -15,7 +16,6 @@ import {
   writeProblem,
 } from './index.ts';
 import { SLOTS_PER_SLAB } from './slot-memory.ts';
-import { type Model, PageFileTwin } from './testing/page-file-twin.ts';
 
 const EMPTY: Model = { pages: 0, tags: new Map() };
 

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { statusOf } from '../../../test/support/raft/status.ts';
+import { parseConfiguration } from '../../../test/support/raft/virtual-cluster.ts';
 import {
   type Entry,
   encodeConfiguration,
@@ -8,8 +10,6 @@ import {
 import type { Envelope, RaftInput, RaftOutput } from './contract.ts';
 import { NONCE_BASE } from './nonce.ts';
 import { Raft } from './raft.ts';
-import { statusOf } from './testing/status.ts';
-import { parseConfiguration } from './testing/virtual-cluster.ts';
 
 /*
  * A C follower reports its whole log as matching, even leftovers of older terms that were never compared, and commits

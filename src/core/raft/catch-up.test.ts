@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
 import {
+  parseConfiguration,
+  VirtualCluster,
+  type VirtualNode,
+} from '../../../test/support/raft/virtual-cluster.ts';
+import {
   assert,
   type Entry,
   type LogIndex,
@@ -7,7 +12,6 @@ import {
   type Term,
 } from '../../common/base/index.ts';
 import type { RaftEffect } from './contract.ts';
-import { parseConfiguration, VirtualCluster, type VirtualNode } from './testing/virtual-cluster.ts';
 
 const ELECTION_MS = 1000;
 

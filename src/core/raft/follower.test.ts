@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { parseConfiguration } from '../../../test/support/raft/virtual-cluster.ts';
 import {
   type Entry,
   encodeConfiguration,
@@ -6,7 +7,6 @@ import {
   type Term,
 } from '../../common/base/index.ts';
 import { Raft } from './raft.ts';
-import { parseConfiguration } from './testing/virtual-cluster.ts';
 
 /*
  * The messages of a leader end below the follower's leftovers from another leader. Ours would need more than one

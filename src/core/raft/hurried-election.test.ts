@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
+import {
+  parseConfiguration,
+  VirtualCluster,
+  type VirtualNode,
+} from '../../../test/support/raft/virtual-cluster.ts';
 import { must, SeededRandom } from '../../common/base/index.ts';
-import { parseConfiguration, VirtualCluster, type VirtualNode } from './testing/virtual-cluster.ts';
 
 const TIMERS = { electionTimeoutMs: 800, heartbeatMs: 150, leaseMs: 45 };
 const SEEDS = Array.from({ length: 100 }, (_, i) => i + 1);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { LEASE_MS, Leased } from '../../../test/support/raft/leased-cluster.ts';
+import { statusOf } from '../../../test/support/raft/status.ts';
+import type { Packet, VirtualNode } from '../../../test/support/raft/virtual-cluster.ts';
 import { assert, SeededRandom } from '../../common/base/index.ts';
-import { LEASE_MS, Leased } from './testing/leased-cluster.ts';
-import { statusOf } from './testing/status.ts';
-import type { Packet, VirtualNode } from './testing/virtual-cluster.ts';
 
 describe('a lease', () => {
   test('begins with the start of the confirmed round, not with its answers', () => {

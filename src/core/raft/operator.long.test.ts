@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
+import {
+  parseConfiguration,
+  VirtualCluster,
+  type VirtualNode,
+} from '../../../test/support/raft/virtual-cluster.ts';
 import { type NodeId, SeededRandom } from '../../common/base/index.ts';
 import type { MembershipChange } from './contract.ts';
-import { parseConfiguration, VirtualCluster, type VirtualNode } from './testing/virtual-cluster.ts';
 
 const ELECTION_MS = 200;
 const STEP_MS = 40;

@@ -1,4 +1,10 @@
 import { expect, test } from 'vitest';
+import { statusOf } from '../../../test/support/raft/status.ts';
+import {
+  addressOf,
+  parseConfiguration,
+  VirtualCluster,
+} from '../../../test/support/raft/virtual-cluster.ts';
 import {
   DecodeError,
   type Entry,
@@ -9,8 +15,6 @@ import {
 } from '../../common/base/index.ts';
 import type { Envelope } from './contract.ts';
 import { Raft } from './raft.ts';
-import { statusOf } from './testing/status.ts';
-import { addressOf, parseConfiguration, VirtualCluster } from './testing/virtual-cluster.ts';
 
 const random = { uint32: () => 2 ** 31, float: () => 0.5 };
 

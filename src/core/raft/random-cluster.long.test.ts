@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { RandomRun } from '../../../test/support/raft/random-run.ts';
 import { assert, randomBelow, SeededRandom } from '../../common/base/index.ts';
-import { RandomRun } from './testing/random-run.ts';
 
 const SEEDS = Number(process.env.RAFT_SEEDS ?? 200);
 const FIRST = Number(process.env.RAFT_FIRST_SEED ?? 1);

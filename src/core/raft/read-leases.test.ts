@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { Leased } from '../../../test/support/raft/leased-cluster.ts';
+import type { Packet, VirtualNode } from '../../../test/support/raft/virtual-cluster.ts';
 import { must } from '../../common/base/index.ts';
 import type { Raft } from './raft.ts';
-import { Leased } from './testing/leased-cluster.ts';
-import type { Packet, VirtualNode } from './testing/virtual-cluster.ts';
 
 const PROMISE_MS = 300;
 /** With the heartbeat of 100 ms, a follower that finds the leader's port closed refuses votes for this long. */

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { must, SeededRandom } from '../../common/base/index.ts';
-import { statusOf } from './testing/status.ts';
+import { statusOf } from '../../../test/support/raft/status.ts';
 import {
   type Packet,
   parseConfiguration,
   VirtualCluster,
   type VirtualNode,
-} from './testing/virtual-cluster.ts';
+} from '../../../test/support/raft/virtual-cluster.ts';
+import { must, SeededRandom } from '../../common/base/index.ts';
 
 const ELECTION_MS = 800;
 const TIMERS = { electionTimeoutMs: ELECTION_MS, heartbeatMs: 150, leaseMs: 45 };

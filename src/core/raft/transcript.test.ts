@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Transcript } from './testing/transcript.ts';
+import { Transcript } from '../../../test/support/raft/transcript.ts';
 
 // Each file is a conversation with a small cluster: a command, `----`, its results, an empty line. REWRITE=1 writes the
 // results anew; commit such a change only when you understand every difference.

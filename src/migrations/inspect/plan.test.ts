@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Copy, story } from '../../../test/support/migrations/copies.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { batchMigration, defineMigrations, planMigrations, sqlMigration } from '../index.ts';
-import { Copy, story } from '../testing/copies.ts';
 
 const USER = sqlMigration(
   '0001_user',

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import type { Database } from '../../client/index.ts';
 import { defineMigrations } from '../define.ts';
 import { operate, preflight, sqlMigration, verifySchema } from '../index.ts';
-import { Copy, story, until } from '../testing/copies.ts';
 
 const ONE = sqlMigration('0001_a', 'create table a (x, y)', { kind: 'expand' });
 const TWO = sqlMigration('0002_b', 'create table b (x)', { kind: 'expand' });

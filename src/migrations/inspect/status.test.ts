@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { schemaAccess } from '../../client/index.ts';
 import { defineMigrations } from '../define.ts';
 import { batchMigration, operate, preflight, type Step, sqlMigration } from '../index.ts';
 import { SchemaClient } from '../schema-client.ts';
-import { Copy, story, until } from '../testing/copies.ts';
 import { lookWithFailures } from './failures.ts';
 import { schemaStatus } from './status.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { batchMigration, defineMigrations, sqlMigration } from '../index.ts';
-import { Copy, story, until } from '../testing/copies.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (id integer primary key, email text)', {
   kind: 'expand',

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, story } from '../../../test/support/migrations/copies.ts';
 import { defineMigrations, type Migrations } from '../define.ts';
 import { batchMigration, codeMigration, type Step, sqlMigration } from '../steps.ts';
-import { Copy, story } from '../testing/copies.ts';
 
 const ACCOUNT = sqlMigration(
   '0001_account',

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import type { Database } from '../../client/index.ts';
 import { codeMigration, defineMigrations, nodeTask, sqlMigration } from '../index.ts';
-import { Copy, story, until } from '../testing/copies.ts';
 
 const TABLE = sqlMigration('0001', 'create table a (x, y)', { kind: 'expand' });
 const DROP = sqlMigration('0003', 'alter table a drop column y', {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Copy, story } from '../../../test/support/migrations/copies.ts';
 import { defineMigrations } from '../define.ts';
 import { sqlMigration } from '../steps.ts';
-import { Copy, story } from '../testing/copies.ts';
 
 /** Lists of two namespaces, whose migrations have the same name. */
 function lists(jobs: string) {

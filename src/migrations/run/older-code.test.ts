@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
+import { instance } from '../../../test/support/migrations/instance.ts';
 import type { Database, SchemaEvent } from '../../client/index.ts';
 import { defineMigrations, operate, planMigrations, sqlMigration } from '../index.ts';
 import { lookAt } from '../inspect/status.ts';
-import { Copy, story, until } from '../testing/copies.ts';
-import { instance } from '../testing/instance.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (id integer primary key, name text)', {
   kind: 'expand',

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, formed, until } from '../../../test/support/migrations/copies.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import {
   batchMigration,
@@ -9,7 +10,6 @@ import {
   schemaStatus,
   sqlMigration,
 } from '../index.ts';
-import { Copy, formed, until } from '../testing/copies.ts';
 
 const LIMIT_MS = 120_000;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, story } from '../../../test/support/migrations/copies.ts';
 import { batchMigration, defineMigrations, sqlMigration } from '../index.ts';
-import { Copy, story } from '../testing/copies.ts';
 
 /* Disks that are full in the middle of a migration, and copies that nobody tells anything. */
 

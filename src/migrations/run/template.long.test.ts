@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { story, until } from '../../../test/support/migrations/copies.ts';
+import { instance } from '../../../test/support/migrations/instance.ts';
 import type { Client, Database, Schema, SchemaOptions } from '../../client/index.ts';
 import { must } from '../../common/base/index.ts';
 import { defineMigrations, type Migrations, nodeTask, sqlMigration } from '../index.ts';
-import { story, until } from '../testing/copies.ts';
-import { instance } from '../testing/instance.ts';
 
 const NOTE = sqlMigration('0001_note', 'create table note (id integer primary key, text text)', {
   kind: 'expand',

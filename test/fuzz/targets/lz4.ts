@@ -2,7 +2,7 @@ import { fillRandom, type Random, randomBelow } from '../../../src/common/base/i
 import { Lz4FrameDecoder, Lz4FrameEncoder, xxhash32 } from '../../../src/common/wire/index.ts';
 import { Lz4BlockDecoder } from '../../../src/common/wire/lz4/block-decoder.ts';
 import { Lz4BlockEncoder } from '../../../src/common/wire/lz4/block-encoder.ts';
-import { decodeLz4Block } from '../../../src/common/wire/lz4/testing/plain-decoder.ts';
+import { decodeLz4Block } from '../../support/wire/plain-decoder.ts';
 import { directories } from '../captures.ts';
 import { concat } from '../mutate.ts';
 import type { Target } from '../target.ts';

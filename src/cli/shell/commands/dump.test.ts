@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
-import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
 
 let world: ShellWorld;
 

@@ -3,9 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import {
+  type Printed,
+  type ShellWorld,
+  startShellWorld,
+} from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { CsvReader } from '../csv/csv-reader.ts';
-import { type Printed, type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-import-'));
 const path = join(directory, 'a file.csv');

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import process from 'node:process';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { sqlValue } from '../../../common/sql/index.ts';
 import { CsvReader } from '../csv/csv-reader.ts';
-import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-output-'));
 const path = join(directory, 'out');

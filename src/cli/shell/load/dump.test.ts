@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { LOGGED, ROW_LOG, ROW_LOG_TABLES } from '../../../common/sql/index.ts';
-import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
 
 let world: ShellWorld;
 

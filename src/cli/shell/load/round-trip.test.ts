@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
-import { ordinarySchema } from '../../../migrations/testing/ordinary-schemas.ts';
-import { type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
+import { ordinarySchema } from '../../../../test/support/migrations/ordinary-schemas.ts';
 
 const SEEDS = Array.from({ length: Number(process.env.QUORATE_RUNS ?? 10) }, (_, i) => i + 1);
 /** Has bytes that are not UTF-8, and a counter beyond its rows. */

@@ -2,7 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { type Printed, type ShellWorld, startShellWorld } from '../testing/shell-world.ts';
+import {
+  type Printed,
+  type ShellWorld,
+  startShellWorld,
+} from '../../../../test/support/cli/shell-world.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-scripts-'));
 const path = join(directory, 'script.sql');

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { decodeLz4Block } from '../../../../test/support/wire/plain-decoder.ts';
 import { DecodeError } from '../../base/index.ts';
 import { Lz4BlockDecoder } from './block-decoder.ts';
 import { Lz4BlockEncoder } from './block-encoder.ts';
-import { decodeLz4Block } from './testing/plain-decoder.ts';
 
 const SOURCE_BYTES = 70_000;
 const TARGET_BYTES = 60_000;

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { decodeLz4Block } from '../../../../test/support/wire/plain-decoder.ts';
 import { DecodeError } from '../../base/index.ts';
 import { isLz4Frame, Lz4FrameDecoder, Lz4FrameEncoder, XxHash32, xxhash32 } from '../index.ts';
 import { Lz4BlockEncoder } from './block-encoder.ts';
-import { decodeLz4Block } from './testing/plain-decoder.ts';
 
 const hex = (text: string) => Uint8Array.from(Buffer.from(text.replace(/\s/g, ''), 'hex'));
 const concat = (parts: readonly Uint8Array[]) => new Uint8Array(Buffer.concat(parts));

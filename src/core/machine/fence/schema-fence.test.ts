@@ -2,10 +2,14 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
+import {
+  Release,
+  SchemaCluster,
+  type Step,
+} from '../../../../test/support/machine/schema-cluster.ts';
+import { ReaderWorld, useSqlite } from '../../../../test/support/machine/world.ts';
 import { declarationOf } from '../../../common/migration-rules/index.ts';
 import type { Submit } from '../messages.ts';
-import { Release, SchemaCluster, type Step } from '../testing/schema-cluster.ts';
-import { ReaderWorld, useSqlite } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { ForkClient, forksOf, type Told } from '../../../../test/support/machine/fork-client.ts';
+import { Follower, ReaderWorld, useSqlite, World } from '../../../../test/support/machine/world.ts';
 import { must, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
-import { ForkClient, forksOf, type Told } from '../testing/fork-client.ts';
-import { Follower, ReaderWorld, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

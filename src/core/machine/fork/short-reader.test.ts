@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import { useSqlite, World } from '../../../../test/support/machine/world.ts';
 import { SeededRandom, type Value } from '../../../common/base/index.ts';
 import { ExtensionRowsReader } from '../../../common/wire/index.ts';
 import { compileSqlite } from '../../engine/index.ts';
-import { useSqlite, World } from '../testing/world.ts';
 import { Forks } from './forks.ts';
 import { type ShortAnswer, ShortReader } from './short-reader.ts';
 

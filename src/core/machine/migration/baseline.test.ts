@@ -1,8 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
-import { Release, SchemaCluster, type Step } from '../testing/schema-cluster.ts';
-import { useSqlite } from '../testing/world.ts';
+import {
+  Release,
+  SchemaCluster,
+  type Step,
+} from '../../../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../../../test/support/machine/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

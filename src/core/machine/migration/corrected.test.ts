@@ -2,8 +2,13 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { EnginePair } from '../../../../test/support/engine-pair.ts';
-import { Backfill, Release, SchemaCluster, type Step } from '../testing/schema-cluster.ts';
-import { useSqlite } from '../testing/world.ts';
+import {
+  Backfill,
+  Release,
+  SchemaCluster,
+  type Step,
+} from '../../../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../../../test/support/machine/world.ts';
 import { SchemaSql } from './sql.ts';
 import { SchemaStore } from './store.ts';
 

@@ -2,6 +2,13 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import {
+  Backfill,
+  Release,
+  SchemaCluster,
+  type Step,
+} from '../../../../test/support/machine/schema-cluster.ts';
+import { ReaderWorld, rowsOf, useSqlite } from '../../../../test/support/machine/world.ts';
 import { LIMITS, must } from '../../../common/base/index.ts';
 import {
   type DryRunReport,
@@ -10,8 +17,6 @@ import {
   type MigrationDryRun,
   Program,
 } from '../../../common/migration-rules/index.ts';
-import { Backfill, Release, SchemaCluster, type Step } from '../testing/schema-cluster.ts';
-import { ReaderWorld, rowsOf, useSqlite } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,9 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import {
+  Backfill,
+  Release,
+  SchemaCluster,
+  type Step,
+} from '../../../../test/support/machine/schema-cluster.ts';
+import { members, useSqlite } from '../../../../test/support/machine/world.ts';
 import { declarationOf, Program } from '../../../common/migration-rules/index.ts';
-import { Backfill, Release, SchemaCluster, type Step } from '../testing/schema-cluster.ts';
-import { members, useSqlite } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { logIndex } from '../../../common/base/index.ts';
-import { declarationOf, Program } from '../../../common/migration-rules/index.ts';
-import { Release, SchemaCluster, type Step } from '../testing/schema-cluster.ts';
+import {
+  Release,
+  SchemaCluster,
+  type Step,
+} from '../../../../test/support/machine/schema-cluster.ts';
 import {
   content,
   Follower,
@@ -12,7 +14,9 @@ import {
   rowsOf,
   useSqlite,
   type World,
-} from '../testing/world.ts';
+} from '../../../../test/support/machine/world.ts';
+import { logIndex } from '../../../common/base/index.ts';
+import { declarationOf, Program } from '../../../common/migration-rules/index.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

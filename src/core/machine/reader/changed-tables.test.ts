@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
+import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { randomBelow, SeededRandom } from '../../../common/base/index.ts';
 import type { Connection } from '../../engine/index.ts';
-import { ManualClock } from '../testing/world.ts';
 import { ChangedTables } from './changed-tables.ts';
 
 const LIST =

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { story } from '../../../migrations/testing/copies.ts';
+import { story } from '../../../../test/support/migrations/copies.ts';
 
 test.each(['commit', 'rollback'])(
   'a read transaction ends with %s although the schema has changed meanwhile',

@@ -1,9 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
+import {
+  onSqlThread,
+  ReaderWorld,
+  useSqlite,
+  World,
+} from '../../../../test/support/machine/world.ts';
 import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
 import { ENGINE_REST_MS, ENGINE_RESTING_BYTES } from '../../engine/index.ts';
-import { onSqlThread, ReaderWorld, useSqlite, World } from '../testing/world.ts';
 
 const bytes = readFileSync(
   createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),

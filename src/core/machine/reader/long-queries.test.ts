@@ -1,8 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
+import {
+  ReaderWorld,
+  statementWork,
+  submission,
+  useSqlite,
+  World,
+} from '../../../../test/support/machine/world.ts';
 import type { Submit } from '../messages.ts';
-import { ReaderWorld, statementWork, submission, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
+import { ReaderWorld, useSqlite, World } from '../../../../test/support/machine/world.ts';
 import { LIMITS } from '../../../common/base/index.ts';
-import { ReaderWorld, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
+import { content, Follower, useSqlite, World } from '../../../../test/support/machine/world.ts';
 import { decodeCommand, encodeFrames, frameImage } from '../../../common/wire/index.ts';
-import { content, Follower, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -2,6 +2,14 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { memoryFile } from '../../../../proof/sim/twins/temporary-file.ts';
+import { TestPageFile } from '../../../../test/support/machine/page-file.ts';
+import {
+  content,
+  ReaderWorld,
+  readCut,
+  useSqlite,
+  World,
+} from '../../../../test/support/machine/world.ts';
 import {
   ByteWriter,
   logIndex,
@@ -9,8 +17,6 @@ import {
   randomBelow,
   SeededRandom,
 } from '../../../common/base/index.ts';
-import { TestPageFile } from '../testing/page-file.ts';
-import { content, ReaderWorld, readCut, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -3,9 +3,9 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
+import { useSqlite, World } from '../../../../test/support/machine/world.ts';
 import type { Value } from '../../../common/base/index.ts';
 import type { ExtensionParameters } from '../../../common/wire/index.ts';
-import { useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

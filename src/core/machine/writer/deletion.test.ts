@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { logIndex, must } from '../../../common/base/index.ts';
-import type { Submit } from '../messages.ts';
 import {
   content,
   Follower,
@@ -11,7 +9,9 @@ import {
   ReaderWorld,
   useSqlite,
   World,
-} from '../testing/world.ts';
+} from '../../../../test/support/machine/world.ts';
+import { logIndex, must } from '../../../common/base/index.ts';
+import type { Submit } from '../messages.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

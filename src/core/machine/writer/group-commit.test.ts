@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { content, onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
 import { type Limits, must } from '../../../common/base/index.ts';
 import { PageStore } from '../../pages/index.ts';
 import type { Submit } from '../messages.ts';
-import { content, onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

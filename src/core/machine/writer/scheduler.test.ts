@@ -2,8 +2,14 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
+import {
+  onSqlThread,
+  statementWork,
+  submission,
+  useSqlite,
+  World,
+} from '../../../../test/support/machine/world.ts';
 import type { Submit, Work } from '../messages.ts';
-import { onSqlThread, statementWork, submission, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

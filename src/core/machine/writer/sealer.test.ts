@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../testing/world.ts';
+import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { SealPace } from './sealer.ts';
 
 it('enough bytes are sealed at once, but never beyond the window', () => {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
+import { onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
 import type { Submit, Work } from '../messages.ts';
-import { onSqlThread, useSqlite, World } from '../testing/world.ts';
 
 useSqlite(
   readFileSync(

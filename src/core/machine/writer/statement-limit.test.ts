@@ -3,7 +3,13 @@ import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 
-import { onSqlThread, ReaderWorld, rowsOf, useSqlite, World } from '../testing/world.ts';
+import {
+  onSqlThread,
+  ReaderWorld,
+  rowsOf,
+  useSqlite,
+  World,
+} from '../../../../test/support/machine/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
+import { Cluster } from '../../../../test/support/node/cluster.ts';
 import { type NodeId, QuorateError, SeededRandom } from '../../../common/base/index.ts';
 import { loadClusterName } from '../../log/index.ts';
 import type { Node } from '../node.ts';
-import { Cluster } from '../testing/cluster.ts';
 import { ClusterName } from './cluster-name.ts';
 
 let cluster = new Cluster();

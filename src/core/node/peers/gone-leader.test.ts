@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Cluster } from '../../../../test/support/node/cluster.ts';
 import { hangUp, type NodeId } from '../../../common/base/index.ts';
 import type { RaftEvent } from '../../raft/index.ts';
-import { Cluster } from '../testing/cluster.ts';
 import { type SendingNode, Transport } from './transport.ts';
 
 const LEADER = '10.0.0.1:9000';

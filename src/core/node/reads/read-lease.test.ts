@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Cluster, failureOf } from '../testing/cluster.ts';
+import { Cluster, failureOf } from '../../../../test/support/node/cluster.ts';
 import { PROMISE_MS } from './read-lease.ts';
 
 let cluster = new Cluster();

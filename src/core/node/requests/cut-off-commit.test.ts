@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
+import { Cluster, request } from '../../../../test/support/node/cluster.ts';
 import type { RequestResult } from '../contract.ts';
-import { Cluster, request } from '../testing/cluster.ts';
 
 let cluster = new Cluster();
 afterEach(() => {

@@ -1,8 +1,13 @@
 import { beforeEach, expect, test } from 'vitest';
+import {
+  Cluster,
+  failureOf,
+  type Outcome,
+  request,
+} from '../../../../test/support/node/cluster.ts';
 import { must } from '../../../common/base/index.ts';
 import { ExtensionRowsReader, encodeFrames } from '../../../common/wire/index.ts';
 import type { ChangesWork, NodeRequest, NodeSession } from '../contract.ts';
-import { Cluster, failureOf, type Outcome, request } from '../testing/cluster.ts';
 
 let cluster: Cluster;
 

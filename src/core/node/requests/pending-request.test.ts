@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
+import { ManualClock } from '../../../../test/support/machine/world.ts';
+import { request } from '../../../../test/support/node/cluster.ts';
 import { logIndex, type Term } from '../../../common/base/index.ts';
 import { NodeRecorder } from '../../../common/metrics/index.ts';
 import type { Answer, SessionMessage, ShortAnswer, StatementResult } from '../../machine/index.ts';
-import { ManualClock } from '../../machine/testing/world.ts';
 import type { NodeRequest, RequestResult, RunningRequest } from '../contract.ts';
 import { OutcomeTracker } from '../outcomes.ts';
 import { IndexWaiters } from '../replica.ts';
-import { request } from '../testing/cluster.ts';
 import { Gate } from './answer-gate.ts';
 import type { RequestNode } from './request-context.ts';
 import { RequestRouter } from './router.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
+import { Cluster, request } from '../../../../test/support/node/cluster.ts';
 import { RowSetReader } from '../../../common/wire/index.ts';
 import type { NodeRequest, RequestResult } from '../contract.ts';
-import { Cluster, request } from '../testing/cluster.ts';
 
 let cluster: Cluster;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ManualClock } from '../../machine/testing/world.ts';
+import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { Gathering } from './short-reads.ts';
 
 function begin() {

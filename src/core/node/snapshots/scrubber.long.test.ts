@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
+import { Cluster } from '../../../../test/support/node/cluster.ts';
 import { type NodeId, randomBelow, SeededRandom } from '../../../common/base/index.ts';
-import { Cluster } from '../testing/cluster.ts';
 
 /** Number of runs with random writes and crashes. */
 const SEEDS = Number(process.env.SCRUB_SEEDS ?? 6);

@@ -2,11 +2,15 @@ import process from 'node:process';
 import sqliteAsItIs, { type Database } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import { rows, testEngine } from '../../../../../test/support/engine-pair.ts';
+import {
+  OLD_COLUMNS,
+  type StatementPairs,
+  statementPairs,
+} from '../../../../../test/support/machine/statement-pairs.ts';
 import { must } from '../../../../common/base/index.ts';
 import { schemaScript } from '../../../../common/migration-rules/index.ts';
 import { statementShape } from '../../../../common/sql/index.ts';
 import { PageStore, SlotArena } from '../../../pages/index.ts';
-import { OLD_COLUMNS, type StatementPairs, statementPairs } from '../../testing/statement-pairs.ts';
 import { watchStatements } from '../sent-statements.ts';
 import { SchemaSql } from '../sql.ts';
 

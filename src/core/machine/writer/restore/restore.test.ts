@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { must, PAGE_SIZE_BYTES, randomBelow, SeededRandom } from '../../../../common/base/index.ts';
-import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
 import {
   content,
   Follower,
@@ -11,7 +9,9 @@ import {
   rowsOf,
   useSqlite,
   World,
-} from '../../testing/world.ts';
+} from '../../../../../test/support/machine/world.ts';
+import { must, PAGE_SIZE_BYTES, randomBelow, SeededRandom } from '../../../../common/base/index.ts';
+import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,0 +1,125 @@
+import {
+  type ChangedPages,
+  logIndex,
+  must,
+  PAGE_SIZE_BYTES,
+  type PlacedDatabase,
+  type StoredPages,
+  type TemporaryFile,
+} from '../../../src/common/base/index.ts';
+import { World } from './world.ts';
+
+/** A page file in memory. Pages that no checkpoint refers to are overwritten at once. */
+export class TestPageFile {
+  readonly #images = new Map<number, Uint8Array>();
+  #databases: readonly PlacedDatabase[] = [];
+  #index = 0;
+  /** Number of pages that were read individually. */
+  reads = 0;
+
+  readonly read = (place: number, checksum: number, target: Uint8Array, offset: number): void => {
+    this.reads++;
+    const image = must(this.#images.get(place), `nothing is at place ${place}`);
+    if (image[100] !== checksum) throw new Error(`place ${place} has another page`);
+    target.set(image, offset);
+  };
+
+  /** Makes a checkpoint, as a node does; no effect unless `isFinished`. `meanwhile` runs before its end is sent. */
+  store(world: World, id: number, isFinished = true, meanwhile = () => {}): void {
+    world.others.length = 0;
+    world.send({ kind: 'cut', id });
+    const cut = must(world.others.find((message) => message.kind === 'cut'));
+    const next = new Map(this.#databases.map((one) => [one.name, one]));
+    const stored: StoredPages[] = [];
+    for (;;) {
+      world.others.length = 0;
+      world.send({ kind: 'read-changes', id });
+      const [reply] = world.others;
+      if (reply.kind !== 'cut-changes') throw new Error(reply.kind);
+      if (reply.changes.length === 0) break;
+      for (const changes of reply.changes) stored.push(this.#write(changes, next));
+    }
+    const left = new Set<number>();
+    const names = cut.databases.map(({ name }) => name);
+    for (const name of names) stored.push(...this.#move(name, next, left));
+    meanwhile();
+    if (!isFinished) {
+      world.send({ kind: 'release-cut', id });
+      return;
+    }
+    this.#databases = names.map((name) => must(next.get(name)));
+    this.#index = cut.index;
+    const named = new Set(this.#databases.flatMap(({ places }) => [...places]));
+    for (const place of [...cut.retainedPlaces, ...left]) named.add(place);
+    for (const place of this.#images.keys()) if (!named.has(place)) this.#images.delete(place);
+    world.send({ kind: 'release-cut', id, stored });
+    // The machine releases memory in pieces, and others have their turn in between.
+    world.clock.advance(1);
+  }
+
+  /** Moves some pages. `left` gets the old places, which are still read until the machine knows the new ones. */
+  #move(name: string, next: Map<string, PlacedDatabase>, left: Set<number>): StoredPages[] {
+    const { places } = must(next.get(name));
+    const numbers = [...places.keys()].filter((i) => places[i] % 3 === 1).map((i) => i + 1);
+    const images = new Uint8Array(numbers.length * PAGE_SIZE_BYTES);
+    for (const [i, number] of numbers.entries()) {
+      images.set(must(this.#images.get(places[number - 1])), i * PAGE_SIZE_BYTES);
+      left.add(places[number - 1]);
+    }
+    const changes = { database: name, pages: places.length, isNew: false, numbers, images };
+    return numbers.length === 0 ? [] : [this.#write(changes, next)];
+  }
+
+  #write(changes: ChangedPages, next: Map<string, PlacedDatabase>): StoredPages {
+    const { database: name, pages, isNew, numbers, images } = changes;
+    const before = isNew ? undefined : must(next.get(name));
+    const places = new Int32Array(pages);
+    const checksums = new Uint32Array(pages);
+    places.set(before?.places.subarray(0, pages) ?? []);
+    checksums.set(before?.checksums.subarray(0, pages) ?? []);
+    let place = 1;
+    for (const [i, number] of numbers.entries()) {
+      const image = images.slice(i * PAGE_SIZE_BYTES, (i + 1) * PAGE_SIZE_BYTES);
+      // The lowest free place, so that places are soon used again.
+      while (this.#images.has(place)) place++;
+      places[number - 1] = place;
+      checksums[number - 1] = image[100];
+      this.#images.set(place, image);
+    }
+    next.set(name, { name, places, checksums });
+    return {
+      database: name,
+      numbers,
+      places: Int32Array.from(numbers, (number) => places[number - 1]),
+      checksums: Uint32Array.from(numbers, (number) => checksums[number - 1]),
+    };
+  }
+
+  /** Stores the pages for which a restore has no memory. */
+  takeSurplus(world: World, id: number): void {
+    const next = new Map(this.#databases.map((one) => [one.name, one]));
+    for (;;) {
+      world.others.length = 0;
+      world.send({ kind: 'restore-surplus', id });
+      const [reply] = world.others;
+      if (reply.kind !== 'cut-changes') throw new Error(reply.kind);
+      if (reply.changes.length === 0) break;
+      for (const changes of reply.changes) {
+        world.send({ kind: 'restore-stored', id, stored: this.#write(changes, next) });
+      }
+    }
+    this.#databases = [...next.values()];
+  }
+
+  /** Returns a machine that starts from the stored pages. */
+  start(memoryBytes?: number, temporaryFile?: () => TemporaryFile): World {
+    const world = new World({ readPlace: this.read, memoryBytes, temporaryFile });
+    const index = logIndex(this.#index);
+    world.send({ kind: 'restore-begin', id: 1, index, placed: this.#databases });
+    world.send({ kind: 'restore-end', id: 1, commit: true });
+    const { id, error } = must(world.others.find((message) => message.kind === 'restored'));
+    if (id !== 1 || error !== undefined) throw new Error(`restore ${id}: ${error}`);
+    world.index = index;
+    return world;
+  }
+}
