@@ -51,7 +51,7 @@ export const node = [
       ['core/machine/replication/cluster-state.ts', '      database.store.revert();\n', ''],
       [
         'core/machine/replication/cluster-state.ts',
-        "assert(!database.store.speculative, 'speculation survives a revert');",
+        "assert(!database.store.speculative, 'uncommitted changes remain after a revert');",
         '',
       ],
     ],

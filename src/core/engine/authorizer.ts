@@ -97,13 +97,15 @@ export function refusalOf(
 function forbidden({ action, first, second }: AuthorizerQuestion): string | undefined {
   if (action === ACTION.PRAGMA) return pragmaRefusal((first ?? '').toLowerCase(), second);
   if (action === ACTION.ATTACH) {
-    return first === '' ? undefined : "ATTACH and VACUUM INTO cannot name a file: use ATTACH ''";
+    return first === ''
+      ? undefined
+      : "ATTACH and VACUUM INTO cannot name a file, because SQL has no access to the node's file system: use ATTACH '' for a temporary database, or db.backup() to write the database to a file";
   }
   if (isWrite(action) && RAW_MODULES.has((first ?? '').toLowerCase())) {
-    return `${first} cannot be written`;
+    return `the virtual table ${first} exposes raw database pages and cannot be written`;
   }
   if (action === ACTION.CREATE_VTABLE && RAW_MODULES.has((second ?? '').toLowerCase())) {
-    return `${second} cannot be the module of a table`;
+    return `CREATE VIRTUAL TABLE cannot use the module ${second}, which exposes raw database pages`;
   }
   return undefined;
 }
@@ -120,14 +122,14 @@ function reservedRefusal(
   // the reserved prefix. A foreign key to an internal table would let a user's rows block changes to that table.
   const creates = action === ACTION.CREATE_TABLE || action === ACTION.CREATE_TEMP_TABLE;
   if (creates && REFERENCE.test(context.sql())) {
-    return `no foreign key may refer to a table that starts with ${RESERVED_PREFIX}`;
+    return `a foreign key cannot refer to a table whose name starts with ${RESERVED_PREFIX}: these tables are reserved for Quorate`;
   }
   if (action === ACTION.ALTER_TABLE && context.sql().toLowerCase().includes(RESERVED_PREFIX)) {
-    return `names that start with ${RESERVED_PREFIX} are reserved`;
+    return `names that start with ${RESERVED_PREFIX} are reserved for Quorate`;
   }
   const named = isReserved(first) || (isDefinition(action) && isReserved(second));
   if (named && (isWrite(action) || isDefinition(action))) {
-    return `tables that start with ${RESERVED_PREFIX} are reserved`;
+    return `tables that start with ${RESERVED_PREFIX} are reserved for Quorate`;
   }
   return undefined;
 }

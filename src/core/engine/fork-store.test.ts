@@ -78,7 +78,7 @@ it('a fork refuses further reads once its base version is revoked', () => {
   const seal = store.seal();
   if (seal !== undefined) store.publish(seal, 8);
   store.enforceBudget(0);
-  expect(() => one(connection, 'select sum(length(x)) from t')).toThrow('needed the memory');
+  expect(() => one(connection, 'select sum(length(x)) from t')).toThrow('discarded to free memory');
   writer.close();
   connection.close();
   store.release(pin);

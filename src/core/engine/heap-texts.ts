@@ -21,7 +21,7 @@ export class HeapTexts {
     const isLong = text.length - offset >= SCRATCH_BYTES;
     const start = isLong ? 0 : offset;
     const nul = text.indexOf(0, start);
-    if (nul >= 0) throw sqliteError(SQLITE.ERROR, 'an SQL text contains a NUL character', nul);
+    if (nul >= 0) throw sqliteError(SQLITE.ERROR, 'the SQL contains a NUL character', nul);
     const library = this.#library;
     const at = isLong ? library.allocate(text.length + 1) : library.scratch;
     library.bytes.set(start === 0 ? text : text.subarray(start), at);

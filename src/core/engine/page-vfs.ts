@@ -52,7 +52,8 @@ const TOO_LARGE: FileRefusal = {
 };
 const TOO_OLD: FileRefusal = {
   code: 'SNAPSHOT_TOO_OLD',
-  message: 'others needed the memory of the old data that the transaction read',
+  message:
+    'the snapshot that this transaction was reading was discarded to free memory: retry, and keep read transactions short',
   codes: [SQLITE.ABORT],
   retryable: true,
 };
@@ -61,8 +62,8 @@ function databaseFull(pages: number): FileRefusal {
   const limit = `its limit of ${pages} pages of 4 KiB (${limitNamed('databasePages')})`;
   const message =
     pages === LIMITS.smallDatabasePages
-      ? `the database would exceed 4 GiB, which is either ${limit} or all that a member with an older version or C ` +
-        'dqlite can store: delete some data, raise the limit, or upgrade all members'
+      ? `the database would exceed 4 GiB, which is either ${limit} or the maximum for a cluster member that runs ` +
+        'an older version of Quorate or C dqlite: delete some data, raise the limit, or upgrade all members'
       : `the database would exceed ${limit}: delete some data, or raise the limit`;
   return { code: 'SQLITE_FULL', message, codes: [SQLITE.FULL] };
 }
@@ -111,7 +112,7 @@ export class PageVfs {
   openDatabase(handle: FileHandle): number {
     const library = this.#library;
     const [name, vfs] = [library.constantText('database'), library.constantText(VFS_NAME)];
-    assert(this.#opening === undefined, 'an open inside an open');
+    assert(this.#opening === undefined, 'a database is opened while another is being opened');
     this.#opening = handle;
     try {
       return library.exports.sqlite3_open_v2(name, library.out, OPEN_FLAGS, vfs);
@@ -123,7 +124,7 @@ export class PageVfs {
   // ---- files ----
 
   #file(at: Pointer): FileHandle {
-    return must(this.#files[this.#library.words[(at + 4) >> 2]], 'a file that is not open');
+    return must(this.#files[this.#library.words[(at + 4) >> 2]], 'the file is not open');
   }
 
   #open(_vfs: Pointer, name: Pointer, at: Pointer, flags: number, flagsOut: Pointer): number {
@@ -328,7 +329,10 @@ export class PageVfs {
     // This COMMIT was run only to make SQLite write out its cached pages. BUSY keeps the transaction open.
     if (file.flushing) return SQLITE.BUSY;
     const code = file.hooks.beforeCommit?.() ?? SQLITE.OK;
-    assert(code === SQLITE.OK || (code & 255) === SQLITE.IOERR, () => `refused with ${code}`);
+    assert(
+      code === SQLITE.OK || (code & 255) === SQLITE.IOERR,
+      () => `a commit was refused with code ${code}, which is not an I/O error`,
+    );
     return code;
   }
 

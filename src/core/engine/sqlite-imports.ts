@@ -19,7 +19,11 @@ type ImportedFunctions = readonly { readonly module: string; readonly name: stri
 export function compileSqlite(bytes: Uint8Array): WebAssembly.Module {
   const changed = Buffer.from(bytes);
   const at = changed.indexOf(DECLARED_MEMORY);
-  if (at < 0) throw new QuorateError('SQLITE_VERSION', 'sqlite3.wasm is not the expected build');
+  if (at < 0)
+    throw new QuorateError(
+      'SQLITE_VERSION',
+      'sqlite3.wasm is not the expected build of SQLite: reinstall the quorate package',
+    );
   changed.set([0x80 | MEMORY_PAGES_INITIAL, 0], at + DECLARED_MEMORY.length - 2);
   return new WebAssembly.Module(changed);
 }
@@ -86,7 +90,7 @@ function reserveMemory(): WebAssembly.Memory {
     // The runtime reserves 10 GB of address space for each instance, however little memory is used.
     throw new QuorateError(
       'SQLITE_NOMEM',
-      'SQLite cannot start: the system gives this process too little virtual memory. Start it without that limit: ulimit -v unlimited',
+      'SQLite cannot start: the system gives this process too little virtual memory. Remove the limit before you start the process: ulimit -v unlimited',
       { cause },
     );
   }

@@ -77,7 +77,8 @@ export class SqliteLibrary {
     this.exports.sqlite3__wasm_config_ii(CONFIG_PAGECACHE, 0, 0);
     this.exports.sqlite3__wasm_config_ii(CONFIG_LOOKASIDE, LOOKASIDE_BYTES, LOOKASIDE_COUNT);
     const code = this.exports.sqlite3_initialize();
-    if (code !== 0) throw new QuorateError('SQLITE_ERROR', `SQLite does not start: ${code}`);
+    if (code !== 0)
+      throw new QuorateError('SQLITE_ERROR', `SQLite failed to initialize (result code ${code})`);
     [this.bindSafeInteger, this.columnDoubleOfInteger, this.lastInsertRowid] = trampolines(
       'javascript',
       [

@@ -115,7 +115,7 @@ export class Statement {
 
   /** Makes this statement, which must not be cached, appear as the one of which it is a translation. */
   standFor({ sql, tail, columnNames, sources }: WrittenAs): void {
-    assert(this.cacheKey === undefined, 'a cached statement stands for another');
+    assert(this.cacheKey === undefined, 'a cached statement cannot stand in for another');
     this.sql = sql;
     this.tail = tail;
     this.#writtenNames = columnNames;
@@ -198,7 +198,7 @@ export class Statement {
     if (isInt64(value)) {
       return this.#exports.sqlite3_bind_int64(at, index, value);
     }
-    throw new QuorateError('VALUE_OUT_OF_RANGE', `${value} does not fit into 64 bits`, {
+    throw new QuorateError('VALUE_OUT_OF_RANGE', `the integer ${value} does not fit into 64 bits`, {
       rawCode: SQLITE.RANGE,
     });
   }

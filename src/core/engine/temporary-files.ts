@@ -52,7 +52,7 @@ export class BufferedFile {
   read(offset: number, target: Uint8Array): number {
     if (offset < this.#start) {
       this.#flush();
-      return must(this.#file, 'no file').read(offset, target);
+      return must(this.#file, 'the temporary file was not created').read(offset, target);
     }
     const part = this.#tail.subarray(
       offset - this.#start,
@@ -85,7 +85,7 @@ export class BufferedFile {
       this.#tail.set(bytes, offset - this.#start);
       this.size = Math.max(this.size, end);
     } else {
-      must(this.#file, 'no file').write(offset, bytes);
+      must(this.#file, 'the temporary file was not created').write(offset, bytes);
       this.size = Math.max(this.size, end);
       this.#start = this.size;
     }
@@ -186,7 +186,7 @@ export class TemporaryFiles {
   }
 
   #fileAt(at: Pointer): BufferedFile {
-    return must(this.#files.get(at), 'no temporary file');
+    return must(this.#files.get(at), 'the temporary file is not open');
   }
 
   /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */

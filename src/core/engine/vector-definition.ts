@@ -38,7 +38,7 @@ export function vectorDefinition(sql: string): VectorDefinition {
   const isName = column?.kind === 'word' || column?.kind === 'quoted';
   if (!isName || settings.some(({ kind }) => kind !== 'text')) {
     const rule = `must contain exactly one column wrapped into the libsql_vector_idx function`;
-    throw new InvalidVectorIndex(`${rule}, and settings as texts`);
+    throw new InvalidVectorIndex(`${rule}, followed only by settings in string literals`);
   }
   return {
     table: words[start - 1].written,

@@ -32,7 +32,7 @@ export function vectorIndex(database: RawConnection, sql: string): VectorIndex {
   const [declared = ''] = NestedQuery.texts(database, TYPE, table, column);
   const dimensions = Number(VECTOR_TYPE.exec(declared)?.[1]);
   if (Number.isNaN(dimensions)) {
-    const remedy = 'declare it as F32_BLOB(n), n numbers';
+    const remedy = 'declare the column as F32_BLOB(n), where n is the number of dimensions';
     throw new InvalidVectorIndex(`unexpected vector column type: ${declared}; ${remedy}`);
   }
   return { ...definition, dimensions, key: quoteIdentifier(keyOf(database, table)) };
@@ -46,7 +46,9 @@ function keyOf(database: RawConnection, table: string): string {
   }
   const key = primaryKey.at(0) ?? NestedQuery.texts(database, ROWID_NAMES, table).at(0);
   if (key !== undefined) return key;
-  throw new InvalidVectorIndex('columns are named rowid, _rowid_ and oid; rename one of them');
+  throw new InvalidVectorIndex(
+    'the table has columns named rowid, _rowid_ and oid, so its rows cannot be identified; rename one of these columns',
+  );
 }
 
 /** Returns the CREATE INDEX statements of all vector indexes, valid or not. Throws SqlError. */

@@ -179,7 +179,7 @@ export class VectorSearch {
       // Older versions could store a vector of another length. Skipping its row would hide the row silently.
       const rows = `${column} is not null and length(vector32(${column})) <> ${4 * dimensions}`;
       throw new SqlError(
-        `vector index(search): ${table} has vectors without ${dimensions} dimensions; update or delete the rows where ${rows}`,
+        `vector index(search): the table ${table} contains vectors that do not have ${dimensions} dimensions; update or delete the rows where ${rows}`,
       );
     }
   }

@@ -52,7 +52,7 @@ describe('functions for vectors answer as those of libSQL', () => {
       "vector(x'000000000000F03F02')",
       'vector: unexpected binary type: 2; only vectors of 32-bit floats are supported',
     ],
-    ["vector(x'0000')", 'vector: 2 bytes are no list of 32-bit floats'],
+    ["vector(x'0000')", 'vector: a blob of 2 bytes is not a list of 32-bit floats'],
     ['vector(zeroblob(262148))', 'vector: max size exceeded 65536'],
     [
       "vector_distance_cos('[1,2,3]', '[1,2]')",
@@ -182,23 +182,23 @@ describe('a vector index', () => {
   test.each([
     [
       'libsql_vector_idx(kind)',
-      'vector index: unexpected vector column type: ; declare it as F32_BLOB(n), n numbers',
+      'vector index: unexpected vector column type: ; declare the column as F32_BLOB(n), where n is the number of dimensions',
     ],
     [
       'libsql_vector_idx(z)',
-      'vector index: unexpected vector column type: F32_BLOB(0); declare it as F32_BLOB(n), n numbers',
+      'vector index: unexpected vector column type: F32_BLOB(0); declare the column as F32_BLOB(n), where n is the number of dimensions',
     ],
     [
       'libsql_vector_idx(v), kind',
-      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, and settings as texts',
+      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, followed only by settings in string literals',
     ],
     [
       'kind, libsql_vector_idx(v)',
-      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, and settings as texts',
+      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, followed only by settings in string literals',
     ],
     [
       'libsql_vector_idx(vector32(v))',
-      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, and settings as texts',
+      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, followed only by settings in string literals',
     ],
     [
       "libsql_vector_idx(v, 'metric=dot')",
@@ -206,7 +206,7 @@ describe('a vector index', () => {
     ],
     [
       'libsql_vector_idx(v, 5)',
-      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, and settings as texts',
+      'vector index: must contain exactly one column wrapped into the libsql_vector_idx function, followed only by settings in string literals',
     ],
     ['libsql_vector_idx(missing)', 'no such column: missing'],
   ])('cannot be made on (%s)', (columns, message) => {

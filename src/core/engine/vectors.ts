@@ -114,7 +114,8 @@ export class Vectors {
     if (type === COLUMN_TYPE.text) return this.#parse(stored);
     const bytes = withoutTypeByte(stored);
     const size = bytes.length;
-    if (size % 4 > 0) throw new SqlError(`vector: ${size} bytes are no list of 32-bit floats`);
+    if (size % 4 > 0)
+      throw new SqlError(`vector: a blob of ${size} bytes is not a list of 32-bit floats`);
     checkLength(size / 4);
     if (start % 4 === 0) return new Float32Array(memory.buffer, start, size / 4);
     return new Float32Array(Uint8Array.from(bytes).buffer);

@@ -137,7 +137,7 @@ describe('a transaction that takes several entries', () => {
     world.run(LARGE);
     world.settle();
     expect(() => follower.take(world, seen + 1)).toThrow(
-      'an entry follows 4 pages of its transaction, and 0 are here',
+      'a log entry continues a transaction after 4 pages, but this node has received 0 pages',
     );
   });
 

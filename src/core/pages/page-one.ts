@@ -34,16 +34,18 @@ export function headerTextEncoding(pageOne: Uint8Array): number {
 /** Returns what is wrong with page 1 of a database with `pages` pages; undefined = nothing (M10, P4). */
 export function pageOneProblem(image: Uint8Array, pages: number): string | undefined {
   for (let i = 0; i < MAGIC.length; i++) {
-    if (image[i] !== MAGIC.charCodeAt(i)) return 'no SQLite header';
+    if (image[i] !== MAGIC.charCodeAt(i)) return 'the SQLite header is missing';
   }
   if (image[16] !== PAGE_SIZE_BYTES >> 8 || image[17] !== 0) {
-    return `page size ${(image[16] << 8) | image[17]}`;
+    return `the page size is ${(image[16] << 8) | image[17]}, not ${PAGE_SIZE_BYTES}`;
   }
-  if (image[18] !== 2 || image[19] !== 2) return `file format ${image[18]}/${image[19]}, not 2/2`;
+  if (image[18] !== 2 || image[19] !== 2)
+    return `the file format version is ${image[18]}/${image[19]}, not 2/2 (WAL mode)`;
   if (headerPages(image) !== pages) {
-    return `header says ${headerPages(image)} pages, the database has ${pages}`;
+    return `the header says ${headerPages(image)} pages, but the database has ${pages}`;
   }
-  if (header(image, 24) !== header(image, 92)) return 'bytes 24–27 differ from bytes 92–95';
+  if (header(image, 24) !== header(image, 92))
+    return 'the change counters in the header (bytes 24–27 and 92–95) differ';
   return undefined;
 }
 
@@ -85,19 +87,26 @@ export function sizeAfterUpdate(
 export function checkPageOne(images: Uint8Array, offset: number, pages: number): void {
   const image = images.subarray(offset, offset + PAGE_SIZE_BYTES);
   const problem = headerPages(image) === 0 ? undefined : pageOneProblem(image, pages);
-  if (problem !== undefined) throw new QuorateError('MALFORMED', `page 1: ${problem}`);
+  if (problem !== undefined)
+    throw new QuorateError(
+      'MALFORMED',
+      `a log entry contains an invalid database header: ${problem}`,
+    );
 }
 
 /** Throws unless a command has one image for each page. */
 export function checkImages({ pageNumbers, images }: PageUpdate): void {
   if (images.length === pageNumbers.length * PAGE_SIZE_BYTES) return;
-  throw new QuorateError('MALFORMED', `${pageNumbers.length} pages in ${images.length} bytes`);
+  throw new QuorateError(
+    'MALFORMED',
+    `a log entry lists ${pageNumbers.length} pages, but has ${images.length} bytes of page data`,
+  );
 }
 
 export function tooLarge(): QuorateError {
   return new QuorateError(
     'DATABASE_TOO_LARGE',
-    `a database has at most ${LIMITS.databasePages} pages of ${PAGE_SIZE_BYTES} bytes`,
+    `the database is too large: the maximum is ${LIMITS.databasePages} pages of ${PAGE_SIZE_BYTES} bytes`,
     { rawCode: 13 },
   );
 }

@@ -510,9 +510,9 @@ describe('page store in specific cases', () => {
     h.store.beginWrite(pin);
     expect(writeProblem(h.store, true)).toBe('there is no page 1');
     const bad: [(page: Uint8Array) => void, RegExp][] = [
-      [(page) => page.fill(0, 0, 16), /no SQLite header/],
-      [(page) => page.set([0x20], 16), /page size 8192/],
-      [(page) => page.set([1], 18), /file format 1/],
+      [(page) => page.fill(0, 0, 16), /SQLite header is missing/],
+      [(page) => page.set([0x20], 16), /page size is 8192/],
+      [(page) => page.set([1], 18), /file format version is 1/],
       [(page) => page.set([7], 31), /header says 7 pages/],
       [(page) => page.set([7], 95), /bytes 24–27/],
     ];
@@ -639,8 +639,10 @@ describe('page store in specific cases', () => {
     const update = { pageNumbers: [1], images: image(1, 1, 3) };
     expect(() => h.store.apply(update, 2, 1)).toThrow(/header says 3 pages/);
     expect(() => h.store.apply({ ...update, pageNumbers: [0] }, 2, 1)).toThrow(/page number 0/);
-    expect(() => h.store.apply({ ...update, pageNumbers: [1, 2] }, 2, 1)).toThrow(/2 pages in/);
-    expect(() => h.store.apply(update, LIMITS.databasePages + 1, 1)).toThrow(/at most/);
+    expect(() => h.store.apply({ ...update, pageNumbers: [1, 2] }, 2, 1)).toThrow(
+      /lists 2 pages, but/,
+    );
+    expect(() => h.store.apply(update, LIMITS.databasePages + 1, 1)).toThrow(/too large/);
     expect(h.store.published.pages).toBe(0);
     h.write([2], undefined, true);
     expect(() => h.store.apply(update, 3, 1)).toThrow(/speculation/);

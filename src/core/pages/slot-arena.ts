@@ -91,7 +91,9 @@ export class SlotArena extends SlotMemory {
   #grow(free: number[], file?: SharedFile): void {
     const index = this.slabCount;
     if ((index + 1) * SLOTS_PER_SLAB > SLOTS_MAX) {
-      throw new QuorateError('SQLITE_NOMEM', 'the memory for pages is exhausted', { rawCode: 7 });
+      throw new QuorateError('SQLITE_NOMEM', 'the node has run out of memory for database pages', {
+        rawCode: 7,
+      });
     }
     const bytes = SLOTS_PER_SLAB * (file === undefined ? PAGE_SIZE_BYTES : 4);
     this.#share({ kind: 'slab', index, buffer: new SharedArrayBuffer(bytes), file });
@@ -254,12 +256,12 @@ class Generations {
       grown.set(this.table);
       this.table = grown;
     }
-    assert(this.table[number] === FREE, () => `${number} is given out twice`);
+    assert(this.table[number] === FREE, () => `slot ${number} is allocated twice`);
     this.table[number] = born;
   }
 
   end(number: number): void {
-    assert(this.table[number] >= 0, () => `${number} is freed twice`);
+    assert(this.table[number] >= 0, () => `slot ${number} is freed twice`);
     this.table[number] = FREE;
   }
 }

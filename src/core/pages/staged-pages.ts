@@ -148,7 +148,12 @@ export class StagedPages {
 
 function checkHeader(pageOne: Uint8Array, pages: number): void {
   const isUtf16 = headerTextEncoding(pageOne) > UTF8;
-  const problem = pageOneProblem(pageOne, pages) ?? (isUtf16 ? 'its text is UTF-16' : undefined);
+  const problem =
+    pageOneProblem(pageOne, pages) ??
+    (isUtf16 ? 'its text encoding is UTF-16, and only UTF-8 is supported' : undefined);
   if (problem === undefined) return;
-  throw new QuorateError('NOT_A_DATABASE', `the source cannot be used: ${problem}`);
+  throw new QuorateError(
+    'NOT_A_DATABASE',
+    `the database to restore or copy is not usable: ${problem}`,
+  );
 }

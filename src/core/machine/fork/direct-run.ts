@@ -6,7 +6,7 @@ import type { Described, RowFormat } from '../messages.ts';
 import { describe } from '../statement/cursor.ts';
 import { attempt, needsOwnConnection, readOnly } from '../statement/failure.ts';
 
-const QUERIES_ONLY = 'a local read takes queries only';
+const QUERIES_ONLY = 'db.local can only run read-only queries';
 
 /** Limits the work of a query on a thread that also has other duties. */
 export interface Budget {
@@ -118,7 +118,7 @@ export class DirectRun {
   #statementTooLong(cause: unknown): QuorateError {
     return new QuorateError(
       'STATEMENT_TOO_LONG',
-      `the local query took longer than ${this.#statementMs} ms; use query() or stream() for long ones`,
+      `the local query took longer than ${this.#statementMs} ms; use db.query() or db.stream() for long queries`,
       { cause },
     );
   }
@@ -131,14 +131,14 @@ function refuseOthers(connection: Connection, statement: Statement, sql: string)
   if (statement.usesCounters) {
     throw new QuorateError(
       'SESSION_STATE',
-      'last_insert_rowid(), changes() and total_changes() are about writes on the same connection, and local reads have none',
+      'last_insert_rowid(), changes() and total_changes() refer to earlier writes on the same connection, so they cannot be used with db.local, which never writes',
     );
   }
   if (statement.sql.length === sql.length) return;
   const second = prepare(connection, sql.slice(statement.sql.length));
   if (second === undefined) return;
   second.release();
-  throw new QuorateError('STATEMENT_TAIL', 'a local read takes one statement');
+  throw new QuorateError('STATEMENT_TAIL', 'db.local runs one statement per call');
 }
 
 function prepare(connection: Connection, sql: string): Statement | undefined {

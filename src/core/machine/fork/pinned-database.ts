@@ -47,7 +47,7 @@ export class PinnedDatabase {
     if (!homes.isSound(this.#home)) {
       throw new QuorateError(
         'SNAPSHOT_TOO_OLD',
-        'the snapshot is lost: the stack was full in a read after it was taken; take another one',
+        'the snapshot is no longer usable, because the call stack overflowed during a read: take a new snapshot',
         { retryable: true },
       );
     }

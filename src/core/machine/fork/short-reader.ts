@@ -76,7 +76,8 @@ export class ShortReader {
       new TextCursor(work, format).bind(statement);
       const run = new StatementRun(statement, format, work.rows);
       const rows = run.advance();
-      if (!run.done) throw new QuorateError('STATEMENT_TOO_LONG', 'more than one batch of rows');
+      if (!run.done)
+        throw new QuorateError('STATEMENT_TOO_LONG', 'the result is too large for a short read');
       return { rows, result: resultOf(format, NO_COUNTERS, 0, statement) };
     });
     if (answer === undefined) return undefined;

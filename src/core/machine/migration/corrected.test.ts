@@ -52,7 +52,9 @@ describe('attempts are counted per version of the SQL', () => {
     expect(cluster.look('select count(*) from __quorate_schema_job')).toBe(0);
     cluster.begin(wrong, '0001', { session: 7 });
     cluster.world.send({ kind: 'close-session', session: 7 });
-    expect(cluster.look('select error from __quorate_schema_job')).toMatch(/because node-1/);
+    expect(cluster.look('select error from __quorate_schema_job')).toMatch(
+      /that requested it, node-1/,
+    );
     expect(cluster.ask(failed).code).toBe('done');
     expect(cluster.look('select error from __quorate_schema_job')).toBe('0001: no such file');
   });

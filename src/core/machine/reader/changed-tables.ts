@@ -144,7 +144,8 @@ function tablesIn(text: string): (readonly [name: string, root: number])[] {
   } catch {
     // The text is not JSON.
   }
-  const message = 'quorate_changes() needs the tables as [[name, root page], …]';
+  const message =
+    'quorate_changes() expects a JSON list of tables in the form [[name, root page], …]';
   throw new QuorateError('SQLITE_ERROR', message, { rawCode: SQLITE.ERROR });
 }
 

@@ -23,10 +23,10 @@ export class ReaderSession extends SqlSession {
   /** Starts a transaction and its time limits. `aborting` creates a timer that aborts it with the given failure. */
   begin(submit: Submit, limits: Limits, aborting: (reason: RequestFailure) => Expiry): void {
     const timer = (code: string, why: string, rawCode: number): Expiry =>
-      aborting(failure(code, `the transaction was ended: ${why}`, { rawCode }));
+      aborting(failure(code, `the transaction was rolled back: ${why}`, { rawCode }));
     this.inTransaction = true;
     this.setLimits(submit, limits);
-    const idle = `nothing happened in it for ${this.idleMs} ms (${limitNamed('transactionIdleMs')})`;
+    const idle = `it was idle for ${this.idleMs} ms (${limitNamed('transactionIdleMs')})`;
     this.idleTimer = timer('TRANSACTION_IDLE', idle, SQLITE.BUSY_SNAPSHOT);
     this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, SQLITE.ABORT));
   }

@@ -34,7 +34,7 @@ export class ClusterState {
   lead(epoch: number): void {
     assert(this.#state.epoch === undefined, 'an epoch begins within another one');
     for (const { store } of this.#state.databases.values()) {
-      assert(!store.speculative, 'an epoch begins with speculation');
+      assert(!store.speculative, 'an epoch begins with uncommitted changes');
     }
     // Drop any multi-entry transaction left half committed by this node's earlier leadership, as it cannot complete.
     // Followers drop it when the next leader's first entry, or the next large transaction, arrives.
@@ -58,14 +58,17 @@ export class ClusterState {
       if (first?.seal !== undefined) database.store.gatherSealed(first.seal, first.committedPages);
       database.endEpoch();
       database.store.revert();
-      assert(!database.store.speculative, 'speculation survives a revert');
+      assert(!database.store.speculative, 'uncommitted changes remain after a revert');
     }
     this.#state.sealer.dropped();
   }
 
   publish({ epoch, database: name, sequence, index, isLast }: DecisionOf<'publish'>): void {
     const state = this.#state;
-    assert(epoch === state.epoch, () => `publish of epoch ${epoch} in ${state.epoch}`);
+    assert(
+      epoch === state.epoch,
+      () => `a seal of epoch ${epoch} is published in epoch ${state.epoch}`,
+    );
     const database = state.databases.get(name);
     const live = database?.inFlight[0];
     assert(
@@ -88,7 +91,10 @@ export class ClusterState {
   /** Removes a database whose deletion was committed. Requests that were waiting for it find an empty database. */
   #deleted(old: MachineDatabase): void {
     const state = this.#state;
-    assert(old.store.unsealedPages === 0 && old.inFlight.length === 0, 'writes after a deletion');
+    assert(
+      old.store.unsealedPages === 0 && old.inFlight.length === 0,
+      'a deleted database has pending writes',
+    );
     const reason = failure('DATABASE_DELETED', 'the database was deleted', {
       rawCode: SQLITE.ABORT,
     });
@@ -143,7 +149,10 @@ export class ClusterState {
    * QuorateError if the command cannot be decoded or does not fit the database; the node must then stop (M2).
    */
   apply({ index, command: bytes }: DecisionOf<'apply'>): void {
-    assert(this.#state.epoch === undefined, 'a command is applied while this node executes');
+    assert(
+      this.#state.epoch === undefined,
+      'a command is applied while this node is executing writes as the leader',
+    );
     const command = decodeCommand(bytes);
     // Ignore the OPEN, UNDO and CHECKPOINT commands, which old dqlite versions write and which change no pages.
     if (command.kind === 'frames') this.#applyPages(index, command);
@@ -154,7 +163,7 @@ export class ClusterState {
     const state = this.#state;
     const database = state.database(command.database);
     const { store } = database;
-    assert(!store.speculative, 'a command is applied over speculation (M2)');
+    assert(!store.speculative, 'a command is applied over uncommitted changes (M2)');
     this.#continueTransaction(database, command);
     if (!command.isLast) {
       store.gather(command);
@@ -191,7 +200,7 @@ export class ClusterState {
     if (gathered === before) return;
     throw new QuorateError(
       'MALFORMED',
-      `an entry follows ${before} pages of its transaction, and ${gathered} are here`,
+      `a log entry continues a transaction after ${before} pages, but this node has received ${gathered} pages of that transaction`,
     );
   }
 
@@ -213,12 +222,18 @@ export class ClusterState {
   }
 
   #advanceTo(index: LogIndex): void {
-    assert(index > this.#state.applied, () => `${index} after ${this.#state.applied}`);
+    assert(
+      index > this.#state.applied,
+      () => `index ${index} is not above the applied index ${this.#state.applied}`,
+    );
     this.#state.applied = index;
   }
 
   beginRestore(message: DecisionOf<'restore-begin'>): void {
-    assert(this.#state.epoch === undefined, 'a snapshot is restored while this node executes');
+    assert(
+      this.#state.epoch === undefined,
+      'a snapshot is restored while this node is executing writes as the leader',
+    );
     this.#restorer?.abandon();
     this.#restorer = new SnapshotRestorer(this.#state, message);
   }

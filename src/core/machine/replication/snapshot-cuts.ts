@@ -122,7 +122,10 @@ export class SnapshotCuts {
         this.takeWaiting();
         return;
       }
-      const { database, pin } = must(parts.get(pages.database), 'pages of no database');
+      const { database, pin } = must(
+        parts.get(pages.database),
+        'the stored pages belong to no database of the snapshot',
+      );
       count += pages.numbers.length;
       // Skip a database that was deleted while the checkpoint was being written.
       if (database.store.closed) continue;
@@ -139,7 +142,8 @@ export class SnapshotCuts {
   }
 }
 
-const TOO_OLD = 'the state that is being read is too old: too much has changed since';
+const TOO_OLD =
+  'the snapshot being read was discarded to free memory, because too much data has changed since it was taken';
 
 /** Yields the pages in batches. The caller passes each batch's buffer back, to be reused for the next batch. */
 function* piecesOf(parts: readonly Part[], isForFile: boolean): Pieces {

@@ -50,12 +50,12 @@ export class SnapshotRestorer {
     this.#decoder = new SnapshotDecoder({
       database: (name) => this.#begin(name),
       page: (number, image) => {
-        const built = must(this.#current, 'a page of no database');
+        const built = must(this.#current, 'a snapshot page arrives before its database');
         // List each page only once: a snapshot from C dqlite may contain a page again in its WAL part.
         if (!built.store.isInSlot(number)) built.loaded.push(number);
         built.store.loadPage(number, image, 0);
       },
-      end: (pages) => this.#end(must(this.#current, 'the end of no database'), pages),
+      end: (pages) => this.#end(must(this.#current, 'a database ends before it has begun'), pages),
     });
   }
 
@@ -124,11 +124,17 @@ export class SnapshotRestorer {
       return;
     }
     if (stated > pages) {
-      throw new QuorateError('MALFORMED', `the snapshot has ${pages} of ${stated} pages`);
+      throw new QuorateError(
+        'MALFORMED',
+        `a database in the snapshot is incomplete: it has only ${pages} of its ${stated} pages`,
+      );
     }
     const problem = pageOneProblem(pageOne, stated);
     if (problem !== undefined) {
-      throw new QuorateError('MALFORMED', `page 1 of a database in the snapshot: ${problem}`);
+      throw new QuorateError(
+        'MALFORMED',
+        `a database in the snapshot has an invalid header: ${problem}`,
+      );
     }
     built.pages = stated;
   }
@@ -153,7 +159,7 @@ export class SnapshotRestorer {
   /** Replaces all old databases by the new ones. */
   swap(): void {
     const { databases, directory } = this.#state;
-    assert(this.#error === undefined, 'a broken snapshot is not put in place');
+    assert(this.#error === undefined, 'a damaged snapshot must not be installed');
     const old = [...databases.values()];
     databases.clear();
     for (const { name, store, isStored } of this.#built.values()) {

@@ -95,7 +95,7 @@ describe('cuts', () => {
     world.others.length = 0;
     world.send({ kind: 'read-cut', id: 5 });
     expect(world.others).toMatchObject([
-      { kind: 'cut-changes', id: 5, changes: [], error: expect.stringContaining('too old') },
+      { kind: 'cut-changes', id: 5, changes: [], error: expect.stringContaining('discarded') },
     ]);
     world.send({ kind: 'read-cut', id: 5 });
     world.send({ kind: 'release-cut', id: 5 });

@@ -99,7 +99,7 @@ export class TextCursor implements WorkCursor {
     this.index++;
     this.sql = undefined;
     if (sql === undefined || !this.#isScript || statement.sql.length === sql.length) return;
-    assert(statement.tail > this.#offset, 'a statement of no bytes');
+    assert(statement.tail > this.#offset, 'a statement has zero length');
     this.#text ??= utf8(sql);
     this.#offset = statement.tail;
     this.#taken += this.#takenNow;
@@ -175,9 +175,13 @@ export class BatchCursor implements WorkCursor {
 export function checkWithinBatch(sql: string): void {
   const { kind } = classify(sql);
   if (kind !== 'begin' && kind !== 'commit' && kind !== 'rollback') return;
-  throw new QuorateError('BATCH_TRANSACTION', 'a batch is a transaction by itself', {
-    rawCode: SQLITE.ERROR,
-  });
+  throw new QuorateError(
+    'BATCH_TRANSACTION',
+    'a batch is already a transaction: remove BEGIN, COMMIT and ROLLBACK from it',
+    {
+      rawCode: SQLITE.ERROR,
+    },
+  );
 }
 
 /** Returns undefined for work without statements. */
@@ -210,7 +214,7 @@ function withoutTail(statement: Statement | undefined, sql: string): Statement |
   const rest = sql.slice(statement.sql.length);
   if (statementStart(rest) >= rest.length) return statement;
   statement.release();
-  const text = 'the text has more than one statement: use executeMultiple, or batch';
+  const text = 'the SQL contains more than one statement: use executeMultiple() or batch()';
   throw new QuorateError('STATEMENT_TAIL', text, { rawCode: SQLITE.ERROR });
 }
 
@@ -235,7 +239,7 @@ export function parameterIndex(statement: Statement, name: string): number {
 }
 
 export function tooManyParameters(count: number, { parameterCount }: Statement): QuorateError {
-  const message = `${count} parameters for a statement that has ${parameterCount}`;
+  const message = `too many parameters: got ${count}, but the statement takes ${parameterCount}`;
   return parameterError(message, SQLITE.RANGE);
 }
 

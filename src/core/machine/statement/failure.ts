@@ -21,7 +21,7 @@ export function attempt<T>(work: () => T): T | undefined {
 
 /** The error for a statement that writes where only reading is allowed. */
 export function readOnly(
-  message = "a transaction or batch of mode 'read' cannot write: begin it with mode 'write'",
+  message = "a transaction or batch in mode 'read' cannot write: use mode 'write'",
   cause?: unknown,
 ): QuorateError {
   return new QuorateError('SQLITE_READONLY', message, {
@@ -39,7 +39,7 @@ export function needsOwnConnection(error: unknown): boolean {
 /** The failure of a transaction whose old database version was discarded to free memory (S5). */
 export const TOO_OLD: RequestFailure = failure(
   'SNAPSHOT_TOO_OLD',
-  'others needed the memory of the old data that it read',
+  'the snapshot being read was discarded to free memory: retry, and keep reads short',
   { rawCode: SQLITE.ABORT, retryable: true },
 );
 
@@ -60,7 +60,7 @@ export const INTERRUPTED: RequestFailure = failure('SQLITE_INTERRUPT', 'interrup
   rawCode: SQLITE.INTERRUPT,
 });
 
-export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request ran into its deadline', {
+export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request exceeded its deadline', {
   rawCode: SQLITE.INTERRUPT,
 });
 
@@ -71,20 +71,20 @@ export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request ran int
 export const idleFor = (idleMs: number): RequestFailure =>
   failure(
     'TRANSACTION_IDLE',
-    `nothing happened in it for ${idleMs} ms (${limitNamed('transactionIdleMs')}); were its statements run on the database instead of the transaction (db.execute for tx.execute)? Those wait until it has ended`,
+    `it was idle for ${idleMs} ms (${limitNamed('transactionIdleMs')}); check that its statements use tx.execute and not db.execute, whose writes wait until the transaction has ended`,
     { rawCode: SQLITE.BUSY_SNAPSHOT },
   );
 
 export const STALLED: RequestFailure = failure(
   'QUERY_STALLED',
-  'the client read no rows, and others needed the connection',
+  'the query was aborted because the client stopped reading its rows while other requests were waiting for a connection: read each stream to its end, or close it',
   { rawCode: SQLITE.ABORT },
 );
 
 export const statementTooLong = (limitMs: number): RequestFailure =>
   failure(
     'STATEMENT_TOO_LONG',
-    `the statement took longer than ${limitMs} ms, the limit of a node without threads of its own; start the node with threads: true`,
+    `the statement took longer than ${limitMs} ms, which is the limit for a node without worker threads; start the node with threads: true (--threads on)`,
     { rawCode: SQLITE.INTERRUPT },
   );
 
@@ -92,7 +92,7 @@ export const statementTooLong = (limitMs: number): RequestFailure =>
 export const madeRoom = (limitMs: number): RequestFailure =>
   failure(
     'STATEMENT_TOO_LONG',
-    `the query took longer than ${limitMs} ms while others waited for its thread (${limitNamed('transactionTotalMs')}); give it a limit of its own (timeoutMs)`,
+    `the query took longer than ${limitMs} ms while other queries were waiting for its thread (${limitNamed('transactionTotalMs')}); pass timeoutMs to let it run longer`,
     { rawCode: SQLITE.INTERRUPT },
   );
 
@@ -107,20 +107,20 @@ export const TRANSACTION_TOO_LONG: RequestFailure = failure(
 
 export const QUEUE_TIMED_OUT: RequestFailure = failure(
   'WRITE_QUEUE_TIMEOUT',
-  `database is locked: the turn to write did not come in time (${limitNamed('writeQueueMs')})`,
+  `database is locked: timed out waiting for the write lock (${limitNamed('writeQueueMs')})`,
   { rawCode: SQLITE.BUSY, retryable: true },
 );
 
 export const QUEUE_FULL: RequestFailure = failure(
   'WRITE_QUEUE_FULL',
-  `too many writes wait for this database (${limitNamed('writeQueue')})`,
+  `too many writes are waiting for this database (${limitNamed('writeQueue')})`,
   { rawCode: SQLITE.BUSY, retryable: true },
 );
 
 export const EMPTY_STATEMENT: RequestFailure = failure('EMPTY_STATEMENT', 'empty statement');
 
 const nameRule = (lengthMax: number): string =>
-  `use 1 to ${lengthMax} of A-Z a-z 0-9 . _ -, no leading dot, and neither -wal nor -journal at the end`;
+  `use 1 to ${lengthMax} characters from A-Z a-z 0-9 . _ -, and do not start with a dot or end in -wal or -journal`;
 
 export const badName = (
   name: string,
@@ -128,24 +128,24 @@ export const badName = (
 ): RequestFailure =>
   failure(
     'DATABASE_NAME',
-    `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: ${name.includes('*') ? 'it is a pattern, and one database is needed here' : nameRule(lengthMax)}`,
+    `${JSON.stringify(name.slice(0, 100))} cannot be the name of a new database: ${name.includes('*') ? 'it is a pattern, but this operation needs a single database' : nameRule(lengthMax)}`,
     { rawCode: SQLITE.ERROR },
   );
 
 export const LEFT_OPEN: RequestFailure = failure(
   'TRANSACTION_OPEN',
-  'the text leaves a transaction open, and was rolled back: use transaction(), or end it in the same text',
+  'the SQL left a transaction open, so that transaction was rolled back: use db.transaction(), or send BEGIN and COMMIT in the same script',
   { rawCode: SQLITE.ERROR },
 );
 
 export const STATE_LOST: RequestFailure = failure(
   'SESSION_STATE',
-  'the statement only changes its connection, and that of a single call ends with the call: run it in one script with what needs it (db.executeMultiple), or on a connection that you hold (db.connection())',
+  'the statement only changes connection state, which is lost when the call ends: run it in one script with the statements that depend on it (db.executeMultiple), or on a dedicated connection (db.connection())',
   { rawCode: SQLITE.ERROR },
 );
 
 export const COUNTERS_LOST: RequestFailure = failure(
   'SESSION_STATE',
-  'last_insert_rowid(), changes() and total_changes() are about earlier statements of the same connection, and a single call has none: use lastInsertRowid and rowsAffected of the result, or RETURNING, or run both in a transaction, a batch or on a connection that you hold (db.connection())',
+  'last_insert_rowid(), changes() and total_changes() refer to earlier statements on the same connection, but separate calls do not share a connection: use lastInsertRowid and rowsAffected from the result of the write, use RETURNING, or run both statements in a transaction, in a batch or on a dedicated connection (db.connection())',
   { rawCode: SQLITE.ERROR },
 );

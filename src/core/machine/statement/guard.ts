@@ -199,7 +199,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /** Marks a request as running, just before SQLite is called for it. The caller must reset `running` afterwards. */
   #enter(request: Job): void {
-    assert(this.running === undefined, 'SQL inside SQL');
+    assert(this.running === undefined, 'another request is already running SQL');
     this.running = request;
     if (this.#suspended.length === 0) this.#epochEnded = false;
     this.refusal = this.#epochEnded ? DQLITE.NOT_LEADER : 0;
@@ -228,7 +228,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     const { cursor, session, submit } = request;
     const { format } = submit;
     const { hasColumns } = statement;
-    assert(cursor !== undefined, 'nothing to run');
+    assert(cursor !== undefined, 'the request has no statement to run');
     connection.counters = session.counters;
     const rowsBefore = request.rows.length;
     const { isDml, kind, target } = classify(statement.sql);

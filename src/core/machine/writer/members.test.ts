@@ -45,15 +45,16 @@ test('fewer pages may stay unsealed while a member may be a C node, which keeps 
 
 test('definitions that need vectors or the log of changed rows wait until all members have these', () => {
   const index = 'CREATE INDEX i ON t(libsql_vector_idx(v))';
-  const refused = /^b:1 runs an older version or C dqlite, .* with libsql_vector_idx\(\)/;
+  const refused =
+    /^member b:1 runs an older version of Quorate or C dqlite, .* uses libsql_vector_idx\(\)/;
   expect(membersBeside('c').definitionRefused(index)).toMatch(refused);
-  expect(membersBeside('silent').definitionRefused(index)).toMatch(/^b:1 does not answer, /);
+  expect(membersBeside('silent').definitionRefused(index)).toMatch(/^member b:1 does not answer /);
   expect(membersBeside('quorate').definitionRefused(index)).toMatch(refused);
   expect(membersBeside('quorate', { newTriggers: true }).definitionRefused(index)).toBeUndefined();
   expect(membersBeside('unknown').definitionRefused(index)).toBeUndefined();
   const trigger =
     'CREATE TRIGGER r AFTER DELETE ON t BEGIN INSERT INTO __quorate_row SELECT 1; END';
-  expect(membersBeside('c').definitionRefused(trigger)).toContain('a log of changed rows');
+  expect(membersBeside('c').definitionRefused(trigger)).toContain('change data capture');
   expect(
     membersBeside('c').definitionRefused('CREATE TABLE vector(v F32_BLOB(3))'),
   ).toBeUndefined();
@@ -66,7 +67,9 @@ test.each([
   'CREATE INDEX i ON t("libsql_vector_idx"(v) DESC)',
 ])('%s waits until all members can read it', (index) => {
   const older = membersBeside('quorate', { newTriggers: true });
-  expect(older.definitionRefused(index)).toMatch(/^b:1 runs an older version, which cannot read/);
+  expect(older.definitionRefused(index)).toMatch(
+    /^member b:1 runs an older version of Quorate, which cannot read/,
+  );
   const current = membersBeside('quorate', { newTriggers: true, vectorDefinitions: true });
   expect(current.definitionRefused(index)).toBeUndefined();
 });

@@ -86,8 +86,8 @@ export class Members {
     const limit = `the transaction changes more than ${Math.floor(this.transactionBytes / 2 ** 20)} MiB of pages`;
     if (!this.#isHeldBack) return `${limit} (${limitNamed('transactionBytes')})`;
     return (
-      `${limit} (${limitNamed('singleEntryBytes')}): it has to be one entry of the log, because ${this.#old.join(', ')} ` +
-      'runs an older version or C dqlite, or was not reached since this node leads'
+      `${limit} (${limitNamed('singleEntryBytes')}): it must fit into one log entry, because member ${this.#old.join(', ')} ` +
+      'runs an older version of Quorate or C dqlite, or has not been reachable since this node became the leader'
     );
   }
 
@@ -106,11 +106,11 @@ export class Members {
     const vectors = vectorFunction(sql);
     if (vectors === undefined && !sql.includes(ROW_LOG)) return undefined;
     const all = lacking.map(({ address }) => address).join(', ');
-    const what = vectors === undefined ? 'a log of changed rows' : `${vectors}()`;
+    const what = vectors === undefined ? 'change data capture' : `${vectors}()`;
     if (lacking.every(({ make }) => make === 'silent')) {
-      return `${all} does not answer, and may run an older version, which cannot write to a table with ${what}: start or remove that member first`;
+      return `member ${all} does not answer and may run an older version of Quorate, which cannot write to a table that uses ${what}: start or remove that member first`;
     }
-    return `${all} runs an older version or C dqlite, which cannot write to a table with ${what}: upgrade or replace that member first`;
+    return `member ${all} runs an older version of Quorate or C dqlite, which cannot write to a table that uses ${what}: upgrade or replace that member first`;
   }
 
   #vectorIndexRefused(sql: string): string | undefined {
@@ -118,8 +118,8 @@ export class Members {
     if (lacking.length === 0 || !isVectorDefinition(sql) || isPlainVectorIndex(sql))
       return undefined;
     return (
-      `${lacking.join(', ')} runs an older version, which cannot read this definition of a vector index: upgrade that member first, ` +
-      "or write it as ON table (libsql_vector_idx(column, 'setting')), with settings in lower case and without comments"
+      `member ${lacking.join(', ')} runs an older version of Quorate, which cannot read this definition of a vector index: upgrade that member first, ` +
+      "or define the index as ON table (libsql_vector_idx(column, 'setting')), with settings in lower case and without comments"
     );
   }
 
@@ -128,8 +128,8 @@ export class Members {
     const syntax = this.#c.length === 0 ? undefined : newerSyntax(sql);
     if (syntax === undefined) return undefined;
     return (
-      `${this.#cNames()}, whose SQLite may not know ${syntax.name} (${syntax.since} does) and could not open the database any more: ` +
-      'write this without, or replace that member first'
+      `${this.#cNames()}, whose SQLite may not support ${syntax.name} (added in SQLite ${syntax.since}) and would then fail to open the database: ` +
+      'avoid this syntax, or replace that member with a Quorate node first'
     );
   }
 
@@ -142,13 +142,13 @@ export class Members {
     const other = [...databases].find((each) => each.startsWith(name) || name.startsWith(each));
     if (other === undefined) return undefined;
     return (
-      `${this.#cNames()} and may take the databases ${name} and ${other} for one, because one name begins with the other: ` +
-      'choose a name of which this is not true'
+      `${this.#cNames()}, which may confuse the databases ${name} and ${other} because one name is a prefix of the other: ` +
+      'choose a different name'
     );
   }
 
   #cNames(): string {
     const names = this.#c;
-    return `${names.join(', ')} ${names.length === 1 ? 'seems to be a C node' : 'seem to be C nodes'}`;
+    return `${names.join(', ')} ${names.length === 1 ? 'seems to be a C dqlite node' : 'seem to be C dqlite nodes'}`;
   }
 }

@@ -68,7 +68,10 @@ class BreaksOlderCode extends QuorateError {
   readonly broken: BrokenCode;
 
   constructor(migration: string, broken: BrokenCode) {
-    super('MIGRATION_BLOCKED', `${migration} waits, since older code would break: ${broken.why}`);
+    super(
+      'MIGRATION_BLOCKED',
+      `${migration} cannot be applied yet, because older code would break: ${broken.why}`,
+    );
     this.broken = broken;
   }
 }
@@ -140,7 +143,10 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
   const { state, job, database, connection } = work;
   const { session } = job;
   if (session.id === 0) {
-    throw new QuorateError('SCHEMA_BAD_REQUEST', "'begin' needs a session that stays open");
+    throw new QuorateError(
+      'SCHEMA_BAD_REQUEST',
+      "the migration request 'begin' needs a session that stays open between requests",
+    );
   }
   const applied = noteAttempt(work, request, request.checksum);
   if (applied !== undefined) return applied;
@@ -177,12 +183,12 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
       statements.isAwaited(work.database.name, id),
     );
     if (silent !== undefined) {
-      const why = `${request.name} waits some seconds until the new leader knows which statements ${who(silent.id, silent.release)} runs`;
+      const why = `${request.name} is waiting a few seconds for instance ${who(silent.id, silent.release)} to tell the new leader which SQL statements it runs`;
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
     turn.store.reopen();
     // Store this error in advance. It stays as the attempt's result if the program or the leader dies midway.
-    const error = `it did not finish, because ${who(request.by, request.release)}, which had requested it, or the leader stopped`;
+    const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(request.by, request.release)}, stopped`;
     turn.store.job(turn.entry).attempt(error);
     return undefined;
   });
@@ -199,7 +205,7 @@ function refuseAheadOfTemplate(work: SchemaWork, { store, program, entry }: Turn
     const template = new SchemaStore(sql, store.namespace);
     const isUsed = template.participants().length > 0;
     if (!isUsed || isApplied(program, template.state(), entry.name)) return;
-    const why = `${entry.name} waits until it is applied to ${name}, the template of this database`;
+    const why = `${entry.name} is waiting until it has been applied to ${name}, the template of this database`;
     throw new QuorateError('MIGRATION_BLOCKED', why);
   });
 }
@@ -241,10 +247,13 @@ function turnOf(
   const program = store.registered(request.manifest);
   const entry = program.entry(name);
   if (entry === undefined || program.manifest.namespace !== namespace) {
-    throw new QuorateError('MIGRATION_UNKNOWN', `there is no migration ${name} in '${namespace}'`);
+    throw new QuorateError(
+      'MIGRATION_UNKNOWN',
+      `there is no migration ${name} in namespace '${namespace}'`,
+    );
   }
   if (checksum !== '' && checksum !== entry.checksum) {
-    const why = `${name}: the sent text has the checksum ${checksum}, but this program has registered ${entry.checksum}: this is a bug in the program`;
+    const why = `${name}: the SQL that the client sent has the checksum ${checksum}, but the client registered ${entry.checksum} for this migration: this is a bug in the client`;
     throw new QuorateError('CHECKSUM_MISMATCH', why);
   }
   const presence = participants.presence();
@@ -306,7 +315,7 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   const { state, job, connection } = work;
   const { name } = request;
   if (connection.tooLarge) {
-    const message = `${name}: ${state.members.tooLarge}; do it in batches`;
+    const message = `${name}: ${state.members.tooLarge}; split the migration into batches`;
     return { ...failureOf(error), code: 'MIGRATION_TOO_LARGE', message, rawCode: SQLITE.FULL };
   }
   const plain = explain(job, connection, state, error);
@@ -323,7 +332,7 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
     case 'statement':
       return { ...stall, message: `${name}: ${plain.message} (${place})` };
     case 'timeout': {
-      const limit = `the request for it had to end after ${job.submit.timeoutMs} ms`;
+      const limit = `the request to apply this migration timed out after ${job.submit.timeoutMs} ms`;
       return { ...plain, message: `${name}: ${limit} (${place})` };
     }
     default:

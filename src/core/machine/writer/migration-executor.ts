@@ -53,7 +53,7 @@ export class MigrationExecutor {
   /** Runs one step of a request. Returns false if it must wait or has ended. */
   advance(job: SessionJob, database: MachineDatabase): boolean {
     const { work } = job.submit;
-    assert(work.action === 'schema', 'no request about the schema');
+    assert(work.action === 'schema', 'not a schema request');
     const request = parseSchemaRequest(work.json);
     if (this.#participants.epoch !== this.#state.epoch) {
       this.#participants = new SchemaParticipants(this.#state);
@@ -64,7 +64,7 @@ export class MigrationExecutor {
       return this.#tell(job, answerFromMemory(this.#participants, database.name, request));
     }
     if (job.session.ownConnection !== undefined) {
-      const why = `'${request.op}' cannot be asked inside a transaction`;
+      const why = `the migration request '${request.op}' is not allowed inside a transaction`;
       throw new QuorateError('SCHEMA_BAD_REQUEST', why);
     }
     if (!this.#state.queue.admit(database, job, true)) return false;
@@ -99,7 +99,10 @@ export class MigrationExecutor {
     const { session } = job;
     const { ownConnection: connection, migration } = session;
     if (connection === undefined || migration?.turn.request.run !== run) {
-      throw new QuorateError('SCHEMA_BAD_REQUEST', 'this session has no migration that could end');
+      throw new QuorateError(
+        'SCHEMA_BAD_REQUEST',
+        'cannot finish the migration, because it is not running in this session',
+      );
     }
     const base = session.base ?? state.observedHead(database);
     let answer: object | undefined;
@@ -125,7 +128,7 @@ export class MigrationExecutor {
       noteFailure(work, request, failed, reason);
       return state.fail(job, reason);
     }
-    assert(answer !== undefined, 'a migration that ended has a report');
+    assert(answer !== undefined, 'a finished migration has no report');
     return this.#answer(job, answer);
   }
 

@@ -50,8 +50,8 @@ export function checkReferences(session: WriterSession, connection: Connection):
     if (hit.size === 0) continue;
     throw new QuorateError(
       'DROP_CASCADES',
-      `the transaction would end with ${table} dropped, while rows of ${[...hit].join(', ')} refer to it. To keep them so, run PRAGMA foreign_keys = OFF ` +
-        `before the transaction, on a connection of its own (db.connection()); if their loss is meant, DELETE FROM ${quoteIdentifier(table)} before the drop`,
+      `the transaction would end with ${table} dropped, while rows of ${[...hit].join(', ')} refer to it. To keep those rows unchanged, run PRAGMA foreign_keys = OFF ` +
+        `before the transaction, on a dedicated connection (db.connection()); to let the foreign keys take effect, run DELETE FROM ${quoteIdentifier(table)} before you drop the table`,
       { rawCode: SQLITE.ERROR },
     );
   }

@@ -174,7 +174,7 @@ describe('a session', () => {
     for (const session of [A, B]) {
       const end = world.end(world.statement('delete from parent', [], session));
       expect(end).toMatchObject({
-        failure: { code: 'TX_ABORTED', message: expect.stringContaining('with its settings') },
+        failure: { code: 'TX_ABORTED', message: expect.stringContaining('so its settings') },
       });
     }
     expect(children(world)).toBe(3);

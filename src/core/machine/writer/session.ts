@@ -68,7 +68,7 @@ export class WriterSession extends SqlSession {
   }
 
   takeSessionConnection(database: MachineDatabase, naming?: Naming): Connection {
-    assert(this.ownConnection === undefined, 'a session has one connection');
+    assert(this.ownConnection === undefined, 'the session already has a connection');
     this.ownConnection = database.takeSessionConnection(naming);
     this.database = database;
     return this.ownConnection;

@@ -151,7 +151,7 @@ describe('aborts (M12)', () => {
     expect(world.code(waiting)).toBe('done');
     const insert = world.statement("insert into t values(5, 'e')", [], A);
     const message =
-      'the transaction was rolled back by the server: nothing happened in it for 5000 ms (limits.transactionIdleMs, quorate start --transaction-idle-ms); were its statements run on the database instead of the transaction (db.execute for tx.execute)? Those wait until it has ended';
+      'the transaction was rolled back by the server: it was idle for 5000 ms (limits.transactionIdleMs, quorate start --transaction-idle-ms); check that its statements use tx.execute and not db.execute, whose writes wait until the transaction has ended';
     expect(world.end(insert)).toMatchObject({
       failure: { code: 'TX_ABORTED', rawCode: 517, message },
     });

@@ -86,12 +86,12 @@ describe('plain clients and migrations', () => {
     expect(await client.exec(WRITE)).toMatchObject({ type: 'result' });
     await control('undeclared-policy', 'read-only');
     expect(await client.exec(WRITE)).toMatchObject(
-      failed(/^SCHEMA_UNDECLARED: .*declare which migrations/),
+      failed(/^SCHEMA_UNDECLARED: .*declare their migrations/),
     );
     expect(await client.query(READ)).toMatchObject({ type: 'rows' });
     await control('undeclared-policy', 'refuse');
     expect(await client.query(READ)).toMatchObject(
-      failed(/^SCHEMA_UNDECLARED: .*declare which migrations/),
+      failed(/^SCHEMA_UNDECLARED: .*declare their migrations/),
     );
     const other = await plain(declared(OLD));
     expect(await other.exec(WRITE)).toMatchObject({ type: 'result' });

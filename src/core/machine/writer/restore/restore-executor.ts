@@ -23,7 +23,7 @@ const IDLE_MS = 60_000;
 
 const DROPPED = failure(
   'TX_ABORTED',
-  `the leader has dropped the restore: leadership has changed, or nothing arrived for ${IDLE_MS / 1000} s`,
+  `the restore was aborted, because the leader changed or received no data for ${IDLE_MS / 1000} s: run the restore again`,
   { retryable: true },
 );
 
@@ -43,7 +43,7 @@ export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
   const { state, job, database } = work;
   const { session } = job;
   if (session.id === 0 || session.inTransaction || session.ownConnection !== undefined) {
-    throw outOfOrder('it needs a stream of its own');
+    throw outOfOrder('it needs a session without an open transaction or connection state');
   }
   if (step.step === 'commit' && !state.queue.admit(database, job, true)) return false;
   try {
@@ -108,7 +108,7 @@ function checkTarget(database: MachineDatabase, { replaces, tables }: RestoreGoa
   if (!replaces && database.store.head.pages > 0) {
     throw new QuorateError(
       'DATABASE_EXISTS',
-      `the database ${database.name} exists already: choose another name, or replace it (replace, --replace)`,
+      `the database ${database.name} already exists: choose another name, or overwrite it with the replace option (--replace)`,
     );
   }
   // A whole database brings its history of migrations along. A single table changes the schema without a migration.
@@ -125,13 +125,16 @@ function checkSize(pages: number, pagesMax: number): void {
   if (pages <= pagesMax) return;
   throw new QuorateError(
     'DATABASE_TOO_LARGE',
-    `the source has ${pages} pages, and a database of this cluster at most ${pagesMax} (${limitNamed('databasePages')})`,
+    `the database to restore or copy has ${pages} pages, but this cluster allows at most ${pagesMax} (${limitNamed('databasePages')})`,
   );
 }
 
 function checkWrittenPages({ members }: MachineParts, pages: number): void {
   if (pages * PAGE_SIZE_BYTES <= members.transactionBytes) return;
-  throw new QuorateError('TX_TOO_LARGE', `a restore is one transaction, and ${members.tooLarge}`);
+  throw new QuorateError(
+    'TX_TOO_LARGE',
+    `a restore runs as a single transaction, and ${members.tooLarge}`,
+  );
 }
 
 function commit(work: RestoreWork, staging: Staging): object {
@@ -159,7 +162,10 @@ function openSource({ engine, guard }: MachineParts, fork: ForkStore): SchemaSql
     return new SchemaSql(engine.open(fork, { hooks }));
   } catch (error) {
     if (!isUnreadable(error)) throw error;
-    throw new QuorateError('NOT_A_DATABASE', `the source cannot be used: ${error.message}`);
+    throw new QuorateError(
+      'NOT_A_DATABASE',
+      `the database to restore or copy is not usable: ${error.message}`,
+    );
   }
 }
 

@@ -33,7 +33,11 @@ export function restoreTables(
 ): RestoredTables {
   const found = new Map(names.map((name) => findTable(source, name)).map((one) => [one.name, one]));
   for (const name of found.keys()) {
-    refuseColumnChange(source, name, 'was in progress in the source: restore another moment');
+    refuseColumnChange(
+      source,
+      name,
+      'was in progress in the backup: restore a different point in time',
+    );
     refuseColumnChange(target, name, 'is in progress: finish or roll back that migration first');
   }
   const counters = new Map([...found.keys()].map((name) => [name, counterOf(target, name)]));
@@ -63,12 +67,14 @@ function findTable(source: SchemaSql, wanted: string): SourceTable {
     source.texts`select name, type from pragma_table_list(${wanted}) where schema = 'main'`;
   if (name === undefined || isInternalName(name)) {
     throw noSuchTable(
-      `the source has no table ${wanted}. If it was dropped before that moment, restore an earlier one`,
+      `the database to restore from has no table ${wanted}. If the table had already been dropped, restore an earlier point in time`,
     );
   }
   if (type === 'view') throw noSuchTable(`${name} is a view, not a table`);
   if (type === 'shadow') {
-    throw noSuchTable(`${name} is a part of the virtual table ${ownerOf(name)}: restore that one`);
+    throw noSuchTable(
+      `${name} is a shadow table of the virtual table ${ownerOf(name)}: restore ${ownerOf(name)} instead`,
+    );
   }
   const [[sql]] =
     source.texts`select sql from sqlite_schema where type = 'table' and name = ${name}`;
@@ -92,7 +98,7 @@ function refuseTakenName(target: SchemaSql, table: string, object: string, type:
   if (owner === undefined) return;
   throw new QuorateError(
     'SCHEMA_UNUSABLE',
-    `${table} cannot be restored, because its ${type} ${object} already exists on ${owner}: drop that ${type} first, or restore into a new database (as, --as)`,
+    `${table} cannot be restored, because its ${type} ${object} already exists on ${owner}: drop that ${type} first, or restore into a new database with the "as" option (--as)`,
   );
 }
 
@@ -101,7 +107,7 @@ function refuseColumnChange(database: SchemaSql, table: string, advice: string):
   if (!dependentsOf(database, table).some(([name]) => name.startsWith(CHANGE_PREFIX))) return;
   throw new QuorateError(
     'SCHEMA_UNUSABLE',
-    `${table} cannot be restored by itself, because a change of its columns ${advice}`,
+    `${table} cannot be restored by itself, because a migration that changes its columns ${advice}`,
   );
 }
 
