@@ -645,7 +645,7 @@ describe('page store in specific cases', () => {
     expect(() => h.store.apply(update, LIMITS.databasePages + 1, 1)).toThrow(/too large/);
     expect(h.store.published.pages).toBe(0);
     h.write([2], undefined, true);
-    expect(() => h.store.apply(update, 3, 1)).toThrow(/speculation/);
+    expect(() => h.store.apply(update, 3, 1)).toThrow(/uncommitted changes/);
   });
 
   test('a page 1 with size 0 makes a database of one page, marked deleted', () => {
