@@ -133,9 +133,10 @@ export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote)
   if (!raft.quarantined && (ordered || !leaderIsAlive(raft))) {
     if (!request.preVote && request.term > raft.term) becomeFollower(raft, request.term);
     granted = raft.installation === undefined && deservesVote(raft, request);
-    // The candidate's log is behind this node's, so this node campaigns soon: it might win instead.
-    if (request.preVote && raft.role === 'follower' && !hasOwnLog(raft, request))
-      raft.hurryElection();
+    // The candidate's log is behind this node's, so this node campaigns soon: it might win instead. That also holds if
+    // its own pre-vote has come too early, and was refused. An election that is under way keeps its time.
+    const mayHurry = raft.role === 'follower' || raft.candidacy?.phase === 'pre-vote';
+    if (request.preVote && mayHurry && !hasOwnLog(raft, request)) raft.hurryElection();
   }
   if (granted && !request.preVote) {
     // The candidate seldom has to wait: the same request ends the holder's lease, and the holder's vote is enough.

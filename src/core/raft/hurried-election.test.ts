@@ -85,6 +85,30 @@ test('a leader whose process has ended has a successor before an election timeou
   }
 });
 
+test('a candidate that was refused tries again soon, if its rival has the shorter log', () => {
+  for (const seed of SEEDS) {
+    const run = started(seed);
+    const leader = must(run.leader, 'a leader');
+    const term = must(leader.raft, 'a running leader').term;
+    const behind = must(
+      run.nodes.find((node) => node !== leader),
+      'a follower',
+    );
+    run.pass(1000);
+    run.cluster.crash(behind);
+    const data = new Uint8Array(8);
+    run.cluster.step(leader, { kind: 'propose', term, type: 'command', data, tag: 1 });
+    run.pass(20);
+    run.cluster.crash(leader);
+    for (const node of run.nodes) run.cluster.step(node, { kind: 'gone', peer: leader.id });
+    // Just after its start a node refuses all votes, so it may refuse the first attempt of the other one.
+    run.pass(150);
+    run.cluster.start(behind);
+    run.pass(950);
+    expect(run.leader, `seed ${seed}`).toBeDefined();
+  }
+});
+
 test('a living leader continues, even if others consider it gone', () => {
   for (const seed of SEEDS) {
     const run = started(seed);
