@@ -1,6 +1,6 @@
-// Bundles modules that are loaded together into one or a few files: each thread of a node, and what programs import or
-// run. As hundreds of modules, four threads cost a start more than a second of processor time, and `import 'quorate'` a
-// quarter of one. Still fewer files would save 0.3 ms each. The compiled modules stay for everything else.
+// Bundles modules that are loaded together into one or a few files: each thread of a node, and what applications import or
+// run. Unbundled, starting the four threads takes more than a second of CPU time, and `import 'quorate'` a quarter of
+// a second. Still fewer files would save 0.3 ms each. The compiled modules stay for everything else.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,10 +20,10 @@ const THREADS = {
 };
 /**
  * Starts long after the other threads, when the package may have been replaced by another version. So a node keeps its
- * code in memory, as a single text, which Node can run only if it is CommonJS.
+ * code in memory, as a single string, which Node can run only if it is CommonJS.
  */
 const READER = 'app/threads/reader-thread.ts';
-/** What programs import, as named in package.json. */
+/** What applications import, as named in package.json. */
 const IMPORTED = {
   quorate: 'index.ts',
   'quorate-client': 'client-entry.ts',
@@ -48,14 +48,14 @@ const WITH_DUAL_PEER = ['quorate-drizzle', 'quorate-kysely'];
 const EMBEDDED = 'quorate-embedded-files.cjs';
 
 /** Matches `import { a as b } from "node:fs";` and the like, as the bundler writes them. */
-const DEAR_IMPORT = /^import (.+) from "(node:(?:fs|http|process|util))";$/gm;
+const SLOW_IMPORT = /^import (.+) from "(node:(?:fs|http|process|util))";$/gm;
 
 /**
  * Replaces expensive imports in an ES module. An `import` asks a Node module for all its exports, which loads much
  * more: 50 ms of CPU for `node:http`, 9 for `node:process`, 4 for `node:fs`; `require` takes a tenth of that.
  */
 function withCheapImports(code) {
-  const required = code.replace(DEAR_IMPORT, (_line, names, module) =>
+  const required = code.replace(SLOW_IMPORT, (_line, names, module) =>
     asConstants(names, `requireBuiltin("${module}")`),
   );
   const begin =

@@ -54,7 +54,7 @@ export function runSamples(project, compiler, options) {
   console.log(`they ran with ${packages.join(' ')}`);
 }
 
-/** Follows docs/first-hour.md: three copies of a service, whose leader is killed while guests book, and comes back. */
+/** Follows docs/first-hour.md: three instances of a service, whose leader is killed while guests book, and comes back. */
 export async function runFirstHour(project) {
   const directory = join(project, 'first-hour');
   mkdirSync(directory);
@@ -69,19 +69,19 @@ export async function runFirstHour(project) {
     return program;
   };
   try {
-    const copies = [1, 2, 3].map((number) => start('booking.mjs', `${number}`));
-    for (const copy of copies) await copy.says('serves');
+    const instances = [1, 2, 3].map((number) => start('booking.mjs', `${number}`));
+    for (const instance of instances) await instance.says('serves');
     const guests = start('guests.mjs');
     await guests.says('100 seats');
     const { members } = JSON.parse(run(bin(project, 'quorate'), ['status', '--json'], directory));
     const { address } = members.find((member) => member.leader);
     const leader = ADDRESSES.indexOf(address);
-    copies[leader].kill();
+    instances[leader].kill();
     await guests.ends();
     const back = start('booking.mjs', `${leader + 1}`);
     await back.says('serves');
     const answer = await (await fetch(`http://127.0.0.1:${8001 + leader}`)).text();
-    if (answer !== '500 seats are booked\n') throw new Error(`the copy that came back: ${answer}`);
+    if (answer !== '500 seats are booked\n') throw new Error(`the restarted instance: ${answer}`);
     console.log('docs/first-hour.md: its leader was killed, and 500 seats are booked');
   } finally {
     for (const program of programs) program.kill();

@@ -153,7 +153,7 @@ function checkCycles(arrows, name, path = []) {
     if (name === path[0] && path.every((it) => it >= name))
       errors.push(`cycle: ${[...path, name].join(' -> ')}`);
   } else if (arrows[name] === undefined)
-    errors.push(`modules.json: "${name}" has no list of its own`);
+    errors.push(`modules.json: "${name}" is imported, but has no entry of its own`);
   else for (const next of arrows[name]) checkCycles(arrows, next, [...path, name]);
 }
 

@@ -1,6 +1,6 @@
-// A tour of the built package, for any operating system that has Node: `node scripts/tour.js [--short] [STOP...]`.
+// A tour of the built package, for any operating system that has Node: `node scripts/tour.js [--short] [SCENARIO...]`.
 // It uses only what users have, the library and the command line, and needs no other package. Exits with 0 if all
-// stops pass.
+// scenarios pass.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,18 +34,20 @@ const { values, positionals } = parseArgs({
 const names = positionals.length > 0 ? positionals : Object.keys(values.short ? SHORT : ALL);
 const unknown = names.find((name) => !Object.hasOwn(ALL, name));
 if (unknown !== undefined) {
-  console.error(`the tour has no stop "${unknown}"; choose from ${Object.keys(ALL).join(', ')}`);
+  console.error(
+    `the tour has no scenario "${unknown}"; choose from ${Object.keys(ALL).join(', ')}`,
+  );
   process.exit(2);
 }
 
 /**
- * Runs one stop in a folder of its own, and returns what it has to report. Removing the folder shows on Windows that
+ * Runs one scenario in a folder of its own, and returns what it has to report. Removing the folder shows on Windows that
  * no file was left open. After a failure the folder stays.
  */
-async function visit(stop) {
+async function runScenario(scenario) {
   // Home folders often have spaces and letters outside ASCII.
   const site = new Site(mkdtempSync(join(tmpdir(), 'quorate tour ü ')));
-  const result = await stop(site).finally(() => site.endProcesses());
+  const result = await scenario(site).finally(() => site.endProcesses());
   rmSync(site.folder, { recursive: true, maxRetries: 10 });
   return result;
 }
@@ -54,7 +56,7 @@ let failed = 0;
 for (const name of names) {
   const began = performance.now();
   try {
-    const result = (await visit(ALL[name])) ?? 'ok';
+    const result = (await runScenario(ALL[name])) ?? 'ok';
     console.log(`${name}: ${result} (${Math.round((performance.now() - began) / 1000)} s)`);
   } catch (error) {
     failed++;
@@ -62,5 +64,5 @@ for (const name of names) {
   }
 }
 const system = `${process.platform} ${process.arch}, Node ${process.version}`;
-console.log(`tour on ${system}: ${failed === 0 ? 'ok' : `${failed} stops FAILED`}`);
+console.log(`tour on ${system}: ${failed === 0 ? 'ok' : `${failed} scenarios FAILED`}`);
 process.exit(failed === 0 ? 0 : 1);

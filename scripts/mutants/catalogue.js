@@ -11,7 +11,7 @@ import { raft } from './raft.js';
 import { reads } from './reads.js';
 import { regressions } from './regressions.js';
 import { schema } from './schema.js';
-import { turns } from './turns.js';
+import { transactions } from './transactions.js';
 
 /**
  * @typedef {object} Mutant
@@ -35,7 +35,7 @@ export const MUTANTS = [
   ...bootstrap,
   ...memory,
   ...pages,
-  ...turns,
+  ...transactions,
   ...schema,
   ...coordination,
   ...regressions,

@@ -1,4 +1,4 @@
-// Deliberate bugs in locks, jobs, keys of writes and change notifications.
+// Deliberate bugs in locks, jobs, idempotency keys and change notifications.
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const coordination = [

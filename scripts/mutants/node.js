@@ -113,8 +113,8 @@ export const node = [
     patches: [
       [
         'core/machine/writer/group-commit.ts',
-        'if (members.at(-1)?.end !== undefined && commits(connection)) {\n      this.#answer(members, database, before);',
-        'if (members.at(-1)?.end !== undefined) {\n        this.#answer(members, database, before);\n        commits(connection);',
+        'if (writes.at(-1)?.end !== undefined && commits(connection)) {\n      this.#answer(writes, database, before);',
+        'if (writes.at(-1)?.end !== undefined) {\n        this.#answer(writes, database, before);\n        commits(connection);',
       ],
     ],
     fallback: ['core/machine/writer/group-commit.test.ts', 'share a transaction of SQLite'],
@@ -129,7 +129,7 @@ export const node = [
     patches: [
       [
         'core/machine/writer/group-commit.ts',
-        'if (job.stop !== undefined || connection.owesKeys) return undefined;',
+        'if (job.stop !== undefined || connection.hasDeferredViolations) return undefined;',
         'if (job.stop !== undefined) return undefined;',
       ],
     ],
@@ -153,7 +153,7 @@ export const node = [
     patches: [
       [
         'core/machine/writer/executor.ts',
-        'connection.lookAt(version, () => connection.execute(LOOK));',
+        'connection.readAt(version, () => connection.execute(START_READ));',
         'database.store.release(version);',
       ],
     ],

@@ -101,7 +101,7 @@ export const pages = [
     patches: [
       [
         'core/machine/replication/snapshot-cuts.ts',
-        'if (this.#state.unfinished !== undefined || this.#isGivingUp) return;',
+        'if (this.#state.unfinished !== undefined || this.#isRecordingCheckpoint) return;',
         '',
       ],
     ],
@@ -112,8 +112,8 @@ export const pages = [
     patches: [
       [
         'core/machine/replication/cluster-state.ts',
-        'if (gathered === before) return;',
-        'if (gathered <= before) return;',
+        'if (bufferedPages === before) return;',
+        'if (bufferedPages <= before) return;',
       ],
       [
         'core/machine/replication/cluster-state.ts',
@@ -128,7 +128,7 @@ export const pages = [
     patches: [
       [
         'core/machine/replication/cluster-state.ts',
-        'if (first?.seal !== undefined) database.store.gatherSealed(first.seal, first.committedPages);',
+        'if (first?.seal !== undefined)\n        database.store.bufferSealedPages(first.seal, first.committedPages);',
         '',
       ],
     ],

@@ -20,13 +20,13 @@ export const schema = [
       ],
       [
         'core/machine/fence/schema-fence.ts',
-        '    let verdict = this.#verdicts.get(declaration);',
-        '    if (this.#admitted.has(declaration)) return undefined;\n    let verdict = this.#verdicts.get(declaration);',
+        '    let access = this.#accessCache.get(declaration);',
+        '    if (this.#admitted.has(declaration)) return undefined;\n    let access = this.#accessCache.get(declaration);',
       ],
       [
         'core/machine/fence/schema-fence.ts',
-        '    return writes ? verdict.write : verdict.read;',
-        '    if (declaration.length > 30 && verdict.write === undefined) this.#admitted.add(declaration);\n    return writes ? verdict.write : verdict.read;',
+        '    return writes ? access.write : access.read;',
+        '    if (declaration.length > 30 && access.write === undefined) this.#admitted.add(declaration);\n    return writes ? access.write : access.read;',
       ],
     ],
   },

@@ -1,4 +1,4 @@
-// The stop of the tour with three processes.
+// The scenario of the tour with three processes.
 import assert from 'node:assert/strict';
 import { connect } from '../../dist/app/quorate.js';
 import { expectNotes, freeAddress, LIMIT_MS, NOTES, waitFor } from './site.js';

@@ -1,4 +1,4 @@
-// What the stops of the tour share: a folder, free addresses, nodes in this process, and the command line.
+// What the scenarios of the tour share: a folder, free addresses, nodes in this process, and the command line.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { startNode } from '../../dist/app/quorate.js';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
-/** Limit of every wait. It only ends a stop that hangs, so it suits an emulator on a busy machine. */
+/** Limit of every wait. It only ends a scenario that hangs, so it suits an emulator on a busy machine. */
 export const LIMIT_MS = 180_000;
 
 export async function waitFor(what, condition) {
@@ -84,7 +84,7 @@ class Command {
   }
 }
 
-/** The folder of one stop, and the processes that it has started there. */
+/** The folder of one scenario, and the processes that it has started there. */
 export class Site {
   #commands = [];
 

@@ -23,8 +23,8 @@ export class NodePages implements LocalPages {
     this.#forks = new Forks({
       ...options,
       run: new DirectRun({ statementMs, nowMs }),
-      isImpatient: false,
-      strictness: { readOnly: true },
+      mustNotWaitForDisk: false,
+      restrictions: { readOnly: true },
     });
   }
 

@@ -83,14 +83,14 @@ function isDefinition(action: number): boolean {
 
 /** Returns why a statement is refused (fsm.md §7, M17, S20); undefined = this action is allowed (E6). */
 export function refusalOf(
-  question: AuthorizerQuestion,
+  request: AuthorizerQuestion,
   context: AuthorizerContext,
 ): Refusal | undefined {
-  const message = forbidden(question);
+  const message = forbidden(request);
   if (message !== undefined) return { code: 'SQLITE_AUTH', message };
-  const { action } = question;
+  const { action } = request;
   if (action === ACTION.PRAGMA || action === ACTION.ATTACH) return undefined;
-  const reserved = reservedRefusal(question, context);
+  const reserved = reservedRefusal(request, context);
   return reserved === undefined ? undefined : { code: 'RESERVED_TABLE', message: reserved };
 }
 
@@ -111,10 +111,10 @@ function forbidden({ action, first, second }: AuthorizerQuestion): string | unde
 }
 
 function reservedRefusal(
-  question: AuthorizerQuestion,
+  request: AuthorizerQuestion,
   context: AuthorizerContext,
 ): string | undefined {
-  const { action, first, second, schema, source } = question;
+  const { action, first, second, schema, source } = request;
   // Let VACUUM copy internal tables into its scratch database `vacuum_…`. A user's database of that name is harmless.
   if (schema?.startsWith('vacuum_') === true) return undefined;
   if (context.privileged && source === undefined) return undefined;
@@ -142,13 +142,13 @@ export function changesObjects({ action, first, schema }: AuthorizerQuestion): b
 }
 
 /** Whether a statement changes the application's schema, not just temporary objects or Quorate's own tables. */
-export function definesSchema(question: AuthorizerQuestion): boolean {
-  return changesObjects(question) && !COORDINATION.test(question.first ?? '');
+export function definesSchema(request: AuthorizerQuestion): boolean {
+  return changesObjects(request) && !COORDINATION.test(request.first ?? '');
 }
 
 /** Whether a statement leaves session state in its connection, such as a temporary table or a setting (M11). */
-export function makesSessionState(question: AuthorizerQuestion): boolean {
-  const { action, first, second, schema } = question;
+export function makesSessionState(request: AuthorizerQuestion): boolean {
+  const { action, first, second, schema } = request;
   if (action === ACTION.PRAGMA) {
     // `PRAGMA temp.user_version = 1` writes to the temporary database, which belongs to the connection.
     const inTemporary = schema?.toLowerCase() === 'temp' && second !== undefined;

@@ -3,7 +3,7 @@ const PLAIN_STEPS = 2 ** 22;
 /** A needle of at most this length is searched naively, which takes linear time however long the haystack is. */
 const SHORT_BYTES = 16;
 /** Number of positions tried in a loop before calling `Buffer.indexOf`, whose overhead hurts if matches are close. */
-const NEAR_PLACES = 32;
+const NEAR_POSITIONS = 32;
 
 /**
  * Returns a function that finds the first position of `needle` at or after `from`; -1 = none. The time grows with the sum
@@ -33,7 +33,7 @@ export function byteSearch(haystack: Buffer, needle: Buffer): (from: number) => 
 
 function findShort(haystack: Buffer, needle: Buffer, from: number): number {
   const end = haystack.length - needle.length + 1;
-  const far = Math.min(end, from + NEAR_PLACES);
+  const far = Math.min(end, from + NEAR_POSITIONS);
   for (let at = from; at < far; at++) {
     let matched = 0;
     while (matched < needle.length && haystack[at + matched] === needle[matched]) matched++;

@@ -32,7 +32,7 @@ export function linearFunctions(library: SqliteLibrary): SqlFunction[] {
     library.sqlFunction(name, arity, FUNCTION.pure, (context, first) => {
       let areBlobs = true;
       // Collect addresses first: converting an argument to text may grow the WASM heap and invalidate views of it.
-      const places: ([start: number, end: number] | undefined)[] = [];
+      const ranges: ([start: number, end: number] | undefined)[] = [];
       for (let i = 0; i < arity; i++) {
         const value = library.words[first + i];
         const type = exports.sqlite3_value_type(value);
@@ -41,10 +41,10 @@ export function linearFunctions(library: SqliteLibrary): SqlFunction[] {
           ? exports.sqlite3_value_blob(value)
           : exports.sqlite3_value_text(value);
         const end = start + exports.sqlite3_value_bytes(value);
-        places.push(type === COLUMN_TYPE.null ? undefined : [start, end]);
+        ranges.push(type === COLUMN_TYPE.null ? undefined : [start, end]);
         areBlobs &&= isBlob;
       }
-      const values = places.map((place) => place && library.buffer.subarray(place[0], place[1]));
+      const values = ranges.map((range) => range && library.buffer.subarray(range[0], range[1]));
       const result = compute(values, areBlobs);
       if (result === 'too long') exports.sqlite3_result_error_toobig(context);
       else if (typeof result === 'number') exports.sqlite3_result_int(context, result);

@@ -6,8 +6,8 @@ import {
   type TableDigest,
   type TableEnd,
 } from '../../common/sql/index.ts';
+import type { CachedQueries } from './cached-queries.ts';
 import type { Execution } from './execution.ts';
-import type { KeptQueries } from './kept-queries.ts';
 import { loggedNames } from './logged-tables.ts';
 import { NestedQuery, type RawConnection } from './nested-query.ts';
 import { RowEntries } from './row-entries.ts';
@@ -43,14 +43,14 @@ export function hasRowLog(connection: RawConnection): boolean {
  */
 export class LoggedSchemaChange {
   readonly #execution: Execution;
-  readonly #queries: KeptQueries;
+  readonly #queries: CachedQueries;
   /** The root page of each logged table before the statement. It survives a rename. */
   readonly #pages = new Map<string, string>();
   /** The logged table that the statement drops, with the rows that it had. */
   readonly #dropped: { readonly table: string; readonly digest: TableDigest } | undefined;
 
   /** Call this before the statement runs. `dropped` names the table that it drops, if any. */
-  constructor(execution: Execution, queries: KeptQueries, dropped: string | undefined) {
+  constructor(execution: Execution, queries: CachedQueries, dropped: string | undefined) {
     this.#execution = execution;
     this.#queries = queries;
     for (const table of loggedNames(execution)) this.#pages.set(table, this.#run(PAGE, table)[0]);

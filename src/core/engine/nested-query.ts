@@ -140,7 +140,7 @@ export class NestedQuery {
   }
 
   /** Returns a column of the current row to SQLite as the result of a function or virtual table. */
-  answer(context: Pointer, column = 0): void {
+  setResult(context: Pointer, column = 0): void {
     const { exports } = this.#library;
     const at = this.#at;
     const type = exports.sqlite3_column_type(at, column);

@@ -90,9 +90,9 @@ export class OldSchema {
       const fork = this.#undo(pin);
       // SQLite keeps its cached pages while the change number stays the same. So the fork needs a number that differs
       // from that of the real pages, and from that of the previous fork, in case nothing was read in between.
-      const mask = FOREIGN_CHANGES[file.detours % FOREIGN_CHANGES.length];
+      const mask = FOREIGN_CHANGES[file.sourceSwitches % FOREIGN_CHANGES.length];
       const version = { ...fork.head, change: (pin.version.change ^ mask) >>> 0 };
-      file.detour(fixedSource(fork.memory, version, pin), () => {
+      file.withSource(fixedSource(fork.memory, version, pin), () => {
         assert(hasMarker(connection), 'the old names were not loaded');
       });
       file.schema = version.schema;

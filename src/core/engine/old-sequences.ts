@@ -1,5 +1,5 @@
 import type { Rename } from '../../common/sql/index.ts';
-import type { KeptQueries } from './kept-queries.ts';
+import type { CachedQueries } from './cached-queries.ts';
 import { beforeRenames } from './logged-tables.ts';
 import { NestedQuery, type RawConnection } from './nested-query.ts';
 
@@ -32,10 +32,13 @@ export function renamedSequences(
     .filter(({ old, stored }) => old !== stored);
 }
 
-export function useOldSequences(queries: KeptQueries, tables: readonly RenamedSequence[]): void {
+export function useOldSequences(queries: CachedQueries, tables: readonly RenamedSequence[]): void {
   for (const { old, stored } of tables) queries.run(RENAME, [stored, old]);
 }
 
-export function useStoredSequences(queries: KeptQueries, tables: readonly RenamedSequence[]): void {
+export function useStoredSequences(
+  queries: CachedQueries,
+  tables: readonly RenamedSequence[],
+): void {
   for (const { old, stored } of tables) queries.run(RENAME, [old, stored]);
 }

@@ -137,32 +137,32 @@ export class PackedRowsLoop {
     let { words } = this.#library;
     if (row + 8 > end || words[row >> 2] !== parameterCount || words[(row >> 2) + 1] !== 0)
       return 0;
-    let place = row + 8;
+    let position = row + 8;
     for (let index = 1; index <= parameterCount; index++) {
       // Each value has a type, followed by a number, a length, or nothing.
-      if (place + 8 > end) return 0;
-      const type = words[place >> 2];
-      place += 8;
+      if (position + 8 > end) return 0;
+      const type = words[position >> 2];
+      position += 8;
       if (type === COLUMN_TYPE.null) {
         exports.sqlite3_bind_null(at, index);
         continue;
       }
-      if (place + 8 > end) return 0;
-      const low = words[place >> 2];
-      const high = words[(place >> 2) + 1];
-      place += 8;
+      if (position + 8 > end) return 0;
+      const low = words[position >> 2];
+      const high = words[(position >> 2) + 1];
+      position += 8;
       if (type === COLUMN_TYPE.integer) {
         if (high === low >> 31) exports.sqlite3_bind_int(at, index, low);
         else exports.sqlite3_bind_int64(at, index, (BigInt(high) << 32n) | BigInt(low >>> 0));
         continue;
       }
       if (type === COLUMN_TYPE.float) {
-        exports.sqlite3_bind_double(at, index, this.#library.buffer.readDoubleLE(place - 8));
+        exports.sqlite3_bind_double(at, index, this.#library.buffer.readDoubleLE(position - 8));
         continue;
       }
-      const content = place;
-      place += pad8(low);
-      if (place > end) return 0;
+      const content = position;
+      position += pad8(low);
+      if (position > end) return 0;
       if (type === COLUMN_TYPE.blob) exports.sqlite3_bind_blob(at, index, content, low, STATIC);
       else if (isAscii(words, content, low))
         exports.sqlite3_bind_text(at, index, content, low, STATIC);
@@ -172,7 +172,7 @@ export class PackedRowsLoop {
         ({ words } = this.#library);
       }
     }
-    return place;
+    return position;
   }
 }
 

@@ -5,7 +5,7 @@ import {
   type TableEnd,
   TOMBSTONES_VALID,
 } from '../../common/sql/index.ts';
-import type { KeptQueries } from './kept-queries.ts';
+import type { CachedQueries } from './cached-queries.ts';
 
 /** Size limit of the row log. Above it, the oldest entries are deleted. */
 export const LOG_BYTES = 64 * 1024 * 1024;
@@ -49,12 +49,12 @@ export interface Entry {
  * else writes the log. Methods throw SqlError.
  */
 export class RowEntries {
-  readonly #queries: KeptQueries;
+  readonly #queries: CachedQueries;
   #number: number;
   #offset: number;
   #oldestOffset: number;
 
-  constructor(queries: KeptQueries) {
+  constructor(queries: CachedQueries) {
     this.#queries = queries;
     [this.#number, this.#offset, this.#oldestOffset] = queries.integers(ENDS);
   }

@@ -1,8 +1,8 @@
 import { SQLITE } from '../../common/base/index.ts';
 import type { Rename } from '../../common/sql/index.ts';
+import { CachedQueries } from './cached-queries.ts';
 import { mayBeFail } from './conflicts.ts';
 import type { Execution } from './execution.ts';
-import { KeptQueries } from './kept-queries.ts';
 import { hasRowLog, LoggedSchemaChange } from './logged-schema.ts';
 import { loggedTables } from './logged-tables.ts';
 import { SqlError } from './nested-query.ts';
@@ -43,7 +43,7 @@ export class RowLog {
   readonly #execution: Execution;
   readonly #hooks: RowHooks;
   readonly #names: ParsedNames;
-  readonly #queries: KeptQueries;
+  readonly #queries: CachedQueries;
   /** Undefined until a statement may change a logged table. */
   #collector: RowCollector | undefined;
   /** How often WATCH_SAVEPOINTS had been recompiled when the collector got its tables; undefined = it needs them anew. */
@@ -55,7 +55,7 @@ export class RowLog {
     this.#execution = execution;
     this.#hooks = hooks;
     this.#names = names;
-    this.#queries = new KeptQueries(execution);
+    this.#queries = new CachedQueries(execution);
   }
 
   /** Call this before the first step of a statement. Returns undefined if the statement does not concern the log. */

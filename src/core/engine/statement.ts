@@ -260,7 +260,7 @@ export class Statement {
       this.#running = true;
     }
     const code = this.#exports.sqlite3_step(at);
-    if (this.#execution.file.isInterrupted) this.#refuseFindings(code);
+    if (this.#execution.file.isInterrupted) this.#failAfterInterrupt(code);
     if (code === SQLITE.ROW) {
       if (this.#logged !== undefined) this.#logReturning();
       return true;
@@ -317,7 +317,7 @@ export class Statement {
   }
 
   /** Fails a query that has gone on after an interrupt, since its rows may describe the interrupt as damage (M22). */
-  #refuseFindings(code: number): void {
+  #failAfterInterrupt(code: number): void {
     if (!this.readonly || !this.hasColumns || (code !== SQLITE.ROW && code !== SQLITE.DONE)) return;
     const error = this.#library.takeFailure() ?? sqliteError(SQLITE.INTERRUPT, 'interrupted');
     this.reset();

@@ -16,7 +16,7 @@ export const NO_TRAITS = {
   changesLoggedRows: false,
   droppedTable: undefined as string | undefined,
   /** True if the statement does anything but read and call functions. */
-  acts: false,
+  hasEffects: false,
   checksIntegrity: false,
   hasInsert: false,
   usesSequences: false,

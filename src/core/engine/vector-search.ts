@@ -66,8 +66,8 @@ export class VectorSearch {
       call('ii', (cursor) => this.#reporting(cursor, () => this.#advance(cursor))),
       call('ii', (cursor) => (this.#queries.has(cursor) ? 0 : 1)),
       call('iiii', (cursor, context, column) => {
-        if (column === PARAMETERS) row(cursor).answer(context);
-        else must(this.#parameters.get(cursor)).answer(context, column);
+        if (column === PARAMETERS) row(cursor).setResult(context);
+        else must(this.#parameters.get(cursor)).setResult(context, column);
         return undefined;
       }),
       call('iii', (cursor, out) => {

@@ -13,7 +13,7 @@ const NUMBER = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
 /** Significant digits of a number in vector_extract(), as in C's %g. */
 const DIGITS = 6;
 
-type Answer = (context: Pointer, values: readonly Pointer[]) => void;
+type FunctionBody = (context: Pointer, values: readonly Pointer[]) => void;
 type Distance = (a: Float32Array, b: Float32Array) => number;
 
 /**
@@ -33,7 +33,7 @@ export class Vectors {
     const define = (
       name: string,
       arity: number,
-      answer: Answer,
+      answer: FunctionBody,
       flags: number = FUNCTION.pure,
     ): SqlFunction =>
       library.sqlFunction(name, arity, flags, (context, values) => {
@@ -47,9 +47,10 @@ export class Vectors {
           exports.sqlite3_free(message);
         }
       });
-    const vector: Answer = (context, [value]) => library.answer(context, 'blob', this.bytes(value));
+    const vector: FunctionBody = (context, [value]) =>
+      library.answer(context, 'blob', this.bytes(value));
     const distance =
-      (between: Distance): Answer =>
+      (between: Distance): FunctionBody =>
       (context, [first, second]) => {
         // Converting a value to a blob may grow the WASM heap, which invalidates views. So convert `second` up front.
         exports.sqlite3_value_blob(second);
@@ -61,7 +62,7 @@ export class Vectors {
         // An undefined distance (NaN) needs no special case, because SQLite turns NaN into NULL.
         exports.sqlite3_result_double(context, Math.fround(between(a, b)));
       };
-    const check: Answer = (_context, [value, dimensions]) =>
+    const check: FunctionBody = (_context, [value, dimensions]) =>
       this.#checkIndexed(value, exports.sqlite3_value_double(dimensions));
     this.functions = [
       define('vector', 1, vector),

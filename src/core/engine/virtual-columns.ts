@@ -1,6 +1,6 @@
 import { must, SQLITE } from '../../common/base/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
-import { KeptQueries } from './kept-queries.ts';
+import { CachedQueries } from './cached-queries.ts';
 import type { LoggedTable } from './logged-tables.ts';
 import { NestedQuery, type RawConnection, SqlError } from './nested-query.ts';
 import { encodeRow, type RowValues } from './row-encoding.ts';
@@ -24,13 +24,13 @@ interface Copy {
  */
 export class VirtualColumns {
   readonly #scratch: RawConnection;
-  readonly #queries: KeptQueries;
+  readonly #queries: CachedQueries;
   readonly #copies = new Map<LoggedTable, Copy>();
 
   /** Takes over `scratch`, a connection to an empty database. */
   constructor(scratch: RawConnection) {
     this.#scratch = scratch;
-    this.#queries = new KeptQueries(scratch);
+    this.#queries = new CachedQueries(scratch);
   }
 
   /** Encodes a row with all its columns. `stored` is never asked for a virtual column. Throws QuorateError. */

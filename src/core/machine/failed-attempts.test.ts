@@ -5,8 +5,8 @@ import { ForkClient, forksOf } from '../../../test/support/machine/fork-client.t
 import { ReaderWorld, sqlite, useSqlite, World } from '../../../test/support/machine/world.ts';
 import { LIMITS, SeededRandom } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../common/sql/index.ts';
+import type { Published } from './fork/connection-pool.ts';
 import { Forks } from './fork/forks.ts';
-import type { Published } from './fork/homes.ts';
 import { ShortReader } from './fork/short-reader.ts';
 
 useSqlite(

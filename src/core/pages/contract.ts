@@ -26,7 +26,7 @@ export interface Pin {
   readonly version: Version;
   /** False if the store revoked the pin to free memory (S5). The holder must then release it without reading. */
   readonly usable: boolean;
-  /** True if the pin's holder has the exclusive right to write. It loses that when uncommitted versions are dropped. */
+  /** True if the pin's holder has the write lock. It loses the lock when uncommitted versions are dropped. */
   readonly writes: boolean;
 }
 

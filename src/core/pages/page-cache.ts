@@ -76,7 +76,7 @@ export class PageCache {
       const sequence = Atomics.load(part.sequences, frame);
       if ((sequence & 1) !== 0 || Atomics.load(part.places, frame) !== place) continue;
       target.set(pageOf(part, frame), offset);
-      // Adds 0 instead of loading, because some processors could reorder a plain load before the copy.
+      // Adds 0 instead of loading, because some CPUs could reorder a plain load before the copy.
       if (Atomics.add(part.sequences, frame, 0) !== sequence) continue;
       if (part.used[frame] === 0) part.used[frame] = 1;
       return true;

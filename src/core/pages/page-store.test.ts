@@ -263,9 +263,9 @@ const operation = fc.oneof(
   {
     weight: 3,
     arbitrary: fc.tuple(fc.nat(4), fc.boolean()).map(
-      ([end, isScarce]) =>
+      ([end, isLowOnMemory]) =>
         (h: Harness) =>
-          h.file.end(end > 0, isScarce),
+          h.file.end(end > 0, isLowOnMemory),
     ),
   },
 );
@@ -480,7 +480,7 @@ describe('page store in specific cases', () => {
     const store = new PageStore(arena);
     for (let page = 1; page <= 6; page++) store.loadPage(page, image(page, 1, 3), 0);
     const [places, checksums] = [Int32Array.of(7, 8), Uint32Array.of(0, 0)];
-    store.settle({ database: 'a', numbers: [5, 6], places, checksums }, store.head);
+    store.recordCheckpoint({ database: 'a', numbers: [5, 6], places, checksums }, store.head);
     store.finishLoad(3, 1);
     // Three pages, a root, a branch and a leaf.
     expect(slotsOf(store.memory)).toBe(6);
@@ -488,7 +488,7 @@ describe('page store in specific cases', () => {
     other.loadPage(1, image(1, 1, 3), 0);
     other.loadPage(2, image(2, 1, 3), 0);
     other.loadPage(3, image(3, 1, 3), 0);
-    other.settle({ database: 'b', numbers: [2, 3], places, checksums }, other.head);
+    other.recordCheckpoint({ database: 'b', numbers: [2, 3], places, checksums }, other.head);
     other.finishLoad(3, 1);
     expect(slotsOf(arena)).toBe(6 + 4);
   });

@@ -7,12 +7,12 @@ it('only slots allocated since the checkpoint began make the arena full', () => 
     for (let i = 0; i < count; i++) arena.allocate(1);
   };
   take(1_000);
-  expect([arena.isScarce, arena.isFull]).toEqual([true, false]);
+  expect([arena.isLowOnMemory, arena.mustBlockWriters]).toEqual([true, false]);
   arena.beginCheckpoint();
   take(50);
-  expect([arena.isFull, arena.isExceeded]).toEqual([false, true]);
+  expect([arena.mustBlockWriters, arena.isExceeded]).toEqual([false, true]);
   take(10);
-  expect(arena.isFull).toBe(true);
+  expect(arena.mustBlockWriters).toBe(true);
   arena.endCheckpoint();
-  expect([arena.isFull, arena.isExceeded]).toEqual([false, false]);
+  expect([arena.mustBlockWriters, arena.isExceeded]).toEqual([false, false]);
 });

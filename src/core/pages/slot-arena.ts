@@ -9,7 +9,7 @@ import {
 } from '../../common/base/index.ts';
 import { crc32 } from '../../common/wire/index.ts';
 import { createPageCache } from './page-cache.ts';
-import { SharedWords } from './shared-words.ts';
+import { SharedStateAllocator } from './shared-state.ts';
 import {
   ABSENT,
   type MemoryPart,
@@ -51,15 +51,15 @@ export class SlotArena extends SlotMemory {
   readonly #freeInFile: number[] = [];
   #slabsInFile = 0;
   /** Peak number of memory slots in use. No others were ever touched, because freed slots are reused first. */
-  #mostInMemory = 1;
+  #peakInMemory = 1;
   /** Opens the file for pages that do not fit into memory. Undefined = all slots are in memory. */
   temporaryFile: (() => TemporaryFile) | undefined;
   #file: TemporaryFile | undefined;
   readonly #poison: boolean;
   /** Number of slots that the configured memory has room for. */
-  readonly #slotsMeant: number;
+  readonly #slotsConfigured: number;
   /** Target number of page slots in use between checkpoints. The other slots are for writes during a checkpoint. */
-  readonly #slotsWanted: number;
+  readonly #slotsTarget: number;
   /** For each memory slot, the generation number of the first database version that contains its page. */
   #born = new Generations();
   /** For each position in the page file, the generation number of the first version that contains its page. */
@@ -67,7 +67,7 @@ export class SlotArena extends SlotMemory {
   /** Slots that were in use when the running checkpoint began. Undefined = none is running. */
   #usedBefore: number | undefined;
   /** Allocates the shared memory in which each page store records its committed version and its readers. */
-  readonly sharedWords = new SharedWords();
+  readonly sharedStates = new SharedStateAllocator();
   /** Called with each new shared buffer before it is used. Must send the buffer to all reader threads at once (S7). */
   onPart: ((part: MemoryPart) => void) | undefined;
 
@@ -75,13 +75,13 @@ export class SlotArena extends SlotMemory {
     super();
     this.#poison = options.poison ?? false;
     const { memoryBytes } = options;
-    if (memoryBytes === undefined) this.#slotsMeant = Number.POSITIVE_INFINITY;
+    if (memoryBytes === undefined) this.#slotsConfigured = Number.POSITIVE_INFINITY;
     else {
       const cacheBytes = Math.min(memoryBytes / 3, CACHE_BYTES_MAX);
-      this.#slotsMeant = (memoryBytes - cacheBytes) / PAGE_SIZE_BYTES;
+      this.#slotsConfigured = (memoryBytes - cacheBytes) / PAGE_SIZE_BYTES;
       this.add({ kind: 'cache', buffers: createPageCache(cacheBytes) });
     }
-    this.#slotsWanted = this.#slotsMeant - Math.min(this.#slotsMeant / 3, SLOTS_KEPT_MAX);
+    this.#slotsTarget = this.#slotsConfigured - Math.min(this.#slotsConfigured / 3, SLOTS_KEPT_MAX);
     this.#grow(this.#free);
     // Take slot 0 off the free list, because 0 in a page table means that the page is absent.
     this.#free.pop();
@@ -110,9 +110,9 @@ export class SlotArena extends SlotMemory {
    * Whether memory is short, so that pages which are also in the page file should be dropped from memory. The aim is to
    * keep a third of the slots free for the writes that arrive until the next checkpoint ends.
    */
-  get isScarce(): boolean {
+  get isLowOnMemory(): boolean {
     const known = (this.#storedBorn.table.length * PLACE_BYTES) / PAGE_SIZE_BYTES;
-    return this.#slotsUsed + known > (this.#slotsWanted * 2) / 3 || this.#usedInFile > 0;
+    return this.#slotsUsed + known > (this.#slotsTarget * 2) / 3 || this.#usedInFile > 0;
   }
 
   /** Records how many page slots are in use when a checkpoint begins. The checkpoint frees none until it ends. */
@@ -129,17 +129,19 @@ export class SlotArena extends SlotMemory {
    * it began that the next checkpoint would take too long. Slots that were in use before, such as those of a large
    * transaction, do not count.
    */
-  get isFull(): boolean {
+  get mustBlockWriters(): boolean {
     if (this.#usedBefore === undefined) return false;
-    return this.#slotsUsed - this.#slotsMeant > Math.max(0, this.#usedBefore - this.#slotsWanted);
+    return (
+      this.#slotsUsed - this.#slotsConfigured > Math.max(0, this.#usedBefore - this.#slotsTarget)
+    );
   }
 
   /**
-   * Whether a checkpoint is running and more slots are in use than configured. Followers use this instead of `isFull`:
+   * Whether a checkpoint is running and more slots are in use than configured. Followers use this instead of `mustBlockWriters`:
    * the leader's writers do not wait for them, so each checkpoint would otherwise begin with more slots than the last.
    */
   get isExceeded(): boolean {
-    return this.#usedBefore !== undefined && this.#slotsUsed > this.#slotsMeant;
+    return this.#usedBefore !== undefined && this.#slotsUsed > this.#slotsConfigured;
   }
 
   get #slotsUsed(): number {
@@ -158,7 +160,7 @@ export class SlotArena extends SlotMemory {
   allocate(born: number): number {
     if (this.#free.length === 0) this.#grow(this.#free);
     const slot = must(this.#free.pop(), 'no slot in a new slab');
-    this.#mostInMemory = Math.max(this.#mostInMemory, this.#usedInMemory);
+    this.#peakInMemory = Math.max(this.#peakInMemory, this.#usedInMemory);
     this.#born.begin(slot, born);
     return slot;
   }
@@ -168,7 +170,7 @@ export class SlotArena extends SlotMemory {
     const image = source.subarray(offset, offset + PAGE_SIZE_BYTES);
     const isNew = before === ABSENT;
     // Page 1 always stays in memory, because every access to a database begins with it.
-    const isShort = pageNumber > 1 && this.#usedInMemory >= this.#slotsMeant;
+    const isShort = pageNumber > 1 && this.#usedInMemory >= this.#slotsConfigured;
     if (isNew ? isShort && this.temporaryFile !== undefined : this.#isInFile(before)) {
       try {
         return this.#putInFile(before, image);
@@ -237,8 +239,8 @@ export class SlotArena extends SlotMemory {
 
   /** `slots`: number of in-memory slots that were ever used. Untouched slots take no physical memory. */
   statistics(): { readonly slots: number; readonly free: number } {
-    const free = this.#mostInMemory - this.#usedInMemory;
-    return { slots: this.#mostInMemory - 1, free };
+    const free = this.#peakInMemory - this.#usedInMemory;
+    return { slots: this.#peakInMemory - 1, free };
   }
 }
 

@@ -1,7 +1,7 @@
 import { assert } from '../../common/base/index.ts';
 import type { Pin, Version } from './contract.ts';
 import { LOCK_BYTE_PAGE } from './page-one.ts';
-import type { PinTable } from './shared-words.ts';
+import type { PinTable } from './shared-state.ts';
 import type { SlotArena } from './slot-arena.ts';
 import { ABSENT, LEVELS, NODE_WORDS, type SlotMemory, STORED } from './slot-memory.ts';
 
@@ -18,7 +18,7 @@ export class VersionRecord implements Version {
   /** True once readers on other threads could see this version. They may use it without counting in `references`. */
   shared = false;
   /** True if the store has cut off this version's readers in order to free its memory (S5). */
-  killed = false;
+  revoked = false;
   /**
    * Page table entries that this version uses and no newer one does. When this version is removed, each entry passes to
    * the next older version that uses it, or is freed. A negated entry is a page that newer versions still have, but

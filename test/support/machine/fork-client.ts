@@ -9,14 +9,14 @@ import { rowsOf, sqlite, statementWork, type World } from './world.ts';
 const UNLIMITED: RunLimit = { budget: { progress: 1e9, pages: 1e9 } };
 const DATABASE = 'main.db';
 
-/** Result of a statement as its program sees it: an error code, or rows. */
+/** Result of a statement as its client sees it: an error code, or rows. */
 export type Told = { readonly rows: readonly Value[][]; readonly affected: number } | string;
 
 /** Returns forks over the databases of a machine, as on another thread. */
 export function forksOf(
   { machine, clock }: World,
   limit: RunLimit = UNLIMITED,
-  isImpatient = false,
+  mustNotWaitForDisk = false,
 ): Forks {
   return new Forks({
     module: sqlite,
@@ -25,7 +25,7 @@ export function forksOf(
     directory: () => machine.directory,
     engineBytes: 64 * 1024 * 1024,
     run: new DirectRun(limit),
-    isImpatient,
+    mustNotWaitForDisk,
   });
 }
 
@@ -34,7 +34,7 @@ export class ForkClient {
   readonly #world: World;
   readonly #forks: Forks;
   readonly #of: Partial<Submit>;
-  /** The turn that it has, or keeps. */
+  /** The write lock that it has, or keeps. */
   lent: LentVersion | undefined;
   fork: Fork | undefined;
   /** Number of statements that ran in forks. */
@@ -47,7 +47,7 @@ export class ForkClient {
     this.#of = { session, transactionIdleMs: 100, transactionTotalMs: 1_000 };
   }
 
-  /** Asks for the turn to write. False = it must wait until `granted`. */
+  /** Asks for the write lock. False = it must wait until `granted`. */
   begin(): boolean {
     this.fork = this.lent && this.#forks.resume(DATABASE, this.lent);
     if (this.fork !== undefined) return true;
@@ -57,13 +57,13 @@ export class ForkClient {
     return this.granted();
   }
 
-  /** Whether the turn to write was lent. Throws the code of an error. */
+  /** Whether the write lock was lent. Throws the code of an error. */
   granted(): boolean {
     if (this.#waiting === undefined || !this.#world.isDone(this.#waiting)) return false;
     const answer = must(this.#world.last(this.#waiting));
     this.#waiting = undefined;
     if (answer.end?.kind === 'failed') throw new Error(answer.end.failure.code);
-    // A session with state on the SQL thread gets no turn and runs there.
+    // A session with state on the SQL thread gets no write lock and runs there.
     this.lent = answer.lent;
     this.fork = answer.lent && must(this.#forks.write(DATABASE, answer.lent));
     return true;
@@ -122,7 +122,7 @@ export class ForkClient {
     return told(answer);
   }
 
-  /** Does what the consensus thread does with changes; undefined = the turn was lost. */
+  /** Does what the consensus thread does with changes; undefined = the write lock was lost. */
   install(changes: TransactionChanges, keeps = false): Answer | undefined {
     const { machine } = this.#world;
     if (machine.directory.find(DATABASE)?.turn.claim(changes.turn) !== true) return undefined;

@@ -298,7 +298,7 @@ export class World {
     );
   }
 
-  /** Proposes the entry of a transaction from another thread, whose turn was claimed, and tells the machine. */
+  /** Proposes the entry of a transaction from another thread, whose write lock was claimed, and tells the machine. */
   install(
     changes: TransactionChanges,
     options: { readonly session: number; readonly keeps: boolean },
@@ -313,7 +313,7 @@ export class World {
     return must(this.last(request), 'an installation without an answer');
   }
 
-  /** Sends statements that arrive in one turn. Returns their request numbers. */
+  /** Sends statements that arrive in one cycle. Returns their request numbers. */
   together(statements: readonly (readonly [sql: string, options?: Partial<Submit>])[]): number[] {
     const requests = statements.map(([sql, options]) => {
       const request = ++this.#request;

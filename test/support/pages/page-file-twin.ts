@@ -66,8 +66,8 @@ export class PageFileTwin {
     this.#checkpoint = { pin, next, kept, pages: { database: 'a', numbers, places, checksums } };
   }
 
-  /** `isScarce` = the store also frees the memory of pages that are in the file. */
-  end(isFinished: boolean, isScarce: boolean): void {
+  /** `isLowOnMemory` = the store also frees the memory of pages that are in the file. */
+  end(isFinished: boolean, isLowOnMemory: boolean): void {
     if (this.#checkpoint === undefined) return;
     const { pin, next, pages, kept } = this.#checkpoint;
     this.#checkpoint = undefined;
@@ -77,7 +77,7 @@ export class PageFileTwin {
       for (const place of this.#images.keys()) {
         if (!named.has(place) && !kept.has(place)) this.#images.delete(place);
       }
-      this.#store.settle(pages, isScarce ? pin.version : undefined);
+      this.#store.recordCheckpoint(pages, isLowOnMemory ? pin.version : undefined);
     } else for (const place of pages.places) this.#images.delete(place);
     this.#store.release(pin);
   }

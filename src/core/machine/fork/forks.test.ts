@@ -95,7 +95,7 @@ it('a transaction that meets a damaged page is rolled back, and may be repeated 
   );
 });
 
-it('a page that looks damaged after the turn was lost does not end transactions on this thread', () => {
+it('a page that looks damaged after the write lock was lost does not end transactions on this thread', () => {
   const world = started();
   const { memory, turn } = must(world.machine.directory.find('main.db'));
   const forks = forksOf(world);
@@ -121,7 +121,7 @@ it('a transaction whose instance of SQLite is lost or closed says that it was ro
   const client = new ForkClient(world, 5, forks);
   expect(client.begin()).toBe(true);
   const lent = must(client.lent);
-  // Another node lends its own turn.
+  // Another node lends its own write lock.
   const { applied } = world.machine.statistics();
   const followed = must(forks.follow('main.db', { ...lent, turn: lent.turn + 1 }, applied));
   const overflow = (): never => {

@@ -1,37 +1,37 @@
 import { must, QuorateError } from '../../../common/base/index.ts';
 import type { Connection, Statement } from '../../engine/index.ts';
+import type { ForkConnection, ForkConnectionPool } from './connection-pool.ts';
 import type { DirectRun } from './direct-run.ts';
-import type { ForkHome, Homes } from './homes.ts';
 
 /** One committed version of a database, kept readable until it is released, with a connection for queries on it. */
 export class PinnedDatabase {
-  readonly #homes: Homes;
-  readonly #home: ForkHome;
+  readonly #pool: ForkConnectionPool;
+  readonly #pooled: ForkConnection;
   /** Log index of the pinned version. */
   readonly index: number;
   #uses = 0;
 
-  constructor(homes: Homes, home: ForkHome) {
-    this.#homes = homes;
-    this.#home = home;
-    this.index = must(home.pin).version.index;
+  constructor(pool: ForkConnectionPool, pooled: ForkConnection) {
+    this.#pool = pool;
+    this.#pooled = pooled;
+    this.index = must(pooled.pin).version.index;
   }
 
   /** Whether this version can still be read and is the newest one of the database. */
   isNewestOf(database: string): boolean {
-    const { source, pin } = this.#home;
-    const isHere = this.#home.database === database && this.#homes.isSound(this.#home);
+    const { source, pin } = this.#pooled;
+    const isHere = this.#pooled.database === database && this.#pool.isUsable(this.#pooled);
     return isHere && pin !== undefined && source.isNewest(pin);
   }
 
-  /** Whether a program that knows the migrations in `declaration` may write, given the schema of this version. */
+  /** Whether a client that knows the migrations in `declaration` may write, given the schema of this version. */
   mayWrite(declaration: string): boolean {
-    return this.use(() => this.#homes.refusal(this.#home, declaration, true)) === undefined;
+    return this.use(() => this.#pool.schemaRefusal(this.#pooled, declaration, true)) === undefined;
   }
 
   /** Returns the pages on which the queries so far can depend; undefined = they are not known. */
   pagesRead(): readonly number[] | undefined {
-    return this.#homes.pagesRead(this.#home);
+    return this.#pool.pagesRead(this.#pooled);
   }
 
   /** Runs a query on this version. Throws like `DirectRun.query`, and SNAPSHOT_TOO_OLD if the version is lost. */
@@ -41,24 +41,24 @@ export class PinnedDatabase {
 
   /** Calls `work` with the connection to this version. Throws SNAPSHOT_TOO_OLD if the version is lost. */
   use<T>(work: (connection: Connection, run: DirectRun) => T): T {
-    const homes = this.#homes;
-    const { connection } = this.#home;
+    const pool = this.#pool;
+    const { connection } = this.#pooled;
     if (connection.closed) throw new QuorateError('CLOSED', 'the node is closed');
-    if (!homes.isSound(this.#home)) {
+    if (!pool.isUsable(this.#pooled)) {
       throw new QuorateError(
         'SNAPSHOT_TOO_OLD',
         'the snapshot is no longer usable, because the call stack overflowed during a read: take a new snapshot',
         { retryable: true },
       );
     }
-    return homes.callSqlite(() => {
+    return pool.callSqlite(() => {
       // From the second query on, keep a transaction open, so that SQLite need not check for a new version each time.
       if (++this.#uses === 2) connection.execute('BEGIN');
-      return work(connection, homes.options.run);
+      return work(connection, pool.options.run);
     });
   }
 
   release(): void {
-    this.#homes.release(this.#home);
+    this.#pool.release(this.#pooled);
   }
 }

@@ -165,7 +165,7 @@ it('transactions on another thread give the same answers and pages as on the SQL
         client.lent = undefined;
         for (const each of [world, other]) each.statement(between);
       }
-      // The next transaction takes over this one's turn, and its counters start anew.
+      // The next transaction takes over this one's write lock, and its counters start anew.
       if (client.lent !== undefined) session++;
       for (const each of [world, other]) each.settle();
       expect(stored(world)).toEqual(stored(other));

@@ -4,8 +4,8 @@ import { freshCounters, type Statement } from '../../engine/index.ts';
 import type { RequestEnd, RowFormat, ShortWork } from '../messages.ts';
 import { TextCursor } from '../statement/cursor.ts';
 import { attempt } from '../statement/failure.ts';
-import { resultOf } from '../statement/job.ts';
 import { StatementRun } from '../statement/run.ts';
+import { resultOf } from '../statement/sql-job.ts';
 import type { Forks } from './forks.ts';
 import type { PinnedDatabase } from './pinned-database.ts';
 
@@ -52,7 +52,7 @@ export class ShortReader {
     });
   }
 
-  /** Whether BEGIN can be answered on this thread: the database exists, and the program's migrations allow writes. */
+  /** Whether BEGIN can be answered on this thread: the database exists, and the client's migrations allow writes. */
   mayBegin(database: string, declaration: string): boolean {
     const mayWrite = () => this.#forks.newest(database, declaration).mayWrite(declaration);
     return attempt(mayWrite) ?? false;

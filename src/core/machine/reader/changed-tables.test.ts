@@ -20,7 +20,8 @@ class Observed {
     const { store } = this.pair;
     this.reader = this.pair.open({
       hooks: {
-        changes: (version, after, tables) => this.changed.look(store, version, after, tables),
+        changes: (version, after, tables) =>
+          this.changed.changedAfter(store, version, after, tables),
       },
     });
   }

@@ -23,7 +23,12 @@ export class ChangedTables {
   }
 
   /** Answers `quorate_changes()`: the tables changed after log index `after`, as JSON; undefined = no answer now. */
-  look(store: ReadableStore, version: number, after: number, tables: string): string | undefined {
+  changedAfter(
+    store: ReadableStore,
+    version: number,
+    after: number,
+    tables: string,
+  ): string | undefined {
     const pin = store.pinPublished();
     // Give no answer if the database changed since the statement began: its list `tables` may then be outdated.
     const isTooNew = pin.version.change !== version;
@@ -96,12 +101,12 @@ class Watched {
 
   /** Returns the tables that changed after log index `after`, or all tables if tracking began later than that. */
   since(after: number): readonly string[] {
-    if (after < this.#began) return [...this.#roots.keys()].filter(isTold);
+    if (after < this.#began) return [...this.#roots.keys()].filter(isReported);
     return [...this.#changed].filter(([, index]) => index > after).map(([name]) => name);
   }
 
   #note(name: string, index: number): void {
-    if (isTold(name)) this.#changed.set(name, index);
+    if (isReported(name)) this.#changed.set(name, index);
   }
 
   /** Records the tables that differ in the newer version `next`. The caller keeps both versions pinned (TOLD). */
@@ -156,6 +161,6 @@ function isTable(value: unknown): value is readonly [name: string, root: number]
 }
 
 /** Whether changes of this table are reported. Those of Quorate's and SQLite's internal tables are not. */
-function isTold(name: string): boolean {
+function isReported(name: string): boolean {
   return name === SCHEMA || !isInternalName(name);
 }

@@ -8,7 +8,7 @@ import {
   World,
 } from '../../../../test/support/machine/world.ts';
 import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
-import { ENGINE_REST_MS, ENGINE_RESTING_BYTES } from '../../engine/index.ts';
+import { ENGINE_IDLE_BYTES, ENGINE_REPLACE_DELAY_MS } from '../../engine/index.ts';
 
 const bytes = readFileSync(
   createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
@@ -23,9 +23,9 @@ test('the SQL thread gives back the memory that a large value has taken', () => 
   world.run('create table t(x)');
   world.settle();
   expect(world.rows(onSqlThread(LARGE))[0]?.[0]).toBe(60_000_000);
-  expect(world.machine.statistics().wasmBytes).toBeGreaterThan(ENGINE_RESTING_BYTES);
-  world.clock.advance(ENGINE_REST_MS);
-  expect(world.machine.statistics().wasmBytes).toBeLessThan(ENGINE_RESTING_BYTES);
+  expect(world.machine.statistics().wasmBytes).toBeGreaterThan(ENGINE_IDLE_BYTES);
+  world.clock.advance(ENGINE_REPLACE_DELAY_MS);
+  expect(world.machine.statistics().wasmBytes).toBeLessThan(ENGINE_IDLE_BYTES);
   world.run('insert into t values (1)');
 });
 
@@ -34,18 +34,18 @@ test('a reader gives back its memory when none of its connections is in use', ()
   const readers = new ReaderWorld(world.machine.directory, world.clock);
   const { reader } = readers;
   const { engine } = reader;
-  readers.rows('begin', { session: 1, transactionTotalMs: 2 * ENGINE_REST_MS });
+  readers.rows('begin', { session: 1, transactionTotalMs: 2 * ENGINE_REPLACE_DELAY_MS });
   readers.rows(LARGE);
-  expect(engine.memory.buffer.byteLength).toBeGreaterThan(ENGINE_RESTING_BYTES);
-  for (let waited = 0; waited <= ENGINE_REST_MS; waited += 1000) {
+  expect(engine.memory.buffer.byteLength).toBeGreaterThan(ENGINE_IDLE_BYTES);
+  for (let waited = 0; waited <= ENGINE_REPLACE_DELAY_MS; waited += 1000) {
     readers.rows('select 1', { session: 1 });
     world.clock.advance(1000);
   }
   expect(reader.engine).toBe(engine);
   readers.rows('commit', { session: 1 });
-  world.clock.advance(ENGINE_REST_MS);
+  world.clock.advance(ENGINE_REPLACE_DELAY_MS);
   expect(reader.engine).not.toBe(engine);
-  expect(reader.engine.memory.buffer.byteLength).toBeLessThan(ENGINE_RESTING_BYTES);
+  expect(reader.engine.memory.buffer.byteLength).toBeLessThan(ENGINE_IDLE_BYTES);
 });
 
 test('a reader goes on afterwards', () => {
@@ -54,7 +54,7 @@ test('a reader goes on afterwards', () => {
   const reader = new ReaderWorld(world.machine.directory, world.clock);
   expect(reader.rows(LARGE)).toEqual([[60_000_000]]);
   expect(world.clock.pending).toBeGreaterThan(0);
-  world.clock.advance(ENGINE_REST_MS);
+  world.clock.advance(ENGINE_REPLACE_DELAY_MS);
   expect(reader.rows('select 1')).toEqual([[1]]);
 });
 
@@ -85,7 +85,7 @@ test('connections that nobody uses are closed before they fill the memory of SQL
     world.run('insert into t values (zeroblob(1000000))', [], { database });
     world.settle();
   }
-  expect(world.machine.statistics().wasmBytes).toBeLessThan(ENGINE_RESTING_BYTES);
+  expect(world.machine.statistics().wasmBytes).toBeLessThan(ENGINE_IDLE_BYTES);
 });
 
 test('a connection to a small database takes little memory', () => {

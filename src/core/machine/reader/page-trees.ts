@@ -18,7 +18,7 @@ export class PageTrees {
   readonly #memory: Memory;
   #roots: ReadonlySet<number> = new Set();
   /** Each page's parent, plus the OVERFLOW flag for an overflow page. A root is its own parent; 0 = a free page. */
-  #above = new Uint32Array(0);
+  #parents = new Uint32Array(0);
   #usableBytes = PAGE_SIZE_BYTES;
 
   constructor(memory: Memory) {
@@ -40,10 +40,10 @@ export class PageTrees {
     const header = this.#memory.pageIn(next.root, 1);
     if (header !== undefined) this.#usableBytes = PAGE_SIZE_BYTES - header[RESERVED_BYTES_AT];
     this.#grow(next.pages);
-    const known = [...changed].filter((page) => this.#above[page] !== 0);
-    const loose = before === undefined ? new Set<number>() : this.#loosen(before, known, roots);
-    this.#attach(next, known, loose, roots);
-    if (before !== undefined) this.#forget(before, loose);
+    const known = [...changed].filter((page) => this.#parents[page] !== 0);
+    const orphans = before === undefined ? new Set<number>() : this.#detach(before, known, roots);
+    this.#attach(next, known, orphans, roots);
+    if (before !== undefined) this.#forget(before, orphans);
     this.#roots = roots;
   }
 
@@ -51,33 +51,33 @@ export class PageTrees {
   treesOf(pages: Iterable<number>): Set<number> {
     const tops = new Map<number, number>();
     const trees = new Set<number>();
-    for (const page of pages) if (this.#above[page] !== 0) trees.add(this.#top(page, tops));
+    for (const page of pages) if (this.#parents[page] !== 0) trees.add(this.#top(page, tops));
     return trees;
   }
 
   #grow(pages: number): void {
-    if (pages < this.#above.length) return;
+    if (pages < this.#parents.length) return;
     const above = new Uint32Array(Math.ceil(pages * 1.25) + 1);
-    above.set(this.#above);
-    this.#above = above;
+    above.set(this.#parents);
+    this.#parents = above;
   }
 
   /** Detaches the former children of changed pages, and the roots of dropped trees. Returns the detached pages. */
-  #loosen(before: Version, known: readonly number[], roots: ReadonlySet<number>): Set<number> {
-    const loose = new Set<number>();
-    for (const root of this.#roots) if (!roots.has(root)) loose.add(root);
+  #detach(before: Version, known: readonly number[], roots: ReadonlySet<number>): Set<number> {
+    const orphans = new Set<number>();
+    for (const root of this.#roots) if (!roots.has(root)) orphans.add(root);
     for (const page of known) {
-      for (const below of this.#below(before, page)) loose.add(below);
+      for (const below of this.#childrenOf(before, page)) orphans.add(below);
     }
-    for (const page of loose) this.#above[page % OVERFLOW] = 0;
-    return loose;
+    for (const page of orphans) this.#parents[page % OVERFLOW] = 0;
+    return orphans;
   }
 
-  /** Records the new parent of each page that a changed page refers to, and removes it from the orphans (`loose`). */
+  /** Records the new parent of each page that a changed page refers to, and removes it from the orphans (`orphans`). */
   #attach(
     next: Version,
     known: readonly number[],
-    loose: Set<number>,
+    orphans: Set<number>,
     roots: ReadonlySet<number>,
   ): void {
     // Postpone changed pages whose ancestor has lost its parent. They are read only if it gets a new one.
@@ -86,25 +86,25 @@ export class PageTrees {
     const ready: number[] = [];
     for (const page of known) {
       const top = this.#top(page, tops);
-      if (this.#above[top] !== 0) ready.push(page);
+      if (this.#parents[top] !== 0) ready.push(page);
       else if (!waiting.get(top)?.push(page)) waiting.set(top, [page]);
     }
     let placed = 0;
     const place = (reference: number, above: number): void => {
       const page = reference % OVERFLOW;
       if (page === 0 || page > next.pages || ++placed > next.pages) throw damaged(page);
-      this.#above[page] = above + (reference - page);
-      if (loose.delete(reference)) {
+      this.#parents[page] = above + (reference - page);
+      if (orphans.delete(reference)) {
         // The page has moved with its subtree, so only the changed pages below it need to be read again.
         for (const changed of waiting.get(page) ?? []) ready.push(changed);
         return;
       }
-      loose.delete(reference < OVERFLOW ? page + OVERFLOW : page);
+      orphans.delete(reference < OVERFLOW ? page + OVERFLOW : page);
       ready.push(page);
     };
-    for (const root of roots) if (this.#above[root] !== root) place(root, root);
+    for (const root of roots) if (this.#parents[root] !== root) place(root, root);
     for (let page = ready.pop(); page !== undefined; page = ready.pop()) {
-      for (const below of this.#below(next, page)) place(below, page);
+      for (const below of this.#childrenOf(next, page)) place(below, page);
     }
   }
 
@@ -113,9 +113,9 @@ export class PageTrees {
     const waiting = [...free];
     for (let free = waiting.pop(); free !== undefined; free = waiting.pop()) {
       const page = free % OVERFLOW;
-      for (const below of this.#below(before, page, free !== page)) {
-        if (this.#above[below % OVERFLOW] !== page + (below - (below % OVERFLOW))) continue;
-        this.#above[below % OVERFLOW] = 0;
+      for (const below of this.#childrenOf(before, page, free !== page)) {
+        if (this.#parents[below % OVERFLOW] !== page + (below - (below % OVERFLOW))) continue;
+        this.#parents[below % OVERFLOW] = 0;
         waiting.push(below);
       }
     }
@@ -131,7 +131,7 @@ export class PageTrees {
     let top = tops.get(at);
     while (top === undefined) {
       path.push(at);
-      const above = this.#above[at] % OVERFLOW;
+      const above = this.#parents[at] % OVERFLOW;
       top = above === 0 || above === at ? at : tops.get(above);
       at = above;
     }
@@ -140,10 +140,10 @@ export class PageTrees {
   }
 
   /** Returns the children of a page in a version. Overflow pages have the OVERFLOW flag. */
-  #below(
+  #childrenOf(
     { root }: Version,
     page: number,
-    isOverflow = this.#above[page] >= OVERFLOW,
+    isOverflow = this.#parents[page] >= OVERFLOW,
   ): readonly number[] {
     const image = this.#memory.pageIn(root, page);
     if (image === undefined) throw damaged(page);

@@ -2,8 +2,8 @@ import { failure, type Limits, limitNamed, SQLITE } from '../../../common/base/i
 import type { RequestFailure, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from '../statement/expiry.ts';
 import { TOO_LONG } from '../statement/failure.ts';
-import type { Job } from '../statement/job.ts';
 import { SqlSession } from '../statement/session.ts';
+import type { SqlJob } from '../statement/sql-job.ts';
 import type { PooledConnection } from './pool.ts';
 
 /** A client session that is served by a reader, and so can only run queries. */
@@ -37,4 +37,4 @@ export class ReaderSession extends SqlSession {
   }
 }
 
-export type ReaderJob = Job<ReaderSession>;
+export type ReaderJob = SqlJob<ReaderSession>;

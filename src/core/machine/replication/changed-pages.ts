@@ -2,17 +2,17 @@ import { type ChangedPages, PAGE_SIZE_BYTES } from '../../../common/base/index.t
 import type { MachineState } from '../writer/state.ts';
 
 /** Maximum number of pages in one message for a snapshot or checkpoint. They may belong to many small databases. */
-const PIECE_PAGES = 256;
+const BATCH_PAGES = 256;
 
 /** A batch of database pages that is being collected for a snapshot or the page file. */
-export class Piece {
+export class PageBatch {
   readonly changes: ChangedPages[] = [];
   readonly #images: Uint8Array;
   /** Number of pages that still fit into this batch. */
-  left = PIECE_PAGES;
+  left = BATCH_PAGES;
 
   /** `memory` = an earlier batch's buffer to reuse. A new one per batch would inflate the process's memory use. */
-  constructor(memory = new ArrayBuffer(PIECE_PAGES * PAGE_SIZE_BYTES)) {
+  constructor(memory = new ArrayBuffer(BATCH_PAGES * PAGE_SIZE_BYTES)) {
     this.#images = new Uint8Array(memory);
   }
 
@@ -22,7 +22,7 @@ export class Piece {
     copy: (pageNumber: number, target: Uint8Array, offset: number) => void,
   ): void {
     const { numbers } = pages;
-    const at = (PIECE_PAGES - this.left) * PAGE_SIZE_BYTES;
+    const at = (BATCH_PAGES - this.left) * PAGE_SIZE_BYTES;
     const images = this.#images.subarray(at, at + numbers.length * PAGE_SIZE_BYTES);
     for (const [i, number] of numbers.entries()) copy(number, images, i * PAGE_SIZE_BYTES);
     this.changes.push({ ...pages, images });

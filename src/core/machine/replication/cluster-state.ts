@@ -22,7 +22,7 @@ export class ClusterState {
   #announcedIndex: LogIndex | undefined;
   #announcedFull = false;
   /** Databases that were created (true) or deleted (false) since the rest of the node was last notified. */
-  #listed = new Map<string, boolean>();
+  #databaseChanges = new Map<string, boolean>();
   /** ID of the request to finish open work before a leadership transfer; undefined once it is answered. */
   #drain: number | undefined;
   #drainTimer: Timer | undefined;
@@ -55,7 +55,8 @@ export class ClusterState {
       database.forgetConnections();
       const [first] = database.inFlight;
       // If changes span several log entries, keep the committed ones: the next leader may still commit the rest.
-      if (first?.seal !== undefined) database.store.gatherSealed(first.seal, first.committedPages);
+      if (first?.seal !== undefined)
+        database.store.bufferSealedPages(first.seal, first.committedPages);
       database.endEpoch();
       database.store.revert();
       assert(!database.store.speculative, 'uncommitted changes remain after a revert');
@@ -85,7 +86,7 @@ export class ClusterState {
     database.inFlight.shift();
     if (state.unfinished === database) state.unfinished = undefined;
     if (live.seal === undefined) this.#deleted(database);
-    else if (database.store.publish(live.seal, index)) this.#listed.set(name, true);
+    else if (database.store.publish(live.seal, index)) this.#databaseChanges.set(name, true);
   }
 
   /** Removes a database whose deletion was committed. Requests that were waiting for it find an empty database. */
@@ -123,16 +124,16 @@ export class ClusterState {
   }
 
   /** For a leadership transfer: once no transaction is open, puts all changes into the log and reports `drained`. */
-  goOnDraining(): void {
+  continueDraining(): void {
     if (this.#drain === undefined) return;
     const { transactions, sealer, port } = this.#state;
     for (const session of [...this.#state.allSessions()]) {
       const isOpen = session.inTransaction && session.begun === undefined;
-      if (isOpen && !transactions.freesTurn(session.id)) return;
+      if (isOpen && !transactions.reclaimWriteLock(session.id)) return;
     }
     this.#drainTimer?.cancel();
     sealer.sealAll();
-    if (sealer.isLeaving) return;
+    if (sealer.hasQueuedSeals) return;
     port.post({ kind: 'drained', id: this.#drain });
     this.#drain = undefined;
   }
@@ -166,7 +167,7 @@ export class ClusterState {
     assert(!store.speculative, 'a command is applied over uncommitted changes (M2)');
     this.#continueTransaction(database, command);
     if (!command.isLast) {
-      store.gather(command);
+      store.bufferPages(command);
       state.unfinished = database;
       return;
     }
@@ -177,8 +178,8 @@ export class ClusterState {
       return;
     }
     const missing = missingPages(command, before, pages);
-    if (missing > 0 && !database.toldOfHoles) {
-      database.toldOfHoles = true;
+    if (missing > 0 && !database.hasReportedHoles) {
+      database.hasReportedHoles = true;
       state.port.post({ kind: 'holes', database: command.database, pages: missing });
     }
     store.apply(command, pages, index);
@@ -186,7 +187,7 @@ export class ClusterState {
     const { pageNumbers, images } = command;
     const at = pageNumbers.lastIndexOf(1) * PAGE_SIZE_BYTES;
     if (at >= 0) state.sawPageOne(command.database, images.subarray(at, at + PAGE_SIZE_BYTES));
-    if (before === 0) this.#listed.set(command.database, true);
+    if (before === 0) this.#databaseChanges.set(command.database, true);
   }
 
   /**
@@ -196,11 +197,11 @@ export class ClusterState {
   #continueTransaction(database: MachineDatabase, { before, isLast }: FramesCommand): void {
     const state = this.#state;
     if (before === 0 && (!isLast || state.unfinished === database)) state.dropUnfinished();
-    const { gathered } = database.store;
-    if (gathered === before) return;
+    const { bufferedPages } = database.store;
+    if (bufferedPages === before) return;
     throw new QuorateError(
       'MALFORMED',
-      `a log entry continues a transaction after ${before} pages, but this node has received ${gathered} pages of that transaction`,
+      `a log entry continues a transaction after ${before} pages, but this node has received ${bufferedPages} pages of that transaction`,
     );
   }
 
@@ -213,7 +214,7 @@ export class ClusterState {
     databases.delete(name);
     directory.remove(name);
     this.#state.retire(store);
-    this.#listed.set(name, false);
+    this.#databaseChanges.set(name, false);
   }
 
   advance({ index, barrier }: DecisionOf<'advance'>): void {
@@ -258,9 +259,9 @@ export class ClusterState {
     else {
       this.#state.engine.closeAll();
       this.#state.dropUnfinished();
-      for (const name of this.#state.databases.keys()) this.#listed.set(name, false);
+      for (const name of this.#state.databases.keys()) this.#databaseChanges.set(name, false);
       restorer.swap();
-      for (const name of this.#state.databases.keys()) this.#listed.set(name, true);
+      for (const name of this.#state.databases.keys()) this.#databaseChanges.set(name, true);
       this.#state.applied = restorer.index;
     }
     this.#state.port.post({ kind: 'restored', id, error });
@@ -269,9 +270,9 @@ export class ClusterState {
   /** Tells the node what changed since the last call: the list of databases, the applied index, memory pressure. */
   announce(): void {
     const { applied, arena, port } = this.#state;
-    if (this.#listed.size > 0) {
-      port.post({ kind: 'databases', changes: this.#listed });
-      this.#listed = new Map();
+    if (this.#databaseChanges.size > 0) {
+      port.post({ kind: 'databases', changes: this.#databaseChanges });
+      this.#databaseChanges = new Map();
     }
     const isMemoryFull = arena.isExceeded;
     const isKnown = applied === this.#announcedIndex && isMemoryFull === this.#announcedFull;

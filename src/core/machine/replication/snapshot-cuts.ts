@@ -2,22 +2,22 @@ import { assert, type ChangedPages, must, type StoredPages } from '../../../comm
 import { changedSince, type Pin } from '../../pages/index.ts';
 import type { MachineDatabase } from '../writer/database.ts';
 import type { MachineParts } from '../writer/parts.ts';
-import { Piece, postChanges } from './changed-pages.ts';
+import { PageBatch, postChanges } from './changed-pages.ts';
 
 /** After a checkpoint, this many pages at a time are marked as stored, and freed if memory is short. */
-const GIVEN_UP_PAGES = 4096;
+const RECORDED_PAGES_PER_STEP = 4096;
 
 interface Part {
   readonly database: MachineDatabase;
   readonly pin: Pin;
 }
 
-type Pieces = Generator<readonly ChangedPages[], undefined, ArrayBuffer | undefined>;
+type Batches = Generator<readonly ChangedPages[], undefined, ArrayBuffer | undefined>;
 
 interface Cut {
   readonly parts: readonly Part[];
   /** Yields the snapshot's pages, or only those that the page file lacks. Created by the first read. */
-  pieces?: Pieces;
+  batches?: Batches;
   /** True if a checkpoint is writing this snapshot to the page file. */
   isForFile?: boolean;
 }
@@ -31,7 +31,7 @@ export class SnapshotCuts {
   readonly #cuts = new Map<number, Cut>();
   /** IDs of snapshot requests that wait until a multi-entry transaction, or a checkpoint's cleanup, is complete. */
   readonly #waiting = new Set<number>();
-  #isGivingUp = false;
+  #isRecordingCheckpoint = false;
 
   constructor(state: MachineParts) {
     this.#state = state;
@@ -52,7 +52,7 @@ export class SnapshotCuts {
   /** Takes the requested snapshots, unless a multi-entry transaction or a checkpoint's cleanup is under way (M18). */
   takeWaiting(): void {
     if (this.#waiting.size === 0) return;
-    if (this.#state.unfinished !== undefined || this.#isGivingUp) return;
+    if (this.#state.unfinished !== undefined || this.#isRecordingCheckpoint) return;
     for (const id of this.#waiting) {
       this.#waiting.delete(id);
       this.#take(id, this.#state.databases.values(), this.#state.retainedPlaces());
@@ -84,12 +84,12 @@ export class SnapshotCuts {
       this.#state.port.post({ kind: 'cut-changes', id, changes: [], error: TOO_OLD });
       return;
     }
-    if (cut.pieces === undefined) {
+    if (cut.batches === undefined) {
       if (isForFile) this.#state.arena.beginCheckpoint();
       cut.isForFile = isForFile;
-      cut.pieces = piecesOf(cut.parts, isForFile);
+      cut.batches = batchesOf(cut.parts, isForFile);
     }
-    postChanges(this.#state, id, cut.pieces.next(memory).value ?? []);
+    postChanges(this.#state, id, cut.batches.next(memory).value ?? []);
   }
 
   /** Unpins a snapshot. `stored` is set after a checkpoint, and says where in the page file its pages were written. */
@@ -103,21 +103,25 @@ export class SnapshotCuts {
       return;
     }
     for (const { database, pin } of cut.parts) database.storedGeneration = pin.version.generation;
-    this.#isGivingUp = true;
+    this.#isRecordingCheckpoint = true;
     const parts = new Map(cut.parts.map((part) => [part.database.name, part]));
-    this.#giveUp(cut, parts, stored.values());
+    this.#recordCheckpoint(cut, parts, stored.values());
   }
 
   /**
    * After a checkpoint, tells each database where its pages were written in the page file. If memory is short, also
    * frees the memory of these pages for newer ones. Works in steps, so that other work can run in between.
    */
-  #giveUp(cut: Cut, parts: ReadonlyMap<string, Part>, stored: Iterator<StoredPages>): void {
+  #recordCheckpoint(
+    cut: Cut,
+    parts: ReadonlyMap<string, Part>,
+    stored: Iterator<StoredPages>,
+  ): void {
     const { arena } = this.#state;
-    for (let count = 0; count < GIVEN_UP_PAGES; ) {
+    for (let count = 0; count < RECORDED_PAGES_PER_STEP; ) {
       const { value: pages } = stored.next();
       if (pages === undefined) {
-        this.#isGivingUp = false;
+        this.#isRecordingCheckpoint = false;
         this.#end(cut);
         this.takeWaiting();
         return;
@@ -130,9 +134,12 @@ export class SnapshotCuts {
       // Skip a database that was deleted while the checkpoint was being written.
       if (database.store.closed) continue;
       // Free the pages only if the snapshot's version is still readable: it may have been dropped to save memory (S5).
-      database.store.settle(pages, pin.usable && arena.isScarce ? pin.version : undefined);
+      database.store.recordCheckpoint(
+        pages,
+        pin.usable && arena.isLowOnMemory ? pin.version : undefined,
+      );
     }
-    this.#state.after(0, () => this.#giveUp(cut, parts, stored));
+    this.#state.after(0, () => this.#recordCheckpoint(cut, parts, stored));
   }
 
   /** Unpins a snapshot's databases. After a checkpoint, also releases the writers that had to wait for it. */
@@ -146,8 +153,8 @@ const TOO_OLD =
   'the snapshot being read was discarded to free memory, because too much data has changed since it was taken';
 
 /** Yields the pages in batches. The caller passes each batch's buffer back, to be reused for the next batch. */
-function* piecesOf(parts: readonly Part[], isForFile: boolean): Pieces {
-  let piece = new Piece();
+function* batchesOf(parts: readonly Part[], isForFile: boolean): Batches {
+  let batch = new PageBatch();
   for (const { database, pin } of parts) {
     const { store, name, storedGeneration } = database;
     const { version } = pin;
@@ -155,17 +162,17 @@ function* piecesOf(parts: readonly Part[], isForFile: boolean): Pieces {
     const lacking = isForFile ? changedSince(store.memory, version, since) : undefined;
     const count = lacking?.length ?? version.pages;
     for (let at = 0; at < count; ) {
-      if (piece.left === 0) piece = new Piece(yield piece.changes);
-      const end = Math.min(count, at + piece.left);
+      if (batch.left === 0) batch = new PageBatch(yield batch.changes);
+      const end = Math.min(count, at + batch.left);
       const numbers =
         lacking?.slice(at, end) ?? Array.from({ length: end - at }, (_, i) => at + i + 1);
       const isNew = at === 0 && storedGeneration === undefined;
-      piece.add({ database: name, pages: version.pages, isNew, numbers }, (...page) =>
+      batch.add({ database: name, pages: version.pages, isNew, numbers }, (...page) =>
         store.copyPage(version, ...page),
       );
       at += numbers.length;
     }
   }
-  if (piece.changes.length > 0) yield piece.changes;
+  if (batch.changes.length > 0) yield batch.changes;
   return undefined;
 }

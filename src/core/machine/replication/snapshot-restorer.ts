@@ -12,9 +12,9 @@ import { SnapshotDecoder } from '../../../common/wire/index.ts';
 import { headerPages, PageStore, pageOneProblem } from '../../pages/index.ts';
 import type { DecisionOf } from '../messages.ts';
 import type { MachineState } from '../writer/state.ts';
-import { Piece } from './changed-pages.ts';
+import { PageBatch } from './changed-pages.ts';
 
-interface Built {
+interface RestoredDatabase {
   readonly name: string;
   readonly store: PageStore;
   /** Size of the database, known when all of it has arrived. */
@@ -33,9 +33,9 @@ export class SnapshotRestorer {
   readonly #state: MachineState;
   readonly id: number;
   readonly index: LogIndex;
-  readonly #built = new Map<string, Built>();
+  readonly #built = new Map<string, RestoredDatabase>();
   /** The database whose content is arriving. */
-  #current: Built | undefined;
+  #current: RestoredDatabase | undefined;
   readonly #decoder: SnapshotDecoder;
   /** The databases to restore from the page file; undefined = restoring from a snapshot. */
   readonly #placed: readonly PlacedDatabase[] | undefined;
@@ -66,22 +66,22 @@ export class SnapshotRestorer {
 
   /** If memory is short, returns the next restored pages to move to the page file. */
   surplus(memory?: ArrayBuffer): readonly ChangedPages[] {
-    if (!this.#state.arena.isScarce || this.#error !== undefined) return [];
-    const piece = new Piece(memory);
+    if (!this.#state.arena.isLowOnMemory || this.#error !== undefined) return [];
+    const batch = new PageBatch(memory);
     for (const built of this.#built.values()) {
       const { name: database, store, isStored, loaded } = built;
-      if (piece.left === 0) break;
+      if (batch.left === 0) break;
       if (loaded.length === 0) continue;
       const pageOne = store.headPage(1);
       // Wait for page 1, which has the database size. In a snapshot from C dqlite it may come late, in the WAL part.
       if (pageOne === undefined) break;
       const pages = headerPages(pageOne);
-      const numbers = loaded.splice(0, piece.left).filter((number) => number <= pages);
-      piece.add({ database, pages, isNew: !isStored, numbers }, (number, target, at) =>
+      const numbers = loaded.splice(0, batch.left).filter((number) => number <= pages);
+      batch.add({ database, pages, isNew: !isStored, numbers }, (number, target, at) =>
         target.set(must(store.headPage(number), `page ${number}`), at),
       );
     }
-    return piece.changes;
+    return batch.changes;
   }
 
   /** Called when restored pages have been written to the page file. Frees their memory. */
@@ -89,7 +89,7 @@ export class SnapshotRestorer {
     const built = this.#built.get(pages.database);
     if (built === undefined) return;
     built.isStored = true;
-    built.store.settle(pages, built.store.head);
+    built.store.recordCheckpoint(pages, built.store.head);
   }
 
   #guard(action: () => void): void {
@@ -103,7 +103,7 @@ export class SnapshotRestorer {
     }
   }
 
-  #begin(name: string): Built {
+  #begin(name: string): RestoredDatabase {
     const replaced = this.#state.databases.get(name)?.store;
     // Continue the replaced database's version numbers, so that no page cache mistakes new pages for old ones (M3).
     const store = new PageStore(this.#state.arena, replaced?.change ?? 0);
@@ -113,7 +113,7 @@ export class SnapshotRestorer {
     return built;
   }
 
-  #end(built: Built, pages: number): void {
+  #end(built: RestoredDatabase, pages: number): void {
     const { name, store } = built;
     const pageOne = store.headPage(1);
     const stated = pageOne === undefined ? 0 : headerPages(pageOne);
@@ -139,7 +139,7 @@ export class SnapshotRestorer {
     built.pages = stated;
   }
 
-  /** Returns undefined if the content is complete and sound, otherwise the error. May be called again. */
+  /** Returns undefined if the content is complete and intact, otherwise the error. May be called again. */
   finish(): string | undefined {
     if (!this.#finished) this.#guard(() => this.#finish());
     this.#finished = true;

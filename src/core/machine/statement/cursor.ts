@@ -203,7 +203,7 @@ export function describe(connection: Connection, sql: string, format: RowFormat)
   };
 }
 
-/** Programs written for C dqlite may use double quotes for string literals. */
+/** Clients written for C dqlite may use double quotes for string literals. */
 export function quotesOf(format: RowFormat): DoubleQuotes {
   return format === 'dqlite' ? 'names-and-texts' : 'names';
 }

@@ -65,8 +65,8 @@ export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request exceede
 });
 
 /**
- * The failure of an idle transaction. A common cause: the program runs statements outside the transaction by mistake,
- * and they wait for that transaction to end. Programs written for dqlite retry on BUSY_SNAPSHOT by themselves.
+ * The failure of an idle transaction. A common cause: the client runs statements outside the transaction by mistake,
+ * and they wait for that transaction to end. Clients written for dqlite retry on BUSY_SNAPSHOT by themselves.
  */
 export const idleFor = (idleMs: number): RequestFailure =>
   failure(
@@ -89,7 +89,7 @@ export const statementTooLong = (limitMs: number): RequestFailure =>
   );
 
 /** The failure of a long query that has no time limit of its own and kept another query waiting. */
-export const madeRoom = (limitMs: number): RequestFailure =>
+export const queryTooLong = (limitMs: number): RequestFailure =>
   failure(
     'STATEMENT_TOO_LONG',
     `the query took longer than ${limitMs} ms while other queries were waiting for its thread (${limitNamed('transactionTotalMs')}); pass timeoutMs to let it run longer`,

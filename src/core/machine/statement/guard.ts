@@ -6,37 +6,37 @@ import {
   DQLITE,
   HANDED_OVER,
   INTERRUPTED,
-  madeRoom,
   NOT_LEADER,
+  queryTooLong,
   statementTooLong,
   TIMED_OUT,
   TRANSACTION_TOO_LONG,
 } from './failure.ts';
-import { type Job, resultOf, type StopReason } from './job.ts';
 import { rowsNotExpected } from './run.ts';
 import type { SqlSession } from './session.ts';
+import { resultOf, type SqlJob, type StopReason } from './sql-job.ts';
 
 /**
  * Time in ms after which a long statement is first suspended, so that other requests can run. It is also the time limit
  * for each of those requests, since the long statement waits for them: a slower one is stopped, and later retried with
- * twice the limit. A typical short statement must finish within this time, even on a busy computer.
+ * twice the limit. A typical short statement must finish within this time, even on a busy host.
  */
-const FIRST_TURN_MS = 200;
+const FIRST_SLICE_MS = 200;
 /**
  * Minimum and maximum time in ms for which a long statement runs between two suspensions. Within these bounds, it runs
  * as long as it was last suspended. The minimum keeps the cost of checking for waiting requests small, but may delay a
  * short statement that long. The maximum also limits a suspension: no further request starts after that time.
  */
-const TURN_MS = 2;
-const TURN_MS_MAX = 200;
+const SLICE_MS_MIN = 2;
+const SLICE_MS_MAX = 200;
 /** Maximum number of suspended statements. Each waits in its progress hook, and uses some stack. */
 const SUSPENDED_MAX = 8;
 
 /**
  * Work limits for one group commit, in calls of SQLite's progress hook (one per 1,000 operations) and in pages read.
  */
-const SHARED_PROGRESS_MAX = 10;
-const SHARED_PAGES_MAX = 256;
+const GROUP_PROGRESS_MAX = 10;
+const GROUP_PAGES_MAX = 256;
 
 /** Statements that, like CREATE INDEX, rewrite or order existing data, in a time that the database's size bounds. */
 const MAINTENANCE: ReadonlySet<StatementKind> = new Set([
@@ -58,9 +58,9 @@ export interface GuardOptions {
   /** Serves requests that need none of the databases of the running and suspended statements. */
   readonly serveOthers: () => void;
   /** Time limit in ms for statements without a limit of their own. */
-  readonly unlimitedMs: number;
-  /** True if a statement may exceed the default time limit `unlimitedMs` while no suspended statement waits for it. */
-  readonly mayOutlast: boolean;
+  readonly defaultLimitMs: number;
+  /** True if a statement may exceed the default time limit `defaultLimitMs` while no suspended statement waits for it. */
+  readonly mayExceedDefaultLimit: boolean;
 }
 
 /**
@@ -73,31 +73,31 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #statementMs: number;
   readonly #options: GuardOptions;
   /** Suspended statements, the innermost last. */
-  readonly #suspended: Job[] = [];
+  readonly #suspended: SqlJob[] = [];
   /** Requests that were stopped because they kept a suspended statement waiting. They restart in this order. */
-  readonly #preempted: Job<S>[] = [];
+  readonly #preempted: SqlJob<S>[] = [];
   /** Time when SQLite was called for the running request. */
   #started = 0;
   /** Time of the first call of the progress hook for the running statement; 0 = not called yet. */
   #since = 0;
   /** Time at which the running statement is next suspended to let other requests run. */
-  #turnAt = 0;
+  #suspendAt = 0;
   /** Time at which the suspended statement is due to resume. */
-  #turnEnd = 0;
+  #resumeAt = 0;
   /** Run time in ms of the current statement up to its last suspension, and the time at which it resumed. */
   #ranMs = 0;
-  #wentOn = 0;
+  #resumedAt = 0;
   /** Total run time in ms of the long statements that are never aborted in favour of others, minus suspensions. */
   #steadyMs = 0;
   /** True if this node lost the right to write (as after a loss of leadership) while statements were running. */
   #epochEnded = false;
   /** The request whose SQL is being compiled or executed right now. */
-  running: Job | undefined;
+  running: SqlJob | undefined;
   /**
    * Work done so far by the writes of a group commit, which share one transaction. SQLite interrupts the statement that
    * takes this work over its limit, because all writes of the group wait for the transaction to end.
    */
-  #shared: { progress: number; pages: number } | undefined;
+  #groupWork: { progress: number; pages: number } | undefined;
   /** Code with which commits are refused now; 0 = they are accepted. */
   refusal = 0;
   /** Time at which every statement must have ended, because leadership is handed over (S1). */
@@ -113,9 +113,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       if (changed) this.hasUnansweredCommit = true;
     },
     progress: (mayNest) => {
-      const shared = this.#shared;
-      const stops = this.#progress(mayNest && shared === undefined);
-      return (shared !== undefined && ++shared.progress > SHARED_PROGRESS_MAX) || stops;
+      const groupWork = this.#groupWork;
+      const stops = this.#progress(mayNest && groupWork === undefined);
+      return (groupWork !== undefined && ++groupWork.progress > GROUP_PROGRESS_MAX) || stops;
     },
     pageRead: this.#readsPage.bind(this),
     exhaust: this.#exhaust.bind(this),
@@ -130,7 +130,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Whether the request has held the thread so long that other requests must run before its next statement. */
-  mustPause(request: Job): boolean {
+  mustPause(request: SqlJob): boolean {
     const { busySince } = request;
     if (busySince === undefined) return false;
     if (this.#clock.now() - busySince < this.#statementMs / 2) return false;
@@ -139,35 +139,35 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Returns why the statement of a request was stopped; undefined = no stop was requested. */
-  whyStopped({ stop }: Job): RequestFailure | undefined {
+  whyStopped({ stop }: SqlJob): RequestFailure | undefined {
     if (stop === 'timeout') return TIMED_OUT;
     if (stop === 'total') return TRANSACTION_TOO_LONG;
     if (stop === 'epoch') return NOT_LEADER;
     if (stop === 'transfer') return HANDED_OVER;
     if (stop === 'statement') return statementTooLong(this.#statementMs);
-    if (stop === 'room') return madeRoom(this.#options.unlimitedMs);
+    if (stop === 'default-limit') return queryTooLong(this.#options.defaultLimitMs);
     return stop === undefined ? undefined : INTERRUPTED;
   }
 
   /** Finds a request among the running one and the suspended ones. */
-  underWay(fits: (request: Job) => boolean): Job | undefined {
+  findActive(fits: (request: SqlJob) => boolean): SqlJob | undefined {
     if (this.running !== undefined && fits(this.running)) return this.running;
     return this.#suspended.find(fits);
   }
 
   /** Whether a statement of this session is running or suspended. */
-  isUnderWay(sessionId: number): boolean {
-    return this.underWay(({ session }) => session.id === sessionId) !== undefined;
+  isActive(sessionId: number): boolean {
+    return this.findActive(({ session }) => session.id === sessionId) !== undefined;
   }
 
   /** Applies an interrupt, close or flow-control message to running and suspended requests. True = fully handled. */
-  heeds(message: ToMachine | ToReader): boolean {
+  handleControlMessage(message: ToMachine | ToReader): boolean {
     if (message.kind === 'close-session') {
-      this.underWay(({ session }) => session.id === message.session)?.end('closed');
+      this.findActive(({ session }) => session.id === message.session)?.end('closed');
       return false;
     }
     if (message.kind !== 'interrupt' && message.kind !== 'credit') return false;
-    const request = this.underWay(({ submit }) => submit.request === message.request);
+    const request = this.findActive(({ submit }) => submit.request === message.request);
     if (request === undefined) return false;
     if (message.kind === 'credit') request.credits += message.batches;
     else request.end('interrupt');
@@ -188,7 +188,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Runs SQL on behalf of a request. */
-  run<T>(request: Job, action: () => T): T {
+  run<T>(request: SqlJob, action: () => T): T {
     this.#enter(request);
     try {
       return action();
@@ -198,7 +198,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Marks a request as running, just before SQLite is called for it. The caller must reset `running` afterwards. */
-  #enter(request: Job): void {
+  #enter(request: SqlJob): void {
     assert(this.running === undefined, 'another request is already running SQL');
     this.running = request;
     if (this.#suspended.length === 0) this.#epochEnded = false;
@@ -213,9 +213,9 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /**
    * Compiles the current statement of a request. The guard is needed because some statements act while they are
-   * compiled, and compiling reads the schema. Throws the errors of `WorkCursor.prepare` and `Job.checkCounters`.
+   * compiled, and compiling reads the schema. Throws the errors of `WorkCursor.prepare` and `SqlJob.checkCounters`.
    */
-  prepare(request: Job, connection: Connection): Statement | undefined {
+  prepare(request: SqlJob, connection: Connection): Statement | undefined {
     return this.run(request, () => {
       const statement = request.cursor?.prepare(connection);
       if (statement?.usesCounters) request.checkCounters(statement);
@@ -224,7 +224,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Runs a request's current statement to its end, buffers its rows and resets it. Returns its error, if any. */
-  runToEnd(request: Job<S>, connection: Connection, statement: Statement): unknown {
+  runToEnd(request: SqlJob<S>, connection: Connection, statement: Statement): unknown {
     const { cursor, session, submit } = request;
     const { format } = submit;
     const { hasColumns } = statement;
@@ -233,7 +233,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     const rowsBefore = request.rows.length;
     const { isDml, kind, target } = classify(statement.sql);
     const dml = isDml && !statement.readonly;
-    request.endsByItself = MAINTENANCE.has(kind) || target?.type === 'index';
+    request.isSureToFinish = MAINTENANCE.has(kind) || target?.type === 'index';
     let failedAtWork = false;
     try {
       cursor.bind(statement);
@@ -265,21 +265,22 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /**
    * Runs the writes of a group commit under one limit on SQLite operations and page reads, since all wait for the same
-   * COMMIT. `hasRoom` admits another write while half of that limit is left, far more than a short statement needs.
+   * COMMIT. `hasBudget` admits another write while half of that limit is left, far more than a short statement needs.
    */
-  runTogether<T>(action: (hasRoom: () => boolean) => T): T {
-    const shared = { progress: 0, pages: 0 };
-    this.#shared = shared;
+  runGroup<T>(action: (hasBudget: () => boolean) => T): T {
+    const groupWork = { progress: 0, pages: 0 };
+    this.#groupWork = groupWork;
     try {
       return action(
-        () => shared.progress <= SHARED_PROGRESS_MAX / 2 && shared.pages <= SHARED_PAGES_MAX / 2,
+        () =>
+          groupWork.progress <= GROUP_PROGRESS_MAX / 2 && groupWork.pages <= GROUP_PAGES_MAX / 2,
       );
     } finally {
-      this.#shared = undefined;
+      this.#groupWork = undefined;
     }
   }
 
-  #deferredStop({ submit, session }: Job): StopReason | undefined {
+  #deferredStop({ submit, session }: SqlJob): StopReason | undefined {
     for (const message of this.#options.deferred) {
       if (message.kind === 'interrupt' && message.request === submit.request) return 'interrupt';
       if (message.kind === 'close-session' && message.session === session.id) return 'closed';
@@ -300,20 +301,21 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     const now = this.#clock.now();
     if (this.#since === 0) {
       this.#since = request.preemption?.since ?? now;
-      this.#turnAt = now + (request.preemption === undefined ? FIRST_TURN_MS : TURN_MS);
+      this.#suspendAt = now + (request.preemption === undefined ? FIRST_SLICE_MS : SLICE_MS_MIN);
       this.#ranMs = 0;
-      this.#wentOn = now;
+      this.#resumedAt = now;
     }
     request.stop ??= this.#reasonToStop(request, now);
-    if (this.#mustMakeRoom(request, now)) request.stop ??= 'preempted';
-    if (mayNest && now >= this.#turnAt && request.stop === undefined) this.#giveWay(request, now);
+    if (this.#mustPreempt(request, now)) request.stop ??= 'preempted';
+    if (mayNest && now >= this.#suspendAt && request.stop === undefined)
+      this.#suspend(request, now);
     return request.stop !== undefined;
   }
 
   /** Checks the limits at each page read, since one SQLite operation may block the thread reading a whole table. */
   #readsPage(): boolean {
     const request = this.running;
-    if (this.#shared !== undefined) return ++this.#shared.pages > SHARED_PAGES_MAX;
+    if (this.#groupWork !== undefined) return ++this.#groupWork.pages > GROUP_PAGES_MAX;
     if (request === undefined || this.#statementMs === 0) return false;
     if (this.#clock.now() - this.#started < this.#statementMs) return false;
     request.stop ??= 'statement';
@@ -324,23 +326,25 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   #exhaust(): boolean {
     const request = this.running;
     if (request === undefined) return false;
-    if (this.#shared !== undefined) return true;
+    if (this.#groupWork !== undefined) return true;
     if (!request.isRepeatable || this.hasUnansweredCommit) return false;
     request.stop ??= 'preempted';
     return true;
   }
 
   /** Whether to stop a statement and retry it later, because it has kept a suspended statement waiting too long. */
-  #mustMakeRoom(request: Job, now: number): boolean {
+  #mustPreempt(request: SqlJob, now: number): boolean {
     if (this.#suspended.length === 0 || !request.isRepeatable) return false;
-    return !this.hasUnansweredCommit && this.#ranMs + now - this.#wentOn >= tryMs(request);
+    return (
+      !this.hasUnansweredCommit && this.#ranMs + now - this.#resumedAt >= attemptLimitMs(request)
+    );
   }
 
   /**
    * Queues a preempted request to restart later; returns false if it was not preempted. Call this only if the statement
    * has had no effect.
    */
-  keepPreempted(request: Job<S>): boolean {
+  keepPreempted(request: SqlJob<S>): boolean {
     if (request.stop !== 'preempted') return false;
     const { preemption } = request;
     request.stop = undefined;
@@ -357,7 +361,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Takes the next preempted request that may begin now, or that has ended meanwhile. */
-  nextPreempted(isFree: (request: Job<S>) => boolean = () => true): Job<S> | undefined {
+  nextPreempted(isFree: (request: SqlJob<S>) => boolean = () => true): SqlJob<S> | undefined {
     const at = this.#preempted.findIndex(
       (request) => request.done || (this.#mayRepeat(request) && isFree(request)),
     );
@@ -365,7 +369,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Returns the preempted requests whose time limit has passed. */
-  overduePreempted(nowMs: number): Job<S>[] {
+  overduePreempted(nowMs: number): SqlJob<S>[] {
     return this.#preempted.filter(({ done, deadline }) => !done && nowMs >= deadline);
   }
 
@@ -374,15 +378,15 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
    * suspended. Otherwise the innermost suspended statement must first have run as long as the retry may take, for
    * fairness. If that statement may itself be aborted, the request keeps waiting, so as not to delay the outer ones.
    */
-  #mayRepeat(request: Job): boolean {
+  #mayRepeat(request: SqlJob): boolean {
     const beside = this.#suspended.at(-1);
     if (beside === undefined) return true;
     if (!this.#isSteady(beside)) return false;
-    return this.#steadyMs - (request.preemption?.steadyMs ?? 0) >= tryMs(request);
+    return this.#steadyMs - (request.preemption?.steadyMs ?? 0) >= attemptLimitMs(request);
   }
 
   /** Whether a request is never aborted in favour of others: it cannot be restarted, or is the outermost suspended. */
-  #isSteady(request: Job): boolean {
+  #isSteady(request: SqlJob): boolean {
     return !request.isRepeatable || this.#suspended[0] === request;
   }
 
@@ -392,33 +396,33 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** True if a statement is suspended and the time allowed for other requests is used up. */
-  get turnIsOver(): boolean {
-    return this.isNested && this.#clock.now() >= this.#turnEnd;
+  get mustResume(): boolean {
+    return this.isNested && this.#clock.now() >= this.#resumeAt;
   }
 
-  #reasonToStop(request: Job, now: number): StopReason | undefined {
+  #reasonToStop(request: SqlJob, now: number): StopReason | undefined {
     if (now >= request.deadline) return 'timeout';
     if (now >= request.session.transactionDeadline) return 'total';
     if (now >= this.graceEnd) return 'transfer';
     if (this.#statementMs > 0 && now - this.#started >= this.#statementMs) return 'statement';
-    if (now - this.#since < this.#options.unlimitedMs || request.isLimited) return undefined;
-    if (!this.#options.mayOutlast) return 'total';
-    return this.#suspended.length > 0 ? 'room' : undefined;
+    if (now - this.#since < this.#options.defaultLimitMs || request.isLimited) return undefined;
+    if (!this.#options.mayExceedDefaultLimit) return 'total';
+    return this.#suspended.length > 0 ? 'default-limit' : undefined;
   }
 
   /** Suspends the statement and serves other requests. */
-  #giveWay(request: Job, now: number): void {
+  #suspend(request: SqlJob, now: number): void {
     // Do not suspend if statements have a hard time limit (`statementMs`), which keeps them short anyway.
     if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
     // Do not suspend right after a commit: its answer must note which log entry to wait for before others create one.
     if (this.hasUnansweredCommit) return;
     const { refusal } = this;
     const since = this.#since;
-    const turnEnd = this.#turnEnd;
-    const ranMs = this.#ranMs + now - this.#wentOn;
+    const resumeAt = this.#resumeAt;
+    const ranMs = this.#ranMs + now - this.#resumedAt;
     this.#suspended.push(request);
-    if (this.#isSteady(request)) this.#steadyMs += now - this.#wentOn;
-    this.#turnEnd = now + TURN_MS_MAX;
+    if (this.#isSteady(request)) this.#steadyMs += now - this.#resumedAt;
+    this.#resumeAt = now + SLICE_MS_MAX;
     this.running = undefined;
     try {
       this.#options.serveOthers();
@@ -427,16 +431,16 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       this.running = request;
       this.refusal = this.#epochEnded ? DQLITE.NOT_LEADER : refusal;
       this.#since = since;
-      this.#turnEnd = turnEnd;
+      this.#resumeAt = resumeAt;
       const end = this.#clock.now();
       this.#ranMs = ranMs;
-      this.#wentOn = end;
-      this.#turnAt = end + Math.min(TURN_MS_MAX, Math.max(TURN_MS, end - now));
+      this.#resumedAt = end;
+      this.#suspendAt = end + Math.min(SLICE_MS_MAX, Math.max(SLICE_MS_MIN, end - now));
     }
   }
 }
 
 /** Returns how long a request's next attempt may keep suspended statements waiting, in ms. Doubles with each retry. */
-function tryMs({ preemption }: Job): number {
-  return FIRST_TURN_MS * 2 ** (preemption?.times ?? 0);
+function attemptLimitMs({ preemption }: SqlJob): number {
+  return FIRST_SLICE_MS * 2 ** (preemption?.times ?? 0);
 }

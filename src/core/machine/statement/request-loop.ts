@@ -11,8 +11,8 @@ import {
   type Timer,
 } from '../../../common/base/index.ts';
 import {
-  ENGINE_REST_MS,
-  ENGINE_RESTING_BYTES,
+  ENGINE_IDLE_BYTES,
+  ENGINE_REPLACE_DELAY_MS,
   Engine,
   type EngineOptions,
 } from '../../engine/index.ts';
@@ -26,9 +26,9 @@ import type {
 } from '../messages.ts';
 import { INTERRUPTED, TIMED_OUT } from './failure.ts';
 import { type GuardOptions, SqlGuard } from './guard.ts';
-import { Job, resultOf } from './job.ts';
 import type { StatementRun } from './run.ts';
 import type { SqlSession } from './session.ts';
+import { resultOf, SqlJob } from './sql-job.ts';
 
 export interface LoopOptions extends EngineOptions {
   /** SQLite, compiled by `compileSqlite`. */
@@ -46,7 +46,7 @@ export interface LoopOptions extends EngineOptions {
  * Base class of the request loops of the SQL thread and the reader threads. A loop wakes on a message or a timer, and
  * tracks each request from its arrival to its last answer. A session's next request arrives only after that answer.
  */
-export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | undefined }> {
+export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | undefined }> {
   abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
   readonly #options: LoopOptions;
   readonly clock: Clock;
@@ -60,16 +60,19 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   readonly deadlines: Deadlines;
   readonly sessions = new Map<number, S>();
   /** Requests that have not ended. */
-  readonly jobs = new IdTable<Job<S>>();
+  readonly jobs = new IdTable<SqlJob<S>>();
   /** Messages of sessions that are not handled yet. */
   readonly messages: SessionMessage[] = [];
   /** The entries of `messages` that may end a request. Kept separately, since each new statement searches them. */
-  readonly #endings: SessionMessage[] = [];
+  readonly #controlMessages: SessionMessage[] = [];
   readonly #timers = new Set<Timer>();
-  #inTurn = false;
+  #inCycle = false;
   protected isDead = false;
 
-  constructor(options: LoopOptions, { mayOutlast }: Pick<GuardOptions, 'mayOutlast'>) {
+  constructor(
+    options: LoopOptions,
+    { mayExceedDefaultLimit }: Pick<GuardOptions, 'mayExceedDefaultLimit'>,
+  ) {
     const { clock, limits, statementMs } = options;
     this.#options = options;
     this.engine = this.newEngine();
@@ -79,10 +82,10 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
       clock,
       drain: () => this.poll(),
       statementMs,
-      deferred: this.#endings,
+      deferred: this.#controlMessages,
       serveOthers: () => this.serveOthers(),
-      unlimitedMs: this.limits.transactionTotalMs,
-      mayOutlast,
+      defaultLimitMs: this.limits.transactionTotalMs,
+      mayExceedDefaultLimit,
     });
     this.deadlines = new Deadlines({
       now: () => clock.now(),
@@ -92,7 +95,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   }
 
   /** Handles pending messages and runs requests until all of them have ended or must wait. */
-  protected abstract settle(): void;
+  protected abstract runUntilIdle(): void;
   /** Receives messages while a statement runs. */
   protected abstract poll(): void;
   /** Serves other requests while a statement is suspended. Also checks time limits, since timers cannot fire. */
@@ -103,27 +106,27 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   /** Rolls back the transaction of a session, and takes its connection away. */
   protected abstract leave(session: S): void;
   /** Runs one step of a request. Returns false if it must wait or has ended. */
-  protected abstract advance(job: Job<S>): boolean;
+  protected abstract advance(job: SqlJob<S>): boolean;
   /** Ends a request with a failure, even if it is waiting or its client has not read all rows; returns false. */
-  abstract fail(job: Job<S>, reason: RequestFailure): boolean;
+  abstract fail(job: SqlJob<S>, reason: RequestFailure): boolean;
   /** Returns the committed database version to report in the answer of a request that has recorded no version. */
   abstract observedPublished(session: S): Observed;
 
   /** Runs `action`, and then all work that has become possible. Every message and timer enters through here. */
-  protected turn(action?: () => void): void {
+  protected runCycle(action?: () => void): void {
     if (this.isDead) return;
-    if (this.#inTurn) {
+    if (this.#inCycle) {
       action?.();
       return;
     }
-    this.#inTurn = true;
+    this.#inCycle = true;
     try {
       action?.();
-      this.settle();
+      this.runUntilIdle();
     } catch (error) {
       this.die(error);
     }
-    this.#inTurn = false;
+    this.#inCycle = false;
   }
 
   /** Called for an exception that nobody has caught, which means that an invariant is broken. */
@@ -134,11 +137,11 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     this.port.post({ kind: 'fatal', message });
   }
 
-  /** Like `Clock.after`, but work that the callback unblocks runs right after it (see `turn`). */
+  /** Like `Clock.after`, but work that the callback unblocks runs right after it (see `runCycle`). */
   after(delayMs: number, run: () => void): Timer {
     const timer = this.clock.after(delayMs, () => {
       this.#timers.delete(timer);
-      this.turn(run);
+      this.runCycle(run);
     });
     this.#timers.add(timer);
     return {
@@ -160,8 +163,8 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   protected renewEngine(): void {
     const { byteLength } = this.engine.memory.buffer;
     if (byteLength > this.limits.engineBytes) this.#replaceEngine();
-    else if (byteLength > ENGINE_RESTING_BYTES && !this.isDead) {
-      this.#renewal ??= this.after(ENGINE_REST_MS, () => {
+    else if (byteLength > ENGINE_IDLE_BYTES && !this.isDead) {
+      this.#renewal ??= this.after(ENGINE_REPLACE_DELAY_MS, () => {
         this.#renewal = undefined;
         this.#replaceEngine();
       });
@@ -186,15 +189,15 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
 
   protected enqueue(message: SessionMessage): void {
     this.messages.push(message);
-    if (message.kind !== 'submit') this.#endings.push(message);
+    if (message.kind !== 'submit') this.#controlMessages.push(message);
   }
 
   /** Takes the oldest message that can be handled now. A session cannot be closed inside its own statement. */
   nextMessage(): SessionMessage | undefined {
     const message = take(this.messages, (each) => {
-      return each.kind !== 'close-session' || !this.guard.isUnderWay(each.session);
+      return each.kind !== 'close-session' || !this.guard.isActive(each.session);
     });
-    if (this.#endings.length > 0) take(this.#endings, (each) => each === message);
+    if (this.#controlMessages.length > 0) take(this.#controlMessages, (each) => each === message);
     return message;
   }
 
@@ -211,14 +214,14 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   }
 
   /** Adds a request. The caller runs it. */
-  accept(submit: Submit): Job<S> {
+  accept(submit: Submit): SqlJob<S> {
     const { session: id, request } = submit;
     assert(this.jobs.get(request) === undefined, () => `request ${request} is known already`);
     const session = this.sessions.get(id) ?? this.newSession(id);
     assert(session.current === undefined, 'a session has one request at a time');
     // Id 0 means that the request has no session. It gets a temporary one, which is not stored.
     if (id !== 0) this.sessions.set(id, session);
-    const job = new Job(submit, session, this.clock.now(), this.limits);
+    const job = new SqlJob(submit, session, this.clock.now(), this.limits);
     this.jobs.set(request, job);
     session.current = job;
     session.idleTimer?.cancel();
@@ -226,7 +229,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   }
 
   /** Back-pressure: the client has read `batches` batches of rows, so the query may produce as many new ones. */
-  protected credit(job: Job<S>, batches: number): void {
+  protected credit(job: SqlJob<S>, batches: number): void {
     job.credits += batches;
     if (job.stream === undefined) return;
     job.session.idleTimer?.cancel();
@@ -244,7 +247,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   }
 
   /** Continues a request as far as possible. */
-  run(job: Job<S>): void {
+  run(job: SqlJob<S>): void {
     if (job.done) return;
     job.timer?.cancel();
     try {
@@ -254,25 +257,25 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
     }
   }
 
-  protected stepFailed(job: Job<S>, reason: RequestFailure): void {
-    this.fail(job, job.placed(reason));
+  protected stepFailed(job: SqlJob<S>, reason: RequestFailure): void {
+    this.fail(job, job.withStatementIndex(reason));
   }
 
   /** Resumes a request after other work has had a chance to run; always returns false. */
-  pause(job: Job<S>): boolean {
+  pause(job: SqlJob<S>): boolean {
     job.timer = this.after(0, () => this.run(job));
     return false;
   }
 
   /** Ends a waiting request at its deadline. */
-  limitWait(job: Job<S>): void {
+  limitWait(job: SqlJob<S>): void {
     if (job.deadline === Number.POSITIVE_INFINITY) return;
     const left = Math.max(0, job.deadline - this.clock.now());
     job.timer = this.after(left, () => this.fail(job, TIMED_OUT));
   }
 
   /** Sends the rows of a query. Returns true at their end, and false if the client must read some first. */
-  sendRows(job: Job<S>, stream: StatementRun): boolean {
+  sendRows(job: SqlJob<S>, stream: StatementRun): boolean {
     while (!stream.done) {
       if (job.credits <= 0) return false;
       const batch = this.guard.run(job, () => stream.advance());
@@ -286,14 +289,14 @@ export abstract class RequestLoop<S extends SqlSession & { current: Job<S> | und
   }
 
   /** Posts the results of a request; `end` undefined = more will follow. */
-  post(job: Job<S>, end: RequestEnd | undefined): void {
+  post(job: SqlJob<S>, end: RequestEnd | undefined): void {
     job.posted = true;
     job.isRepeatable = false;
     this.port.post(job.answer(job.observed ?? this.observedPublished(job.session), end));
   }
 
   /** Removes a request that has ended. */
-  forget(job: Job<S>): void {
+  forget(job: SqlJob<S>): void {
     job.timer?.cancel();
     job.done = true;
     job.session.current = undefined;

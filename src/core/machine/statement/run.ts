@@ -4,7 +4,7 @@ import { COLUMN_TYPE, type Statement } from '../../engine/index.ts';
 import type { RowFormat, RowMode } from '../messages.ts';
 
 /** A trivial query, run first in a transaction, that makes SQLite start its read snapshot and load the schema. */
-export const LOOK = 'SELECT 1 FROM sqlite_schema LIMIT 1';
+export const START_READ = 'SELECT 1 FROM sqlite_schema LIMIT 1';
 
 export function rowsWriter(format: RowFormat): RowsWriter {
   return format === 'dqlite' ? new RowSetWriter() : new ExtensionRowsWriter();

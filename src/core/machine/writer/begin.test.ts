@@ -25,7 +25,7 @@ it('a transaction begins without waiting for the commit before it, and sees it a
   expect(world.last(commit)?.observed).toMatchObject({ kind: 'speculative', wrote: true });
 });
 
-it('REINDEX waits for its turn, also when it had nothing to write the first time', () => {
+it('REINDEX waits for the write lock, also when it had nothing to write the first time', () => {
   const world = new World();
   world.lead();
   for (const sql of ['create table t(x)', 'reindex', 'create index by_x on t(x)']) world.run(sql);

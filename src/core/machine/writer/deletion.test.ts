@@ -65,7 +65,7 @@ describe('PRAGMA delete_database', () => {
     expect(content(follower.world)).toEqual(content(world));
   });
 
-  it('lets a script that waits for its turn to write run on the new, empty database', () => {
+  it('lets a script that waits for the write lock run on the new, empty database', () => {
     const world = ready();
     world.run('begin immediate', [], A);
     world.run('pragma delete_database', [], A);
@@ -83,7 +83,7 @@ describe('PRAGMA delete_database', () => {
     expect(world.rows(onSqlThread('select name from sqlite_schema'))).toEqual([['other']]);
   });
 
-  it('ends the transaction of a text that has begun', () => {
+  it('ends the transaction of a script that has begun', () => {
     const world = ready();
     world.run('begin immediate', [], A);
     world.run('pragma delete_database', [], A);

@@ -25,7 +25,7 @@ export class Members {
   }
 
   /** Addresses of C nodes, and of members that have not reported which software they run. */
-  get #c(): readonly string[] {
+  get #cNodes(): readonly string[] {
     return this.#addressesOf(({ make }) => make === 'c' || make === 'silent');
   }
 
@@ -33,7 +33,7 @@ export class Members {
    * Addresses of members that must get a transaction as one log entry: C nodes, older versions, and members that have
    * not reported which software they run.
    */
-  get #old(): readonly string[] {
+  get #singleEntryMembers(): readonly string[] {
     return this.#addressesOf(({ largeTransactions }) => !largeTransactions);
   }
 
@@ -42,13 +42,18 @@ export class Members {
   }
 
   /** Whether members with old software lower the transaction size limit. They never lower a configured limit. */
-  get #isHeldBack(): boolean {
-    return this.#limits.transactionBytes === LIMITS.transactionBytes && this.#old.length > 0;
+  get #isLimitedByOldMembers(): boolean {
+    return (
+      this.#limits.transactionBytes === LIMITS.transactionBytes &&
+      this.#singleEntryMembers.length > 0
+    );
   }
 
   /** Current size limit of a transaction, in bytes of changed pages. */
   get transactionBytes(): number {
-    return this.#isHeldBack ? this.#limits.singleEntryBytes : this.#limits.transactionBytes;
+    return this.#isLimitedByOldMembers
+      ? this.#limits.singleEntryBytes
+      : this.#limits.transactionBytes;
   }
 
   /**
@@ -78,15 +83,15 @@ export class Members {
     // Members with old software need a set of changes as one log entry. A set too large for that was written just
     // before such a member joined. It is split into entries anyway, and the consensus thread then refuses them.
     const isTooLarge = pages > this.transactionBytes / PAGE_SIZE_BYTES + unsealedPages;
-    return this.#old.length === 0 || isTooLarge ? entryPages : pages;
+    return this.#singleEntryMembers.length === 0 || isTooLarge ? entryPages : pages;
   }
 
   /** Message for a transaction that changed too much. */
   get tooLarge(): string {
     const limit = `the transaction changes more than ${Math.floor(this.transactionBytes / 2 ** 20)} MiB of pages`;
-    if (!this.#isHeldBack) return `${limit} (${limitNamed('transactionBytes')})`;
+    if (!this.#isLimitedByOldMembers) return `${limit} (${limitNamed('transactionBytes')})`;
     return (
-      `${limit} (${limitNamed('singleEntryBytes')}): it must fit into one log entry, because member ${this.#old.join(', ')} ` +
+      `${limit} (${limitNamed('singleEntryBytes')}): it must fit into one log entry, because member ${this.#singleEntryMembers.join(', ')} ` +
       'runs an older version of Quorate or C dqlite, or has not been reachable since this node became the leader'
     );
   }
@@ -125,7 +130,7 @@ export class Members {
 
   /** Returns why a C node could not read the schema. Such a node would stop at the next write and at every start. */
   #syntaxRefused(sql: string): string | undefined {
-    const syntax = this.#c.length === 0 ? undefined : newerSyntax(sql);
+    const syntax = this.#cNodes.length === 0 ? undefined : newerSyntax(sql);
     if (syntax === undefined) return undefined;
     return (
       `${this.#cNames()}, whose SQLite may not support ${syntax.name} (added in SQLite ${syntax.since}) and would then fail to open the database: ` +
@@ -138,7 +143,7 @@ export class Members {
    * no name may be a prefix of another.
    */
   nameRefused(name: string, databases: Iterable<string>): string | undefined {
-    if (this.#c.length === 0) return undefined;
+    if (this.#cNodes.length === 0) return undefined;
     const other = [...databases].find((each) => each.startsWith(name) || name.startsWith(each));
     if (other === undefined) return undefined;
     return (
@@ -148,7 +153,7 @@ export class Members {
   }
 
   #cNames(): string {
-    const names = this.#c;
+    const names = this.#cNodes;
     return `${names.join(', ')} ${names.length === 1 ? 'seems to be a C dqlite node' : 'seem to be C dqlite nodes'}`;
   }
 }

@@ -50,13 +50,13 @@ import type { MachineDatabase } from './database.ts';
 import { explain } from './explanation.ts';
 import type { MachineParts } from './parts.ts';
 import type { SchemaParticipants } from './schema-participants.ts';
-import type { SessionJob } from './session.ts';
+import type { WriterJob } from './session.ts';
 
 /** A request about the schema, and the private connection that serves it. */
 export interface SchemaWork {
   readonly state: MachineParts;
   readonly participants: SchemaParticipants;
-  readonly job: SessionJob;
+  readonly job: WriterJob;
   readonly database: MachineDatabase;
   readonly connection: Connection;
 }
@@ -84,7 +84,7 @@ export function write<T>(work: SchemaWork, run: (sql: SchemaSql) => T, commits =
   try {
     return state.guard.run(job, () => sql.transaction(() => run(sql), commits));
   } finally {
-    job.saw(state.guard.takeChanged() ? state.committed(database) : before);
+    job.observe(state.guard.takeChanged() ? state.committed(database) : before);
   }
 }
 
@@ -113,7 +113,7 @@ export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'ch
   });
 }
 
-/** Applies the first step of a column change, or asks the program to rehearse it once nothing else is in its way. */
+/** Applies the first step of a column change, or asks the client to rehearse it once nothing else is in its way. */
 export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'change'>): object {
   if (request.rehearsal !== undefined) return migrate(work, request);
   const look = (sql: SchemaSql): object => {
@@ -161,7 +161,7 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
   session.migration = transaction;
   session.ownConnection = connection;
   session.database = database;
-  state.transactions.follow(job, base, undefined);
+  state.transactions.syncWithSqlite(job, base, undefined);
   const limitMs = stallLimit(request);
   const why = stallText(request.name, limitMs);
   const late = failure('MIGRATION_STALL', why, { rawCode: SQLITE.ABORT });
@@ -187,7 +187,7 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
     turn.store.reopen();
-    // Store this error in advance. It stays as the attempt's result if the program or the leader dies midway.
+    // Store this error in advance. It stays as the attempt's result if the instance or the leader dies midway.
     const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(request.by, request.release)}, stopped`;
     turn.store.job(turn.entry).attempt(error);
     return undefined;
@@ -279,7 +279,7 @@ function turnOf(
 
 /**
  * Checks again that the migration may run, now in its own transaction and with this attempt already counted. Also makes
- * it fail with BreaksOlderCode if it breaks a statement that an older release of the program sent recently.
+ * it fail with BreaksOlderCode if it breaks a statement that an older release of the application sent recently.
  */
 function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | undefined {
   const turn = turnOf(work, sql, request, '', ATTEMPTS_MAX + 1);
@@ -295,7 +295,7 @@ function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | u
   return { ...turn, older: { statements, tell } };
 }
 
-/** Returns the program instances that do not know the migration but may keep running while it is applied. */
+/** Returns the instances that do not know the migration but may keep running while it is applied. */
 function olderCode({ participants }: SchemaWork, { store, entry }: Turn): readonly Participant[] {
   if (hasBarrier(entry)) return [];
   const situation = store.situation();
@@ -341,7 +341,7 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
 }
 
 /**
- * Records a failed migration in a separate transaction. If it would break an older release of the program, it is not
+ * Records a failed migration in a separate transaction. If it would break an older release of the application, it is not
  * retried until that release has stopped. `countsNow` = the attempt was not counted when it began.
  */
 export function noteFailure(

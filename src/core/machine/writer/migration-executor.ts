@@ -29,7 +29,7 @@ import {
 } from './migration-attempts.ts';
 import type { MachineParts } from './parts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
-import type { SessionJob } from './session.ts';
+import type { WriterJob } from './session.ts';
 
 /** Requests about running instances and their statements. The leader's memory has the answer. */
 type InMemory = SchemaRequest<'presence' | 'statements' | 'sent'>;
@@ -51,7 +51,7 @@ export class MigrationExecutor {
   }
 
   /** Runs one step of a request. Returns false if it must wait or has ended. */
-  advance(job: SessionJob, database: MachineDatabase): boolean {
+  advance(job: WriterJob, database: MachineDatabase): boolean {
     const { work } = job.submit;
     assert(work.action === 'schema', 'not a schema request');
     const request = parseSchemaRequest(work.json);
@@ -61,7 +61,7 @@ export class MigrationExecutor {
     if (request.op === 'end') return this.#end(job, database, request.run);
     // These requests bypass the write queue.
     if (request.op === 'presence' || request.op === 'statements' || request.op === 'sent') {
-      return this.#tell(job, answerFromMemory(this.#participants, database.name, request));
+      return this.#respond(job, answerFromMemory(this.#participants, database.name, request));
     }
     if (job.session.ownConnection !== undefined) {
       const why = `the migration request '${request.op}' is not allowed inside a transaction`;
@@ -73,7 +73,7 @@ export class MigrationExecutor {
     return this.#single(job, database, request);
   }
 
-  #single(job: SessionJob, database: MachineDatabase, request: Single): boolean {
+  #single(job: WriterJob, database: MachineDatabase, request: Single): boolean {
     const state = this.#state;
     const connection = database.openPrivate();
     const work = { state, participants: this.#participants, job, database, connection };
@@ -94,7 +94,7 @@ export class MigrationExecutor {
   }
 
   /** Ends the session's migration that is written in code: checks, records and commits it. */
-  #end(job: SessionJob, database: MachineDatabase, run: string): boolean {
+  #end(job: WriterJob, database: MachineDatabase, run: string): boolean {
     const state = this.#state;
     const { session } = job;
     const { ownConnection: connection, migration } = session;
@@ -117,12 +117,12 @@ export class MigrationExecutor {
       failed = error;
       if (!connection.autocommit) connection.execute('ROLLBACK');
     }
-    job.saw(state.guard.takeChanged() ? state.committed(database) : base);
+    job.observe(state.guard.takeChanged() ? state.committed(database) : base);
     const { request } = migration.turn;
     const work = { state, participants: this.#participants, job, database, connection };
     const reason = failed === undefined ? undefined : reasonOf(work, request, failed);
     // The client asked to end the transaction, so pass no failure: the session must not wait for a ROLLBACK.
-    state.transactions.follow(job, base, undefined);
+    state.transactions.syncWithSqlite(job, base, undefined);
     session.leaveSessionConnection();
     if (reason !== undefined) {
       noteFailure(work, request, failed, reason);
@@ -132,12 +132,12 @@ export class MigrationExecutor {
     return this.#answer(job, answer);
   }
 
-  #answer(job: SessionJob, answer: object): boolean {
+  #answer(job: WriterJob, answer: object): boolean {
     this.#state.sealer.sealAll();
-    return this.#tell(job, answer);
+    return this.#respond(job, answer);
   }
 
-  #tell(job: SessionJob, answer: object): boolean {
+  #respond(job: WriterJob, answer: object): boolean {
     job.answerJson(answer, job.session.counters.lastInsertRowid);
     return this.#state.finish(job);
   }
@@ -184,14 +184,14 @@ function perform(work: SchemaWork, request: Single): object {
         repeat(sql, request, participants.presence()),
       );
     case 'migrate':
-      participants.hear(request.by);
+      participants.recordContact(request.by);
       return migrate(work, request);
     case 'change':
-      participants.hear(request.by);
+      participants.recordContact(request.by);
       return beginColumnChange(work, request);
     case 'batch':
-      // Count the batch as a sign of life: a program pauses its periodic reports to the leader during a backfill.
-      participants.hear(request.by);
+      // Count the batch as a sign of life: an instance pauses its periodic reports to the leader during a backfill.
+      participants.recordContact(request.by);
       return batch(work, request);
     case 'begin':
       return begin(work, request);
@@ -205,12 +205,12 @@ function perform(work: SchemaWork, request: Single): object {
 type Registration = Pick<SchemaRequest<'register'>, 'participant' | 'manifests'> &
   Partial<SchemaRequest<'register'>>;
 
-/** Registers a running program, with its migrations and its recent SQL. With `pretend`, nothing is stored. */
+/** Registers a running instance, with its migrations and its recent SQL. With `pretend`, nothing is stored. */
 function answerRegistration(work: SchemaWork, sql: SchemaSql, request: Registration) {
   const { state, participants, database } = work;
   const { participant, manifests, statements, pretend } = request;
   SchemaStore.create(sql);
-  if (!pretend) participants.hear(participant.id);
+  if (!pretend) participants.recordContact(participant.id);
   const presence = participants.presence();
   if (pretend) return { namespaces: manifests.map((each) => report(sql, each, presence)) };
   const nowMs = state.clock.wallMs();
@@ -257,6 +257,8 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       return { noted: true };
     }
     case 'undo':
-      return undo(store, request, state.members.all?.length, (id) => participants.wasHeard(id));
+      return undo(store, request, state.members.all?.length, (id) =>
+        participants.hadRecentContact(id),
+      );
   }
 }

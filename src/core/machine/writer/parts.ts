@@ -1,7 +1,7 @@
 import type { RequestEnd } from '../messages.ts';
 import type { WriteQueue } from './queue.ts';
 import type { Sealer } from './sealer.ts';
-import type { SessionJob } from './session.ts';
+import type { WriterJob } from './session.ts';
 import type { MachineState } from './state.ts';
 import type { Transactions } from './transactions.ts';
 
@@ -10,5 +10,5 @@ export interface MachineParts extends MachineState {
   readonly queue: WriteQueue;
   readonly transactions: Transactions;
   readonly sealer: Sealer;
-  finish(job: SessionJob, end?: RequestEnd): boolean;
+  finish(job: WriterJob, end?: RequestEnd): boolean;
 }

@@ -11,7 +11,7 @@ import { SchemaSql } from '../migration/sql.ts';
 import type { WriterSession } from './session.ts';
 
 /**
- * Runs a statement of a transaction, other than INSERT, UPDATE or DELETE. Programs rebuild a table as SQLite's
+ * Runs a statement of a transaction, other than INSERT, UPDATE or DELETE. Clients rebuild a table as SQLite's
  * documentation says, starting with `PRAGMA foreign_keys = OFF`. Inside a transaction SQLite ignores this pragma, so
  * the DROP TABLE that follows would delete the rows that refer to the table. To prevent that, the DROP TABLE alone runs
  * with foreign keys off.
@@ -24,13 +24,13 @@ export function runKeepingReferences<T>(
 ): T {
   const { pragma } = classify(sql);
   if (pragma?.name === 'foreign_keys' && pragma.value !== undefined) {
-    session.keysOffInVain = !isOn(pragma.value);
+    session.wantsForeignKeysOff = !isOn(pragma.value);
   }
-  const table = session.keysOffInVain ? droppedTable(sql) : undefined;
+  const table = session.wantsForeignKeysOff ? droppedTable(sql) : undefined;
   if (table === undefined || new SchemaSql(connection).count('PRAGMA foreign_keys') !== 1) {
     return run();
   }
-  session.droppedAlone.add(table);
+  session.droppedWithoutCascade.add(table);
   return connection.withoutForeignKeys(run);
 }
 
@@ -40,7 +40,7 @@ export function runKeepingReferences<T>(
  */
 export function checkReferences(session: WriterSession, connection: Connection): void {
   const queries = new SchemaSql(connection);
-  for (const table of session.droppedAlone) {
+  for (const table of session.droppedWithoutCascade) {
     const exists = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1 COLLATE NOCASE";
     if (queries.has(exists, table)) continue;
     const hit = new Set<string>();
@@ -64,7 +64,7 @@ export function refusedCommit(
   statement: Statement,
 ): unknown {
   const { sql } = statement;
-  if (session.droppedAlone.size === 0) return undefined;
+  if (session.droppedWithoutCascade.size === 0) return undefined;
   try {
     if (classify(sql).kind === 'commit' || session.isReleasedBy(sql))
       checkReferences(session, connection);

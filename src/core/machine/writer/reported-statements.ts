@@ -52,7 +52,7 @@ export class ReportedStatements {
     database: string,
     { id, kind, release: name }: ParticipantClaim,
     declaration: string,
-    told: ToldStatements | undefined,
+    report: ToldStatements | undefined,
   ): boolean {
     const now = this.#clock.now();
     const key = `${declaration} ${name}`;
@@ -68,14 +68,14 @@ export class ReportedStatements {
     this.#releases.set(key, release);
     const { statements } = release;
     this.#characters -= statements.characters;
-    for (const { sql, ageMs } of [...(told?.texts ?? []), ...(told?.long ?? [])]) {
+    for (const { sql, ageMs } of [...(report?.texts ?? []), ...(report?.long ?? [])]) {
       const at = now - ageMs;
       if (at > (statements.get(sql)?.at ?? Number.NEGATIVE_INFINITY))
         statements.set(sql, { by: id, at });
     }
     this.#characters += statements.characters;
     this.#makeSpace(now);
-    if (wasComplete || told?.all === false) return wasComplete;
+    if (wasComplete || report?.all === false) return wasComplete;
     const reporters = this.#reporters.get(database) ?? new Map<string, Reporter>();
     // A client that has crashed never leaves. A node counts for as long as it is a member.
     for (const [other, reporter] of reporters) {

@@ -18,7 +18,7 @@ useSqlite(
 /** Small, since each reading of the clock takes a millisecond here. */
 const LIMITS = { transactionTotalMs: 1200, transactionIdleMs: 100, writeQueueMs: 300 };
 /** How long a statement runs before others are served beside it. */
-const FIRST_TURN_MS = 200;
+const FIRST_SLICE_MS = 200;
 const counted = (rows: number) =>
   `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${rows})`;
 const ENDLESS = `${counted(1e12)} insert into t(x) select max(n) from c`;
@@ -138,9 +138,9 @@ test('a request that waits for the same database times out on schedule, and has 
   expect(world.code(first)).toBe('WRITE_QUEUE_TIMEOUT');
   expect(world.code(deadline)).toBe('TIMEOUT');
   const waited = (request: number) => (told.get(request) ?? 0) - start;
-  // Requests that arrive are noticed, and their deadlines start, when others get their first turn.
-  expect(waited(deadline)).toBeLessThan(FIRST_TURN_MS + LIMITS.writeQueueMs);
-  expect(waited(first)).toBeLessThan(FIRST_TURN_MS + 1.5 * LIMITS.writeQueueMs);
+  // Requests that arrive are noticed, and their deadlines start, when others get their first time slice.
+  expect(waited(deadline)).toBeLessThan(FIRST_SLICE_MS + LIMITS.writeQueueMs);
+  expect(waited(first)).toBeLessThan(FIRST_SLICE_MS + 1.5 * LIMITS.writeQueueMs);
   expect(waited(endless)).toBeGreaterThan(LIMITS.transactionTotalMs);
   expect(world.rows(onSqlThread('select count(*), 0 from t'))).toEqual([[0, 0]]);
 });
@@ -232,7 +232,7 @@ function inOrder(world: World, ...requests: readonly number[]): readonly number[
   );
 }
 
-/** A write of one row that takes several turns. */
+/** A write of one row that takes several time slices. */
 const longWrite = (x: string): string =>
   `${counted(20_000)} insert into t(x) select ${x} from (select max(n) from c)`;
 const LONG = longWrite('7');

@@ -3,7 +3,7 @@ import { QUEUE_FULL, TIMED_OUT } from '../statement/failure.ts';
 import { take } from '../statement/request-loop.ts';
 import { GroupCommit } from './group-commit.ts';
 import type { MachineParts } from './parts.ts';
-import type { SessionJob } from './session.ts';
+import type { WriterJob } from './session.ts';
 
 /**
  * Chooses the request that runs next. While a long statement holds the SQL thread, requests for other databases take
@@ -29,7 +29,7 @@ export class Scheduler {
     const { clock, guard, transactions, queue, ready } = this.#state;
     transactions.expire();
     for (const job of guard.overduePreempted(clock.now())) this.#state.fail(job, TIMED_OUT);
-    while (this.#state.decisions.length === 0 && !guard.turnIsOver && this.step());
+    while (this.#state.decisions.length === 0 && !guard.mustResume && this.step());
     queue.expire(ready);
   }
 
@@ -48,7 +48,7 @@ export class Scheduler {
 
   #nextRequest(): boolean {
     const { guard, ready } = this.#state;
-    const isFree = ({ submit }: SessionJob): boolean => !this.#state.isBusy(submit.database);
+    const isFree = ({ submit }: WriterJob): boolean => !this.#state.isBusy(submit.database);
     const job = guard.nextPreempted(isFree) ?? take(ready, (each) => each.done || isFree(each));
     if (job === undefined) return false;
     this.#state.run(job);

@@ -4,13 +4,13 @@ import { ReportedStatements } from './reported-statements.ts';
 import type { MachineState } from './state.ts';
 
 /**
- * Tracks the running programs that take part in migrations, and the SQL that each release of them has used recently.
- * Kept only in the leader's memory: a new leader learns it anew, as programs report to it every few seconds.
+ * Tracks the running instances that take part in migrations, and the SQL that each release of them has used recently.
+ * Kept only in the leader's memory: a new leader learns it anew, as instances report to it every few seconds.
  */
 export class SchemaParticipants {
   readonly #state: MachineState;
-  /** Time at which each running program last contacted this leader. */
-  readonly #heard = new Map<string, number>();
+  /** Time at which each running instance last contacted this leader. */
+  readonly #lastContact = new Map<string, number>();
   readonly statements: ReportedStatements;
   /** For each template database, the instances that use it, and the pattern of the databases that follow it. */
   readonly #templates = new Map<string, Map<string, string>>();
@@ -31,42 +31,42 @@ export class SchemaParticipants {
     return presenceOf(members.all, clock.wallMs(), (id) => this.#silentMs(id));
   }
 
-  hear(id: string): void {
+  recordContact(id: string): void {
     const most = this.#state.limits.schemaClients;
-    if (this.#heard.size >= most) {
-      // Too many programs are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
-      for (const each of this.#heard.keys()) {
-        if (this.#isGone(each)) this.#heard.delete(each);
+    if (this.#lastContact.size >= most) {
+      // Too many instances are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
+      for (const each of this.#lastContact.keys()) {
+        if (this.#isGone(each)) this.#lastContact.delete(each);
       }
     }
-    if (this.#heard.size >= most) {
-      // Still too many programs: forget them all. Each then counts as just seen, so no migration can run too early.
-      this.#heard.clear();
+    if (this.#lastContact.size >= most) {
+      // Still too many instances: forget them all. Each then counts as just seen, so no migration can run too early.
+      this.#lastContact.clear();
       this.#since = this.#state.clock.now();
     }
-    this.#heard.set(id, this.#state.clock.now());
+    this.#lastContact.set(id, this.#state.clock.now());
   }
 
   #silentMs(id: string): number {
-    return this.#state.clock.now() - (this.#heard.get(id) ?? this.#since);
+    return this.#state.clock.now() - (this.#lastContact.get(id) ?? this.#since);
   }
 
-  /** Answers a `presence` request: the members, when each program contacted this leader, and the database's templates. */
+  /** Answers a `presence` request: the members, when each instance contacted this leader, and the database's templates. */
   report(database: string): object {
     const { clock, members } = this.#state;
     const now = clock.now();
     return {
       sinceMs: Math.floor(now - this.#since),
-      heard: Array.from(this.#heard, ([id, at]) => ({ id, ms: Math.floor(now - at) })),
+      heard: Array.from(this.#lastContact, ([id, at]) => ({ id, ms: Math.floor(now - at) })),
       nowMs: clock.wallMs(),
       members: members.all,
       templates: this.templatesOf(database),
     };
   }
 
-  /** Whether a program has contacted this node during its current leadership, less than `SILENT_MS` ago. */
-  wasHeard(id: string): boolean {
-    return this.#heard.has(id) && this.#silentMs(id) < SILENT_MS;
+  /** Whether an instance has contacted this node during its current leadership, less than `SILENT_MS` ago. */
+  hadRecentContact(id: string): boolean {
+    return this.#lastContact.has(id) && this.#silentMs(id) < SILENT_MS;
   }
 
   /** Records which databases follow the template `database` for an instance; undefined = none, or it has left. */

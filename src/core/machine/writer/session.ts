@@ -4,8 +4,8 @@ import type { Connection, Naming } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
 import type { Begun, RequestFailure, SessionState } from '../messages.ts';
 import type { SchemaTransaction } from '../migration/transaction.ts';
-import type { Job } from '../statement/job.ts';
 import { SqlSession } from '../statement/session.ts';
+import type { SqlJob } from '../statement/sql-job.ts';
 import type { MachineDatabase } from './database.ts';
 import type { Staging } from './restore/staging.ts';
 
@@ -17,8 +17,8 @@ export interface Aborted {
 }
 
 /** A database's write lock, while another thread has borrowed it for a transaction or keeps it for the next one. */
-export interface LentTurn {
-  /** Serial number that identifies this loan of the write lock to another thread (see `Turn`). */
+export interface WriteLockLoan {
+  /** Serial number that identifies this loan of the write lock to another thread (see `SharedWriteLock`). */
   readonly number: number;
   readonly store: PageStore;
   /** Keeps the database version readable on which the thread that borrowed the write lock works. */
@@ -38,20 +38,20 @@ export class WriterSession extends SqlSession {
   /** The open transaction began on another thread and has no connection here yet (`Submit.begun`). */
   begun: Begun | undefined;
   /** Set while the session has borrowed the write lock, to run its transaction on another thread. */
-  lent: LentTurn | undefined;
+  lent: WriteLockLoan | undefined;
   aborted: Aborted | undefined;
   /** True if the open transaction deletes the database when it commits. */
   deletes = false;
   /** True if the transaction or batch has switched foreign keys off, which SQLite ignores inside a transaction. */
-  keysOffInVain = false;
+  wantsForeignKeysOff = false;
   /** Tables that the transaction dropped with foreign keys off. They are checked for dangling references at COMMIT. */
-  readonly droppedAlone = new Set<string>();
+  readonly droppedWithoutCascade = new Set<string>();
   /** Set while the session runs a migration that is written as a function rather than as an SQL script. */
   migration: SchemaTransaction | undefined;
   /** Set while the session stages a restore or a copy. */
   restore: Staging | undefined;
   /** The running or waiting request. */
-  current: SessionJob | undefined;
+  current: WriterJob | undefined;
   /** Name of the savepoint that began the open transaction; undefined = another statement began it. */
   #savepoint: string | undefined;
 
@@ -103,9 +103,9 @@ export class WriterSession extends SqlSession {
   }
 
   /** Resets the tracking of `PRAGMA foreign_keys = OFF`. Call this at the end of a transaction or batch. */
-  forgetKeys(): void {
-    this.keysOffInVain = false;
-    this.droppedAlone.clear();
+  resetForeignKeyTracking(): void {
+    this.wantsForeignKeysOff = false;
+    this.droppedWithoutCascade.clear();
   }
 
   /** Frees what the session has staged for a restore. */
@@ -119,9 +119,9 @@ export class WriterSession extends SqlSession {
     this.dropRestore();
     this.begun = undefined;
     this.deletes = false;
-    this.forgetKeys();
+    this.resetForeignKeyTracking();
     this.migration = undefined;
   }
 }
 
-export type SessionJob = Job<WriterSession>;
+export type WriterJob = SqlJob<WriterSession>;

@@ -70,7 +70,7 @@ it('a query whose single operation reads many pages fails too, also in a transac
   world.run('rollback', [], { session: 1 });
 });
 
-it('time between statements does not count, and a long text lets others have their turn', () => {
+it('time between statements does not count, and a long script lets other requests run', () => {
   const { world, reader } = ready();
   const statement = `${counted(500)} insert into t(x) select max(n) from c;`;
   const script = world.submit({

@@ -182,7 +182,7 @@ describe('aborts (M12)', () => {
     expect(world.code(world.statement('rollback', [], A))).toBe('done');
   });
 
-  it('give the turn to write to the next one when a transaction has taken too long', () => {
+  it('give the write lock to the next one when a transaction has taken too long', () => {
     const world = ready();
     world.run('begin immediate', [], { ...A, transactionTotalMs: 100 });
     const waiting = world.statement("insert into t values(4, 'd')");
@@ -210,7 +210,7 @@ describe('aborts (M12)', () => {
     expect(world.seals).toEqual([]);
   });
 
-  it('go on after a text whose own transaction SQLite has ended', () => {
+  it('go on after a script whose own transaction SQLite has ended', () => {
     const world = ready();
     const sql = "begin; insert or rollback into t values(1, 'x'); commit";
     const failed = world.submit(
@@ -345,7 +345,7 @@ describe('sessions', () => {
     expect(world.code(world.statement('insert into mine values(1)', [], A))).toBe('SQLITE_ERROR');
   });
 
-  it('keep what their text does not show to themselves too (M11)', () => {
+  it('keep what their SQL does not show to themselves too (M11)', () => {
     const world = ready();
     // The first words do not say that this table is temporary; SQLite does.
     const create = 'create table "temp".mine(x)';
@@ -385,7 +385,7 @@ describe('sessions', () => {
 });
 
 describe('scripts and batches', () => {
-  it('run the statements of a text, each its own transaction (S4)', () => {
+  it('run the statements of a script, each its own transaction (S4)', () => {
     const world = ready();
     const request = world.submit({
       action: 'script',
@@ -481,7 +481,7 @@ describe('scripts and batches', () => {
     expect(world.code(sneaky)).toBe('BATCH_TRANSACTION');
   });
 
-  it('run one text again and again with other parameters, as if each time was the first', () => {
+  it('run one statement again and again with other parameters, as if each time was the first', () => {
     const world = ready();
     const insert = (...values: (bigint | string)[]) => ({
       sql: 'insert into t values(?, ?) on conflict do update set x = excluded.x returning x, changes()',

@@ -13,7 +13,7 @@ import { errorOf } from '../../statement/failure.ts';
 import type { MachineDatabase } from '../database.ts';
 import { explain } from '../explanation.ts';
 import type { MachineParts } from '../parts.ts';
-import type { SessionJob, WriterSession } from '../session.ts';
+import type { WriterJob, WriterSession } from '../session.ts';
 import { definitionsOf, isUnreadable, keepLiveState, readLiveState } from './live-state.ts';
 import { restoreTables } from './restore-tables.ts';
 import { outOfOrder, Staging } from './staging.ts';
@@ -30,7 +30,7 @@ const DROPPED = failure(
 /** One step of a restore, with everything that it works on. */
 interface RestoreWork {
   readonly state: MachineParts;
-  readonly job: SessionJob;
+  readonly job: WriterJob;
   readonly database: MachineDatabase;
 }
 
@@ -51,7 +51,7 @@ export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
   } catch (error) {
     session.dropRestore();
     // The reason may be a write that is not committed yet, such as the one that has created the database (M5).
-    job.saw(state.observedHead(database));
+    job.observe(state.observedHead(database));
     throw error;
   }
   if (step.step === 'commit') session.dropRestore();
@@ -71,8 +71,8 @@ function perform(work: RestoreWork, step: RestoreStep): object {
   else staging.copy();
   // The members' lower limit counts only at the commit, since it also applies for a moment when a member reconnects.
   const { differentPages } = staging.staged;
-  const isHopeless = differentPages * PAGE_SIZE_BYTES > state.limits.transactionBytes;
-  if (isHopeless && staging.goal.tables.length === 0) checkWrittenPages(state, differentPages);
+  const exceedsLimit = differentPages * PAGE_SIZE_BYTES > state.limits.transactionBytes;
+  if (exceedsLimit && staging.goal.tables.length === 0) checkWrittenPages(state, differentPages);
   return {};
 }
 
@@ -95,10 +95,10 @@ function originalOf({ databases }: MachineParts, name: string): PageStore {
 function begin(work: RestoreWork, source: number | PageStore, goal: RestoreGoal): object {
   const { state, job, database } = work;
   const pages = typeof source === 'number' ? source : source.published.pages;
-  const isWhole = goal.tables.length === 0;
+  const isFullRestore = goal.tables.length === 0;
   checkTarget(database, goal);
-  checkSize(pages, isWhole ? allowedPages(work) : LIMITS.databasePages);
-  if (isWhole) checkWrittenPages(state, pages - database.store.head.pages);
+  checkSize(pages, isFullRestore ? allowedPages(work) : LIMITS.databasePages);
+  if (isFullRestore) checkWrittenPages(state, pages - database.store.head.pages);
   job.session.dropRestore();
   job.session.restore = new Staging(database.store, source, goal);
   return { pages };
@@ -189,7 +189,7 @@ function replacePages(work: RestoreWork, staging: Staging, fork: ForkStore): obj
   checkSize(pages, allowedPages(work));
   const admit = (written: number): void => checkWrittenPages(state, written);
   const changedPages = staging.staged.replace(database.store, fork, admit);
-  job.saw(state.committed(database));
+  job.observe(state.committed(database));
   return { pages, changedPages, tables: [], dangling: [] };
 }
 
@@ -199,7 +199,7 @@ function replaceTables(
   tables: readonly string[],
 ): object {
   const connection = database.openPrivate();
-  job.endsByItself = true;
+  job.isSureToFinish = true;
   try {
     return state.guard.run(job, () => {
       connection.setForeignKeys(0);
@@ -212,7 +212,7 @@ function replaceTables(
   } catch (error) {
     throw errorOf(explain(job, connection, state, error));
   } finally {
-    if (state.guard.takeChanged()) job.saw(state.committed(database));
+    if (state.guard.takeChanged()) job.observe(state.committed(database));
     connection.close();
   }
 }

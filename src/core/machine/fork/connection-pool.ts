@@ -10,10 +10,10 @@ import {
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../fence/schema-fence.ts';
 import type { RequestFailure } from '../messages.ts';
-import { LOOK } from '../statement/run.ts';
+import { START_READ } from '../statement/run.ts';
 import type { ReadableStore, ReaderDirectory } from '../store-directory.ts';
 import type { DirectRun } from './direct-run.ts';
-import { Verdicts } from './verdicts.ts';
+import { RunModeCache } from './run-mode.ts';
 
 /** Page cache of one connection, in pages. */
 const CACHE_PAGES = 512;
@@ -38,22 +38,22 @@ export interface ForksOptions extends Published {
   /** Time limit for statements that may take long. */
   readonly run: DirectRun;
   /** True if this thread must not wait for the disk. A statement that needs a page from disk is then aborted. */
-  readonly isImpatient: boolean;
+  readonly mustNotWaitForDisk: boolean;
   /** Restrictions that connections enforce when they compile a statement. */
-  readonly strictness?: Pick<ConnectionOptions, 'functions' | 'readOnly'>;
+  readonly restrictions?: Pick<ConnectionOptions, 'functions' | 'readOnly'>;
   /** Values for sqlite3_limit that are lower than those which connections get by default. */
   readonly engineLimits?: readonly EngineLimit[];
 }
 
 /** A pooled SQLite connection on the caller's thread, which runs one transaction or query at a time. */
-export interface ForkHome {
+export interface ForkConnection {
   readonly engine: Engine;
   readonly database: string;
   readonly source: ReadableStore;
   readonly epoch: number;
   readonly store: ForkStore;
   readonly connection: Connection;
-  readonly verdicts: Verdicts;
+  readonly runModes: RunModeCache;
   /** Keeps the pages of the database version that this connection reads from being freed. */
   pin: Pin | undefined;
   /** Schema cookie of the schema that this connection has loaded; undefined = none yet. */
@@ -61,13 +61,13 @@ export interface ForkHome {
 }
 
 /** The connection pool of this thread's SQLite instance. The instance is created with the first connection. */
-export class Homes {
+export class ForkConnectionPool {
   readonly options: ForksOptions;
   readonly #fences = new Fences();
   #engine: Engine | undefined;
   /** Idle connections, the most recently used last. */
-  #idle: ForkHome[] = [];
-  readonly #busy = new Set<ForkHome>();
+  #idle: ForkConnection[] = [];
+  readonly #busy = new Set<ForkConnection>();
   /** True once a damaged page was read. Later transactions then run on the SQL thread, which stops the node. */
   isDamaged = false;
   /** True while a query is inside SQLite. Stays true if an unexpected exception unwinds the call. */
@@ -95,15 +95,19 @@ export class Homes {
     return answer;
   }
 
-  /** Returns why a program with the migrations in `declaration` may not read, or write, the pinned version. */
-  refusal(home: ForkHome, declaration: string, writes: boolean): RequestFailure | undefined {
-    const { source, connection } = home;
-    const { version } = must(home.pin);
+  /** Checks the client's migrations (`declaration`) against the pinned version. Returns the error if they do not fit. */
+  schemaRefusal(
+    pooled: ForkConnection,
+    declaration: string,
+    writes: boolean,
+  ): RequestFailure | undefined {
+    const { source, connection } = pooled;
+    const { version } = must(pooled.pin);
     const fence = this.#fences.of(source);
     return fence.check(version, source.memory, declaration, writes, () => connection);
   }
 
-  /** Returns the names that a program used in the version for which `refusal` was last called. */
+  /** Returns the names that a client used in the version for which `schemaRefusal` was last called. */
   naming(source: ReadableStore, declaration: string): Naming {
     return this.#fences.of(source).naming(declaration);
   }
@@ -112,22 +116,22 @@ export class Homes {
    * Returns the numbers of all pages on which the connection's queries in its pinned version can depend, or undefined if
    * they are not known. Page 1 stands for the schema, which SQLite keeps across versions.
    */
-  pagesRead({ source, store }: ForkHome): readonly number[] | undefined {
+  pagesRead({ source, store }: ForkConnection): readonly number[] | undefined {
     const { read } = store.memory;
     return read && [1, this.#fences.of(source).page, ...read];
   }
 
   /** Loads the schema of the version being read with the limits lifted, because a definition may exceed them. */
-  loadSchema(home: ForkHome): void {
+  loadSchema(pooled: ForkConnection): void {
     const { engineLimits } = this.options;
-    const { connection, store } = home;
+    const { connection, store } = pooled;
     const { schema } = store.head;
-    if (home.schema === schema || engineLimits === undefined) return;
+    if (pooled.schema === schema || engineLimits === undefined) return;
     for (const [id] of engineLimits) connection.limit(id, 2 ** 30);
     let failure: QuorateError | undefined;
     try {
-      connection.execute(LOOK);
-      home.schema = schema;
+      connection.execute(START_READ);
+      pooled.schema = schema;
     } catch (error) {
       // After any other exception, SQLite must not be called again.
       if (!(error instanceof QuorateError)) throw error;
@@ -138,24 +142,29 @@ export class Homes {
   }
 
   /** Returns a connection that has the stored names, or else the old ones of `naming`. */
-  take(database: string, source: ReadableStore, epoch: number, naming = STORED_NAMES): ForkHome {
+  take(
+    database: string,
+    source: ReadableStore,
+    epoch: number,
+    naming = STORED_NAMES,
+  ): ForkConnection {
     if (this.#isInterrupted) this.abandon();
     // Reuse a connection only within one leadership period: two leaders' schemas may have the same cookie (M3).
     const at = this.#idle.findLastIndex(
-      (home) =>
-        home.source === source &&
-        home.epoch === epoch &&
-        !home.connection.closed &&
-        home.connection.names.suits(naming),
+      (pooled) =>
+        pooled.source === source &&
+        pooled.epoch === epoch &&
+        !pooled.connection.closed &&
+        pooled.connection.names.suits(naming),
     );
-    const home = at < 0 ? this.#open(database, source, epoch) : this.#idle.splice(at, 1)[0];
-    if (naming.schemaKey === '') home.connection.names.use(STORED_NAMES);
-    this.#busy.add(home);
-    return home;
+    const pooled = at < 0 ? this.#open(database, source, epoch) : this.#idle.splice(at, 1)[0];
+    if (naming.schemaKey === '') pooled.connection.names.use(STORED_NAMES);
+    this.#busy.add(pooled);
+    return pooled;
   }
 
-  #open(database: string, source: ReadableStore, epoch: number): ForkHome {
-    const { run, module, strictness, engineLimits = [] } = this.options;
+  #open(database: string, source: ReadableStore, epoch: number): ForkConnection {
+    const { run, module, restrictions, engineLimits = [] } = this.options;
     const engine = this.#engine ?? new Engine(module(), this.options);
     this.#engine = engine;
     // Open the connection on an empty store: opening makes SQLite read the schema, which could need a disk read.
@@ -165,31 +174,31 @@ export class Homes {
       shared: true,
       hooks: run.hooks,
       refusesPragmas: engineLimits.length > 0,
-      ...strictness,
+      ...restrictions,
     });
     connection.pinPolicy = 'head';
     for (const [id, value] of engineLimits) connection.limit(id, value);
-    const known = { verdicts: new Verdicts(), pin: undefined, schema: undefined };
+    const known = { runModes: new RunModeCache(), pin: undefined, schema: undefined };
     return { engine, database, source, epoch, store, connection, ...known };
   }
 
   /** Whether the connection is usable: it is not closed, and no exception has unwound through its SQLite instance. */
-  isSound({ engine, connection }: ForkHome): boolean {
+  isUsable({ engine, connection }: ForkConnection): boolean {
     return engine === this.#engine && !this.#isInterrupted && !connection.closed;
   }
 
   /** Returns the connection to the pool for another query or transaction. */
-  release(home: ForkHome): void {
-    if (!this.#busy.has(home)) return;
-    const { connection } = home;
-    const isUsable = this.isSound(home);
+  release(pooled: ForkConnection): void {
+    if (!this.#busy.has(pooled)) return;
+    const { connection } = pooled;
+    const isUsable = this.isUsable(pooled);
     if (isUsable && !connection.autocommit) {
       this.callSqlite(() => connection.execute('ROLLBACK'));
     }
-    this.#busy.delete(home);
-    unpin(home);
+    this.#busy.delete(pooled);
+    unpin(pooled);
     if (!isUsable) return;
-    if (connection.isAsNew) this.#idle.push(home);
+    if (connection.isReusable) this.#idle.push(pooled);
     else connection.close();
     if (this.#idle.length > IDLE_MAX) this.#idle.shift()?.connection.close();
     const isLarge = (this.#engine?.memory.buffer.byteLength ?? 0) > this.options.engineBytes;
@@ -199,7 +208,7 @@ export class Homes {
   /** Gives up this SQLite instance with all its queries and transactions, after an exception has passed through it. */
   abandon(error?: unknown): void {
     this.isDamaged ||= error instanceof DamagedPage;
-    for (const home of this.#busy) unpin(home);
+    for (const pooled of this.#busy) unpin(pooled);
     this.#busy.clear();
     this.#engine?.abandon();
     this.#engine = undefined;
@@ -219,7 +228,7 @@ export class Homes {
   }
 }
 
-export function unpin(home: ForkHome): void {
-  if (home.pin !== undefined) home.source.release(home.pin);
-  home.pin = undefined;
+export function unpin(pooled: ForkConnection): void {
+  if (pooled.pin !== undefined) pooled.source.release(pooled.pin);
+  pooled.pin = undefined;
 }

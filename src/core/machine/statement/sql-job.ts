@@ -40,7 +40,7 @@ export type StopReason =
   | 'closed'
   | 'transfer'
   | 'statement'
-  | 'room'
+  | 'default-limit'
   | 'preempted';
 
 /** Record of a request whose statement was stopped so that others could run. */
@@ -54,7 +54,7 @@ export interface Preemption {
 }
 
 /** One request of a session from its arrival to its last answer. */
-export class Job<S extends SqlSession = SqlSession> {
+export class SqlJob<S extends SqlSession = SqlSession> {
   readonly submit: Submit;
   readonly session: S;
   readonly deadline: number;
@@ -83,7 +83,7 @@ export class Job<S extends SqlSession = SqlSession> {
   /** Time when the request began to wait in the write queue; undefined = it is not waiting, or has no time limit. */
   waitsSince: number | undefined;
   /** True if the running statement is sure to finish (VACUUM, for example), so no default time limit applies. */
-  endsByItself = false;
+  isSureToFinish = false;
   /** True if the statement has failed but some of its changes remain. */
   isPartlyDone = false;
   /** True if the statement or batch can be stopped and run again: it is its own transaction, and sent no rows. */
@@ -108,7 +108,7 @@ export class Job<S extends SqlSession = SqlSession> {
   /** Whether the request needs no default time limit: it has a deadline, or is sure to finish, like VACUUM. */
   get isLimited(): boolean {
     const ends = Math.min(this.deadline, this.session.transactionDeadline);
-    return ends < Number.POSITIVE_INFINITY || this.endsByItself;
+    return ends < Number.POSITIVE_INFINITY || this.isSureToFinish;
   }
 
   /** Stops the running statement. An earlier reason to stop is kept, unless it was only a preemption. */
@@ -128,7 +128,7 @@ export class Job<S extends SqlSession = SqlSession> {
   }
 
   /** Returns a failure that says which of several statements has failed. */
-  placed(reason: RequestFailure): RequestFailure {
+  withStatementIndex(reason: RequestFailure): RequestFailure {
     if (this.submit.work.action === 'statement') return reason;
     return { ...reason, statementIndex: this.cursor?.index ?? 0 };
   }
@@ -139,7 +139,7 @@ export class Job<S extends SqlSession = SqlSession> {
   }
 
   /** Records the newest database version that the request has read. Valid only within one period of leadership. */
-  saw(later: Observed): void {
+  observe(later: Observed): void {
     const { observed: known } = this;
     if (known?.kind === 'speculative') {
       if (later.kind === 'published' || later.sequence < known.sequence) return;
@@ -201,7 +201,7 @@ export class Job<S extends SqlSession = SqlSession> {
   }
 
   /** Call this when a statement has ended. Resets the preemption state, which does not apply to the next statement. */
-  hasRun(): void {
+  statementEnded(): void {
     this.isRepeatable = false;
     this.preemption = undefined;
   }
@@ -261,10 +261,10 @@ export function resultOf(
   statement: Statement,
 ): StatementResult {
   const { names, types } = statement.hasColumns ? statement.columns : NO_COLUMNS;
-  const isTold = format === 'dqlite' || changed !== 0;
+  const reportsChanges = format === 'dqlite' || changed !== 0;
   return {
-    rowsAffected: isTold ? Number(changes) : 0,
-    lastInsertRowid: format === 'dqlite' ? lastInsertRowid : isTold ? inserted : 0n,
+    rowsAffected: reportsChanges ? Number(changes) : 0,
+    lastInsertRowid: format === 'dqlite' ? lastInsertRowid : reportsChanges ? inserted : 0n,
     columns: names,
     columnTypes: types,
   };

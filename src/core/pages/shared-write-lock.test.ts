@@ -1,37 +1,37 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Turn } from './turn.ts';
+import { SharedWriteLock } from './shared-write-lock.ts';
 
 let count = 0;
 
-function turn(): Turn {
-  return new Turn(new Int32Array(2));
+function newLock(): SharedWriteLock {
+  return new SharedWriteLock(new Int32Array(2));
 }
 
 type State = 'none' | 'idle' | 'busy' | 'wanted' | 'committing';
 
-/** A turn brought into this state, and the number of its holder. */
-function inState(state: State): { readonly turn: Turn; readonly number: number } {
-  const made = turn();
+/** A lock brought into this state, and the number of its holder. */
+function inState(state: State): { readonly lock: SharedWriteLock; readonly number: number } {
+  const made = newLock();
   const number = made.lend(++count, state === 'idle');
   if (state === 'none') made.end();
-  if (state === 'wanted') made.ask();
+  if (state === 'wanted') made.request();
   if (state === 'committing') made.claim(number);
-  return { turn: made, number };
+  return { lock: made, number };
 }
 
-/** Finds the state by what the turn allows, which changes the turn. */
-function stateOf(made: Turn, number: number): State {
+/** Finds the state by what the lock allows, which changes the lock. */
+function stateOf(made: SharedWriteLock, number: number): State {
   if (made.resume(number)) return 'idle';
-  const answer = made.ask();
+  const answer = made.request();
   if (answer === 'free') return 'none';
   if (answer === 'waits') return 'busy';
   return made.claim(number) ? 'wanted' : 'committing';
 }
 
-describe('a turn to write', () => {
+describe('the shared write lock', () => {
   it.each<State>(['none', 'idle', 'busy', 'wanted', 'committing'])('can be %s', (state) => {
-    const { turn: made, number } = inState(state);
+    const { lock: made, number } = inState(state);
     expect(stateOf(made, number)).toBe(state);
   });
 
@@ -42,8 +42,8 @@ describe('a turn to write', () => {
     ['wanted', 'busy', 'wanted'],
     ['committing', 'busy', 'committing'],
   ])('that is %s answers "%s" to whoever waits for it, and is %s then', (state, answer, next) => {
-    const { turn: made, number } = inState(state);
-    expect(made.ask()).toBe(answer);
+    const { lock: made, number } = inState(state);
+    expect(made.request()).toBe(answer);
     expect(stateOf(made, number)).toBe(next);
   });
 
@@ -54,7 +54,7 @@ describe('a turn to write', () => {
     ['wanted', true, 'none'],
     ['committing', false, 'committing'],
   ])('that is %s can be taken back: %s', (state, isTaken, next) => {
-    const { turn: made, number } = inState(state);
+    const { lock: made, number } = inState(state);
     expect(made.revoke()).toBe(isTaken);
     expect(stateOf(made, number)).toBe(next);
   });
@@ -70,7 +70,7 @@ describe('a turn to write', () => {
     (state, ...next) => {
       const calls = ['resume', 'keep', 'claim'] as const;
       for (const [i, call] of calls.entries()) {
-        const { turn: made, number } = inState(state);
+        const { lock: made, number } = inState(state);
         expect(made[call](number), call).toBe(next[i] !== state);
         expect(stateOf(made, number), call).toBe(next[i]);
       }
@@ -80,11 +80,11 @@ describe('a turn to write', () => {
   it.each<State>(['idle', 'busy', 'wanted', 'committing'])(
     'that was taken back and is %s in other hands does nothing for its first holder',
     (state) => {
-      const made = turn();
+      const made = newLock();
       const first = made.lend(++count, false);
       expect(made.revoke()).toBe(true);
       const second = made.lend(++count, state === 'idle');
-      if (state === 'wanted') made.ask();
+      if (state === 'wanted') made.request();
       if (state === 'committing') made.claim(second);
       expect([made.resume(first), made.keep(first), made.claim(first)]).toEqual([
         false,
@@ -102,13 +102,13 @@ describe('a turn to write', () => {
     ['wanted', true],
     ['committing', true],
   ])('that is %s belongs to its holder: %s', (state, isHeld) => {
-    const { turn: made, number } = inState(state);
+    const { lock: made, number } = inState(state);
     expect(made.holds(number)).toBe(isHeld);
     expect(made.holds(number - 1)).toBe(false);
   });
 
   it('has a new number for each loan, even after the counter overflows its word', () => {
-    const made = turn();
+    const made = newLock();
     for (const count of [2 ** 28 - 1, 2 ** 29 - 1]) {
       const [first, second] = [made.lend(count, false), made.lend(count + 1, false)];
       expect(first).not.toBe(second);
@@ -118,7 +118,7 @@ describe('a turn to write', () => {
   });
 
   it('shows whether its holder is active', () => {
-    const made = turn();
+    const made = newLock();
     const { activity } = made;
     made.acted();
     expect(made.activity).toBe(activity + 1);
@@ -131,20 +131,20 @@ describe('a turn to write', () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-        const made = turn();
-        /** Numbers of all turns, the newest first. */
+        const made = newLock();
+        /** Numbers of all loans, the newest first. */
         const numbers: number[] = [];
         let isLent = false;
         for (const [what, age] of steps) {
           const number = numbers[age];
           const isCurrent = isLent && age === 0;
           if (what === 'lend' || what === 'keep back') {
-            // The SQL thread never lends a turn twice.
+            // The SQL thread never lends a lock twice.
             if (isLent) continue;
             numbers.unshift(made.lend(++count, what === 'keep back'));
             isLent = true;
           } else if (what === 'ask') {
-            if (made.ask() === 'free') isLent = false;
+            if (made.request() === 'free') isLent = false;
           } else if (what === 'revoke') {
             if (made.revoke()) isLent = false;
           } else if (what === 'end') {

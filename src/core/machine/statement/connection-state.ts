@@ -2,7 +2,7 @@ import { type Classification, classify } from '../../../common/sql/index.ts';
 import type { Connection } from '../../engine/index.ts';
 
 /**
- * Pragmas that tune SQLite but never change its answers or the stored data. Programs send them once at startup, and
+ * Pragmas that tune SQLite but never change its answers or the stored data. Clients send them once at startup, and
  * lose nothing if later requests run on a connection without them. secure_delete is among them: it clears unused parts
  * of pages, but the Raft log keeps the old pages anyway.
  */

@@ -47,7 +47,7 @@ function write(client: ForkClient, value: number): void {
   expect(client.run(`insert into t values (${value})`)).toMatchObject({ affected: 1 });
 }
 
-describe('a turn to write', () => {
+describe('a lent write lock', () => {
   it('is kept for the next transaction of its client, which begins without a request', () => {
     const { world, first } = scene();
     for (const value of [1, 2, 3]) {
@@ -76,7 +76,7 @@ describe('a turn to write', () => {
     expect(values(world)).toEqual([1, 2, 3, 4]);
   });
 
-  it('has a number that no turn of an earlier database with the same name had', () => {
+  it('has a number that no loan of an earlier database with the same name had', () => {
     const { world, first, second } = scene();
     const numbers: unknown[] = [];
     for (const client of [first, second]) {
@@ -278,7 +278,7 @@ describe('a turn to write', () => {
   });
 });
 
-describe('a transaction with a lent turn', () => {
+describe('a transaction with a borrowed write lock', () => {
   it('commits on the SQL thread when it is larger than an entry', () => {
     const { world, first } = scene({ limits: { entryPages: 4 } });
     first.begin();

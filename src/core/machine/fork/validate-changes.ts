@@ -8,7 +8,7 @@ import {
 import { LOCK_BYTE_PAGE, pageOneProblem, sizeAfterUpdate } from '../../pages/index.ts';
 
 /**
- * Whether the page changes that a program sent were made under the write lock lent to its session, and form a complete
+ * Whether the page changes that a client sent were made under the write lock lent to its session, and form a complete
  * next version of the database. They are checked here because the SQL thread trusts its input (M17). Changes that
  * `commit` directly must also respect the size limit; for the others, the SQL thread checks it at their COMMIT.
  */
@@ -40,8 +40,8 @@ function isNextVersion(
       return false;
     }
     const added = pageNumbers.filter((number) => number > lent.pages).length;
-    const isHoled = lent.pages < LOCK_BYTE_PAGE && LOCK_BYTE_PAGE <= pages;
-    if (added !== Math.max(0, pages - lent.pages) - (isHoled ? 1 : 0)) return false;
+    const spansLockBytePage = lent.pages < LOCK_BYTE_PAGE && LOCK_BYTE_PAGE <= pages;
+    if (added !== Math.max(0, pages - lent.pages) - (spansLockBytePage ? 1 : 0)) return false;
     const pageOne = images.subarray(0, PAGE_SIZE_BYTES);
     return pageNumbers[0] !== 1 || pageOneProblem(pageOne, pages) === undefined;
   } catch (error) {

@@ -1,8 +1,8 @@
-const TURN = 0;
-const TURN_ACTIVITY = 1;
+const LOCK_WORD = 0;
+const ACTIVITY_WORD = 1;
 
 /**
- * States of the turn (the right to write). `idle`: the holder keeps it for its next transaction. `busy`: a transaction
+ * States of the write lock. `idle`: the holder keeps it for its next transaction. `busy`: a transaction
  * runs. `wanted`: like `busy`, and others wait. `committing`: the changes are being committed and cannot be stopped.
  */
 const STATE = { none: 0, idle: 1, busy: 2, wanted: 3, committing: 4 } as const;
@@ -10,17 +10,17 @@ const STATE_BITS = 3;
 const STATE_MASK = 7;
 
 /**
- * The right to write to a database, as one word in shared memory. The SQL thread lends this "turn" to a transaction on
+ * The write lock of a database, as one word in shared memory. The SQL thread lends the lock to a transaction on
  * another thread and takes it back. Each loan gets a new number, so a former holder cannot commit.
  */
-export class Turn {
+export class SharedWriteLock {
   readonly #words: Int32Array;
 
   constructor(words: Int32Array) {
     this.#words = words;
   }
 
-  // — called by the SQL thread, which grants the right to write —
+  // — called by the SQL thread, which grants the write lock —
 
   /**
    * Grants the write lock to a transaction; `isIdle` = that transaction has not begun yet. Returns the grant's number,
@@ -28,17 +28,17 @@ export class Turn {
    */
   lend(count: number, isIdle: boolean): number {
     const word = (count << STATE_BITS) | (isIdle ? STATE.idle : STATE.busy);
-    Atomics.store(this.#words, TURN, word);
+    Atomics.store(this.#words, LOCK_WORD, word);
     return word >>> STATE_BITS;
   }
 
-  /** Takes the right to write away from its holder, even if the holder is committing. */
+  /** Takes the write lock away from its holder, even if the holder is committing. */
   end(): void {
-    Atomics.store(this.#words, TURN, this.#word() & ~STATE_MASK);
+    Atomics.store(this.#words, LOCK_WORD, this.#word() & ~STATE_MASK);
   }
 
-  /** Asks for the right to write. 'waits' = the holder is told to yield; 'busy' = already told, or committing. */
-  ask(): 'free' | 'waits' | 'busy' {
+  /** Asks for the write lock. 'waits' = the holder is told to yield; 'busy' = already told, or committing. */
+  request(): 'free' | 'waits' | 'busy' {
     for (;;) {
       const word = this.#word();
       const state = word & STATE_MASK;
@@ -50,7 +50,7 @@ export class Turn {
     }
   }
 
-  /** Takes the right to write back from a transaction. Returns false if the transaction is already committing. */
+  /** Takes the write lock back from a transaction. Returns false if the transaction is already committing. */
   revoke(): boolean {
     for (;;) {
       const word = this.#word();
@@ -61,36 +61,36 @@ export class Turn {
 
   /** A counter that the writing transaction increments as it works, so that a stalled one can be detected. */
   get activity(): number {
-    return Atomics.load(this.#words, TURN_ACTIVITY);
+    return Atomics.load(this.#words, ACTIVITY_WORD);
   }
 
-  // — called by the transaction that holds the right to write —
+  // — called by the transaction that holds the write lock —
 
-  /** Begins a transaction with the right to write kept from an earlier one. Returns false if it was taken back. */
+  /** Begins a transaction with the write lock kept from an earlier one. Returns false if it was taken back. */
   resume(number: number): boolean {
     const word = this.#word();
     return word === ((number << STATE_BITS) | STATE.idle) && this.#move(word, STATE.busy);
   }
 
-  /** Whether grant `number` of the right to write is still valid. If not, its database version may have been freed. */
+  /** Whether loan `number` of the write lock is still valid. If not, its database version may have been freed. */
   holds(number: number): boolean {
     const word = this.#word();
     return word >>> STATE_BITS === number && (word & STATE_MASK) !== STATE.none;
   }
 
-  /** Keeps the right to write after a transaction that changed nothing. False if revoked or wanted by another. */
+  /** Keeps the write lock after a transaction that changed nothing. False if revoked or wanted by another. */
   keep(number: number): boolean {
     const word = this.#word();
     return word === ((number << STATE_BITS) | STATE.busy) && this.#move(word, STATE.idle);
   }
 
   acted(): void {
-    this.#words[TURN_ACTIVITY]++;
+    this.#words[ACTIVITY_WORD]++;
   }
 
   // — for the consensus thread —
 
-  /** Makes the right to write irrevocable once a transaction's changes arrive. Returns false if it was revoked. */
+  /** Makes the write lock irrevocable once a transaction's changes arrive. Returns false if it was revoked. */
   claim(number: number): boolean {
     for (;;) {
       const word = this.#word();
@@ -102,11 +102,11 @@ export class Turn {
   }
 
   #word(): number {
-    return Atomics.load(this.#words, TURN);
+    return Atomics.load(this.#words, LOCK_WORD);
   }
 
   #move(word: number, state: number): boolean {
     const next = (word & ~STATE_MASK) | state;
-    return Atomics.compareExchange(this.#words, TURN, word, next) === word;
+    return Atomics.compareExchange(this.#words, LOCK_WORD, word, next) === word;
   }
 }

@@ -6,9 +6,9 @@ import { operationsOf } from '../statement/bytecode.ts';
  * needs no time limit. `long`: a write that may be interrupted or end the transaction, so that earlier writes must be
  * saved first. `elsewhere`: not at all.
  */
-export type Verdict = 'short' | 'query' | 'long' | 'elsewhere';
+export type RunMode = 'short' | 'query' | 'long' | 'elsewhere';
 
-const VERDICTS_MAX = 1000;
+const CACHED_MAX = 1000;
 
 /** SQLite opcodes that indicate a loop or scan, whose run time can grow with the size of the database. */
 const LOOPS: ReadonlySet<string> = new Set(
@@ -26,8 +26,8 @@ const ELSEWHERE: ReadonlySet<string> = new Set(
 );
 
 /** Caches how to run each SQL text that a connection has seen. Valid while the schema stays the same. */
-export class Verdicts {
-  readonly #known = new Map<string, Verdict>();
+export class RunModeCache {
+  readonly #known = new Map<string, RunMode>();
   #schema: number | undefined;
 
   /** Clears the cache if the schema has changed, since a new trigger changes the bytecode of a statement. */
@@ -36,31 +36,31 @@ export class Verdicts {
     this.#schema = schema;
   }
 
-  of(connection: Connection, sql: string, quotes: DoubleQuotes, statement: Statement): Verdict {
+  of(connection: Connection, sql: string, quotes: DoubleQuotes, statement: Statement): RunMode {
     const known = this.#known.get(sql);
     if (known !== undefined) return known;
-    const verdict = judge(connection, sql, quotes, statement);
-    if (this.#known.size >= VERDICTS_MAX) this.#known.clear();
-    this.#known.set(sql, verdict);
-    return verdict;
+    const mode = runModeOf(connection, sql, quotes, statement);
+    if (this.#known.size >= CACHED_MAX) this.#known.clear();
+    this.#known.set(sql, mode);
+    return mode;
   }
 }
 
-function judge(
+function runModeOf(
   connection: Connection,
   sql: string,
   quotes: DoubleQuotes,
   statement: Statement,
-): Verdict {
+): RunMode {
   // A text with several statements is an error, which the SQL thread reports.
   if (statement.sql.length !== sql.length) return 'elsewhere';
   if (statement.readonly) return 'query';
-  let verdict: Verdict = 'short';
+  let mode: RunMode = 'short';
   for (const { name, operand, conflict } of operationsOf(connection, sql, quotes)) {
     // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's private COMMITs.
     const isDeferred = name === 'FkCounter' && operand !== 0;
     if (isDeferred || ELSEWHERE.has(name)) return 'elsewhere';
-    if (LOOPS.has(name) || conflict === 'rollback') verdict = 'long';
+    if (LOOPS.has(name) || conflict === 'rollback') mode = 'long';
   }
-  return verdict;
+  return mode;
 }

@@ -1,7 +1,7 @@
 import { NestedQuery, type Parameter, type RawConnection } from './nested-query.ts';
 
 /** The engine's own statements on one connection, which stay compiled because they run often. Methods throw SqlError. */
-export class KeptQueries {
+export class CachedQueries {
   readonly #connection: RawConnection;
   readonly #queries = new Map<string, NestedQuery>();
 

@@ -1,6 +1,6 @@
 import { assert, QuorateError } from '../../common/base/index.ts';
 import type { SharedStore, Version } from './contract.ts';
-import { Turn } from './turn.ts';
+import { SharedWriteLock } from './shared-write-lock.ts';
 
 const SEQUENCE = 0;
 const GENERATION = 1;
@@ -11,8 +11,8 @@ const INDEX = 7;
 const CLOSED = 9;
 const HEAD = 10;
 const SCHEMA = 12;
-/** Offset of two words: which transaction has the right to write, and a counter of its progress (see `Turn`). */
-const TURN = 13;
+/** Offset of two words: which transaction has the write lock, and a counter of its progress (see `SharedWriteLock`). */
+const WRITE_LOCK = 13;
 /** Number of 32-bit words of shared state per store. They fill a cache line, which avoids false sharing. */
 const PUBLISHED_WORDS = 16;
 
@@ -26,16 +26,16 @@ function load(words: Int32Array, at: number): number {
 }
 
 /** A page store's state in shared memory. Only the thread that owns it calls `publish`, `setHead` and `close`. */
-export class StoreWords {
+export class SharedStoreState {
   readonly #words: Int32Array;
   readonly pins: PinTable;
-  readonly turn: Turn;
+  readonly turn: SharedWriteLock;
 
   constructor({ buffer, number }: SharedStore) {
     const pinsAt = STORES_PER_BUFFER * PUBLISHED_WORDS + number * TABLE_WORDS;
     this.#words = new Int32Array(buffer, number * PUBLISHED_WORDS * 4, PUBLISHED_WORDS);
     this.pins = new PinTable(new Int32Array(buffer, pinsAt * 4, TABLE_WORDS));
-    this.turn = new Turn(this.#words.subarray(TURN));
+    this.turn = new SharedWriteLock(this.#words.subarray(WRITE_LOCK));
   }
 
   /** Shows a newly committed version to other threads. A sequence lock keeps them from using half-written fields. */
@@ -93,7 +93,7 @@ export class StoreWords {
 }
 
 /** Error for a reader whose store has been closed. A retry finds the new store in the `ReaderDirectory`. */
-export function replaced(): QuorateError {
+export function storeReplaced(): QuorateError {
   return new QuorateError('SQLITE_BUSY', 'the database has just been deleted or replaced: retry', {
     rawCode: 5,
     retryable: true,
@@ -104,7 +104,7 @@ export function replaced(): QuorateError {
 const SHARED_PINS = 512;
 /** Each reader's entry in the pin table has two words: the generation of the version it reads, and a revoked flag. */
 const ENTRY_WORDS = 2;
-const KILLED = 1;
+const REVOKED = 1;
 /** Word 0 of the pin table holds the offset just past the last entry ever used, where scans of the table can stop. */
 const END = 0;
 const HEADER_WORDS = 1;
@@ -119,7 +119,7 @@ const STORE_WORDS = PUBLISHED_WORDS + TABLE_WORDS;
 const STORES_PER_BUFFER = 16;
 
 /** Allocates the shared-memory state of stores. A buffer is garbage-collected once all of its stores are gone. */
-export class SharedWords {
+export class SharedStateAllocator {
   #buffer = new SharedArrayBuffer(0);
   #next = STORES_PER_BUFFER;
 
@@ -160,7 +160,7 @@ export class PinTable {
       const at = position(entry);
       if (Atomics.load(this.#words, at) !== 0) continue;
       if (Atomics.compareExchange(this.#words, at, 0, word) !== 0) continue;
-      Atomics.store(this.#words, at + KILLED, 0);
+      Atomics.store(this.#words, at + REVOKED, 0);
       this.#raise(at + ENTRY_WORDS);
       return entry;
     }
@@ -184,8 +184,8 @@ export class PinTable {
     Atomics.store(this.#words, position(entry), 0);
   }
 
-  isKilled(entry: number): boolean {
-    return Atomics.load(this.#words, position(entry) + KILLED) !== 0;
+  isRevoked(entry: number): boolean {
+    return Atomics.load(this.#words, position(entry) + REVOKED) !== 0;
   }
 
   /** Whether a reader on another thread still uses the version with this generation. Called by the writing thread. */
@@ -199,11 +199,11 @@ export class PinTable {
   }
 
   /** Flags the pins of all readers of this version as revoked, which tells the readers to release them (S5). */
-  kill(generation: number): void {
+  revoke(generation: number): void {
     const word = pinWord(generation);
     const end = Atomics.load(this.#words, END);
     for (let at = HEADER_WORDS; at < end; at += ENTRY_WORDS) {
-      if (Atomics.load(this.#words, at) === word) Atomics.store(this.#words, at + KILLED, 1);
+      if (Atomics.load(this.#words, at) === word) Atomics.store(this.#words, at + REVOKED, 1);
     }
   }
 }

@@ -1,10 +1,10 @@
-// Deliberate bugs in transactions on the caller's thread, and in the turn to write.
+// Deliberate bugs in transactions on the caller's thread, and in the write lock that they borrow.
 
-const file = 'core/machine/writer/turns.test.ts';
+const file = 'core/machine/writer/lent-write-lock.test.ts';
 const attempts = 'core/machine/failed-attempts.test.ts';
 
 /** @type {import('./catalogue.js').Mutant[]} */
-export const turns = [
+export const transactions = [
   {
     name: 'failed-attempt-moves-with-its-pages',
     rule: 'M21',
@@ -12,7 +12,7 @@ export const turns = [
       [
         'core/machine/fork/fork.ts',
         '      this.#undoAttempt(error);\n',
-        '      this.#isUnsecured = true;\n',
+        '      this.#hasUnsavedWrites = true;\n',
       ],
     ],
     directed: [attempts, 'when a value exceeds the limit of its thread'],
@@ -50,10 +50,14 @@ export const turns = [
     directed: [attempts, 'after others have written to a full-text index'],
   },
   {
-    name: 'turn-of-somebody-else',
+    name: 'write-lock-of-somebody-else',
     rule: 'M4',
     patches: [
-      ['core/pages/turn.ts', '      if (word >>> STATE_BITS !== number) return false;\n', ''],
+      [
+        'core/pages/shared-write-lock.ts',
+        '      if (word >>> STATE_BITS !== number) return false;\n',
+        '',
+      ],
     ],
     fallback: [file, 'is taken back from a client that stands still while somebody waits'],
   },
@@ -71,11 +75,11 @@ export const turns = [
     fallback: [file, 'is installed and published while a statement of another database runs'],
   },
   {
-    name: 'verdict-outlives-its-schema',
+    name: 'run-mode-outlives-its-schema',
     rule: 'M3',
     patches: [
       [
-        'core/machine/fork/verdicts.ts',
+        'core/machine/fork/run-mode.ts',
         'if (schema !== this.#schema) this.#known.clear();',
         'if (this.#schema === undefined) this.#known.clear();',
       ],
@@ -88,14 +92,14 @@ export const turns = [
     patches: [
       [
         'core/pages/fork-store.ts',
-        'if (change !== this.#known) {\n      version.change++;',
+        'if (change !== this.#cachedChange) {\n      version.change++;',
         '{\n      version.change = change;',
       ],
     ],
     fallback: [file, 'reads nothing again of a transaction before it that was rolled back'],
   },
   {
-    name: 'reads-on-without-the-turn',
+    name: 'reads-on-without-the-write-lock',
     rule: 'M4',
     patches: [
       [

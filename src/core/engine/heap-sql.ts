@@ -3,7 +3,7 @@ import type { Pointer } from './sqlite-exports.ts';
 import { SCRATCH_BYTES, type SqliteLibrary, sqliteError } from './sqlite-library.ts';
 
 /** Copies SQL texts into the WASM heap for SQLite. */
-export class HeapTexts {
+export class HeapSql {
   readonly #library: SqliteLibrary;
   /** The last SQL text that was too long for the scratch buffer, and the address of its copy in the WASM heap. */
   #script: { readonly text: Uint8Array; readonly at: Pointer } | undefined;
