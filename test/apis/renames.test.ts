@@ -10,6 +10,7 @@ import {
   sqlMigration,
   startNode,
 } from '../../dist/index.js';
+import { collidingNames, onlyAnswer } from '../support/migrations/colliding-names.ts';
 import {
   type OrdinarySchema,
   ordinarySchema,
@@ -130,11 +131,28 @@ async function play(
   await transaction?.[end]();
 }
 
+/** A caller that declares nothing gets the only answer that plain SQLite has for a statement, or an error. */
+async function playColliding(sql: string, on: Database, oracle: Oracle): Promise<void> {
+  await oracle.answers(() => 'begin');
+  const plain = await oracle.answers(() => sql);
+  await oracle.answers(() => 'rollback');
+  const expected = onlyAnswer(plain.old, plain.new);
+  const transaction = sql.startsWith('select') ? undefined : await on.transaction('write');
+  const found = await outcome(() => (transaction ?? on).execute(sql));
+  await transaction?.rollback();
+  if (typeof found !== 'string') expect(found, sql).toEqual(expected);
+  else if (expected !== undefined) expect(found, sql).toMatch(/rename/);
+  const refused = expected === undefined ? 'invalid or ambiguous' : 'refused';
+  count(`colliding names: ${typeof found === 'string' ? refused : 'exact'}`);
+}
+
 test.concurrent.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
   'each release sees the schema that it was written for (M24): seed %i',
   async (seed) => {
-    const schema = ordinarySchema(seed);
-    const [rename, renamed] = renameOf(seed, schema.original);
+    const ordinary = ordinarySchema(seed);
+    const [rename, renamed] = renameOf(seed, ordinary.original);
+    const colliding = collidingNames(seed, ordinary.original, renamed);
+    const schema = { ...ordinary, sql: ordinary.sql + colliding.sql };
     const what = renamed.table === 'moved' ? 'table' : 'column';
     const name = `renames-${seed}`;
     const old = release(name, [schema.sql], seed % 2 === 0);
@@ -156,6 +174,7 @@ test.concurrent.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
     await fresh.schema?.ready();
     const undeclared = connect({ servers: [NODE], database: name });
     const oracle = new Oracle(schema, rename, renamed);
+    for (const sql of colliding.statements) await playColliding(sql, undeclared, oracle);
     for (const [i, turn] of schema.turns.entries()) {
       const on = i % 5 === 4 ? undeclared : turn.release === 'old' ? old : fresh;
       await play(turn, on, oracle, on === undeclared);

@@ -156,7 +156,8 @@ export function makesSessionState(request: AuthorizerQuestion): boolean {
   }
   if (action >= ACTION.CREATE_TEMP_INDEX && action <= ACTION.CREATE_TEMP_VIEW) return true;
   // `CREATE TRIGGER temp.t` is reported as an ordinary trigger, so detect it by its write to the temp schema.
-  if (schema === 'temp' && (isDefinition(action) || action === ACTION.INSERT)) return true;
+  const writesSchema = action === ACTION.INSERT && first?.startsWith('sqlite_') === true;
+  if (schema === 'temp' && (isDefinition(action) || writesSchema)) return true;
   // ATTACH is session state. VACUUM attaches a database internally too, but that one is gone when it finishes.
   return action === ACTION.ATTACH;
 }

@@ -194,18 +194,8 @@ describe('a caller of an unknown release', () => {
       ['Ada', 'Rex the First'],
     ],
     ["select 'full_name' as a, full_name from user", ['a', 'full_name'], ['full_name', 'Ada']],
-    // With the stored names, these two would silently read the pet's column, and a string.
-    [
-      'select (select full_name from user) as a, full_name b from pet',
-      ['a', 'b'],
-      ['Ada', 'Rex the First'],
-    ],
+    // With the stored names, this would silently be a string.
     ['select "full_name" from user', ['full_name'], ['Ada']],
-    [
-      'select "name" a, pet.full_name b from user, (select full_name from pet) pet',
-      ['a', 'b'],
-      ['Ada', 'Rex the First'],
-    ],
   ])('%s', (sql, columns, row) => {
     const { either } = renamed(USER, COLUMN);
     expect(answer(either, sql, 'names-and-texts')).toEqual([columns, row]);

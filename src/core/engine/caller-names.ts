@@ -1,5 +1,5 @@
-import { must, QuorateError, SQLITE, utf8 } from '../../common/base/index.ts';
-import { createsFromQuery, find, firstKeyword, wordsOf } from '../../common/sql/index.ts';
+import { must, QuorateError, utf8 } from '../../common/base/index.ts';
+import { createsFromQuery, findOutside, firstKeyword, wordsOf } from '../../common/sql/index.ts';
 import { ACTION, type AuthorizerQuestion } from './authorizer.ts';
 import { changesSchema } from './bytecode.ts';
 import { EARLIER_ROW_QUERY, rowQueryWithOldNames } from './earlier-row-reader.ts';
@@ -9,6 +9,8 @@ import { NestedQuery } from './nested-query.ts';
 import { OldSchema } from './old-schema.ts';
 import type { RenamedSequence } from './old-sequences.ts';
 import { type Compile, orSqlError, type PlainConnection } from './plain-connection.ts';
+import { hasUncommittedSchema } from './private-tables.ts';
+import { olderReading, renamed } from './readings.ts';
 import type { Statement, WrittenAs } from './statement.ts';
 import { NO_DEFINITION, type Translation, Translator } from './translator.ts';
 
@@ -172,14 +174,17 @@ export class CallerNames {
     const statement = asIs instanceof QuorateError ? undefined : asIs;
     let isKept = false;
     try {
-      for (const translator of this.#alternatives?.translators ?? []) {
-        if (statement !== undefined && !mayUseOldName(translator, statement.sql)) continue;
-        const found = translator.translate(compile, quotes);
-        if (found === undefined || found instanceof QuorateError) continue;
-        const sql = this.#trusted(found);
-        if (sql === found.written.sql || (sql === undefined && found.isDefinition)) break;
-        if (sql === undefined) throw ambiguous();
-        return this.#translated(translator, sql, found);
+      if (statement?.readonly === false) this.#checkCopiedQuery(statement.sql, quotes);
+      const translators = this.#alternatives?.translators ?? [];
+      const undeclared = { compile, quotes, asStored: statement };
+      const reading = olderReading(this.#connection, translators, undeclared);
+      if (reading !== undefined) {
+        const { translator, translation } = reading;
+        const sql = this.#trusted(translation);
+        if (sql === undefined && !translation.isDefinition) throw cannotRewrite();
+        if (sql !== undefined && sql !== translation.written.sql) {
+          return this.#translated(translator, sql, translation);
+        }
       }
       if (statement === undefined) throw asIs;
       const withBoth = this.#withBothNames(statement, compile, quotes);
@@ -188,6 +193,24 @@ export class CallerNames {
       return statement;
     } finally {
       if (!isKept) statement?.release();
+    }
+  }
+
+  /** CREATE TABLE … AS runs with the stored names, so its query must not mean something else with the old ones. */
+  #checkCopiedQuery(definition: string, quotes: DoubleQuotes): void {
+    if (!createsFromQuery(definition)) return;
+    const words = wordsOf(definition);
+    const query = definition.slice(words[findOutside(words, ['as'])].end);
+    const compile: Compile = (on, how) => on.prepareAsIs(query, how);
+    // With IF NOT EXISTS, SQLite may not have looked at the query.
+    const asStored = orSqlError(() => compile(this.#connection, quotes));
+    if (asStored instanceof QuorateError) return;
+    try {
+      const translators = this.#alternatives?.translators ?? [];
+      const reading = olderReading(this.#connection, translators, { compile, quotes, asStored });
+      if (reading !== undefined && reading.translation.sql !== query) throw cannotDefine();
+    } finally {
+      asStored?.release();
     }
   }
 
@@ -222,10 +245,7 @@ export class CallerNames {
 
   /** The translator does not see what the open transaction has dropped, so it cannot know that a CREATE is needless. */
   #trusted({ sql, isDefinition }: Translation): string | undefined {
-    if (!isDefinition) return sql;
-    const connection = this.#connection;
-    const [cookie] = NestedQuery.texts(connection, 'pragma main.schema_version');
-    return Number(cookie) === (connection.file.visible.schema | 0) ? sql : undefined;
+    return isDefinition && hasUncommittedSchema(this.#connection) ? undefined : sql;
   }
 
   /**
@@ -279,15 +299,10 @@ function release(statement: Statement): WrittenAs {
 /** Whether a statement with these result columns may mean something else with the stored names than with the old. */
 function dependsOnNames(older: OlderRelease, sql: string, columns: readonly string[]): boolean {
   const { words } = older.translator;
-  if (mayUseOldName(older.translator, sql) || words.hasNewName(sql)) return true;
+  if (words.mayUseOldName(sql) || words.hasNewName(sql)) return true;
   if (columns.some((name) => words.isNewName(name))) return true;
   // CREATE TABLE … AS SELECT copies the names of columns without spelling them.
   return createsFromQuery(sql) && words.hasTableOfRenamedColumn(sql);
-}
-
-/** Whether a statement spells an old name, or has a NATURAL JOIN, which compares names without spelling them. */
-function mayUseOldName({ words }: Translator, sql: string): boolean {
-  return words.hasOldName(sql) || find(wordsOf(sql), ['natural']) >= 0;
 }
 
 function cannotDefine(): QuorateError {
@@ -303,12 +318,8 @@ function namesLost(cause: QuorateError | undefined): QuorateError {
   );
 }
 
-function ambiguous(): QuorateError {
+function cannotRewrite(): QuorateError {
   return renamed(
-    'this statement depends on a name that a migration has renamed, and cannot be rewritten safely: write the new name, or open the database with its migrations (option schema)',
+    'this statement depends on a name that a migration has renamed, and cannot be rewritten safely: write the new name, qualify each column with its table, or open the database with its migrations (option schema)',
   );
-}
-
-function renamed(message: string): QuorateError {
-  return new QuorateError('RENAMED', message, { rawCode: SQLITE.ERROR });
 }

@@ -6,6 +6,8 @@ import type { Statement } from './statement.ts';
 
 /** A connection that compiles statements as they are written, for whichever schema SQLite has loaded. */
 export interface PlainConnection extends Execution {
+  /** True once the connection may have temporary objects or attached databases. */
+  readonly hasSessionState: boolean;
   prepareAsIs(sql: string, quotes?: DoubleQuotes): Statement | undefined;
   prepareAtAsIs(text: Uint8Array, offset: number, quotes: DoubleQuotes): Statement | undefined;
   /** Discards the parsed schema and the cached statements. SQLite parses the schema again when it next needs it. */

@@ -1,4 +1,4 @@
-import { type Rename, type Word, wordsOf } from '../../common/sql/index.ts';
+import { find, type Rename, type Word, wordsOf } from '../../common/sql/index.ts';
 
 /** Maximum number of texts that are proposed in each of the two rounds of `respellings`. */
 const PROPOSALS_MAX = 128;
@@ -11,12 +11,14 @@ export class RenamedWords {
   /** For each old name, the stored names that it may stand for. */
   readonly #successors = new Map<string, string[]>();
   readonly #fresh = new Set<string>();
-  /** Tables in which a column was renamed. */
+  /** Tables in which a column was renamed, also under the names that they got later. */
   readonly #tables = new Set<string>();
   readonly #oldTables = new Set<string>();
+  readonly #undone: readonly Rename[];
 
   /** `undone` has the newest rename first. */
   constructor(undone: readonly Rename[]) {
+    this.#undone = undone;
     for (const { table, from, to } of undone) {
       const [old, fresh] = [from.toLowerCase(), to.toLowerCase()];
       const later = this.#successors.get(fresh) ?? [];
@@ -24,12 +26,22 @@ export class RenamedWords {
       this.#successors.set(old, [...new Set([...known, ...later, to])]);
       this.#fresh.add(fresh);
       if (table === undefined) this.#oldTables.add(old);
-      else this.#tables.add(table.toLowerCase());
+      else {
+        const names = [table, ...(this.#successors.get(table.toLowerCase()) ?? [])];
+        for (const name of names) this.#tables.add(name.toLowerCase());
+      }
     }
   }
 
-  hasOldName(sql: string): boolean {
-    return namesIn(sql).some((name) => this.#successors.has(name));
+  /** Whether a statement spells an old name, or has a NATURAL JOIN, which compares names without spelling them. */
+  mayUseOldName(sql: string): boolean {
+    return (
+      namesIn(sql).some((name) => this.isOldName(name)) || find(wordsOf(sql), ['natural']) >= 0
+    );
+  }
+
+  isOldName(name: string): boolean {
+    return this.#successors.has(name.toLowerCase());
   }
 
   hasNewName(sql: string): boolean {
@@ -46,6 +58,17 @@ export class RenamedWords {
 
   hasTableOfRenamedColumn(sql: string): boolean {
     return namesIn(sql).some((name) => this.#tables.has(name));
+  }
+
+  /** Describes the renames of which a statement spells a name, or else all: 'user.full_name to name'. */
+  renamesIn(sql: string): string[] {
+    const names = new Set(namesIn(sql));
+    const spelled = this.#undone.filter(({ from, to }) => {
+      return names.has(from.toLowerCase()) || names.has(to.toLowerCase());
+    });
+    return (spelled.length > 0 ? spelled : this.#undone).map(({ table, from, to }) => {
+      return `${table === undefined ? '' : `${table}.`}${from} to ${to}`;
+    });
   }
 
   /**
@@ -93,17 +116,33 @@ function* variations(sql: string, places: readonly Place[]): Generator<string> {
       rest = Math.floor(rest / (names.length + 1));
     }
     if (rest > 0) return;
-    let text = '';
-    let copied = 0;
-    for (const { word, look } of places) {
-      const name = chosen.get(look);
-      if (name === undefined) continue;
-      // Backquotes, because SQLite would read an unknown name in double quotes as a string.
-      text += `${sql.slice(copied, word.start)} \`${name.replaceAll('`', '``')}\` `;
-      copied = word.end;
-    }
-    yield text + sql.slice(copied);
+    yield respelled(
+      sql,
+      places.map(({ word, look }) => [word, chosen.get(look)]),
+    );
   }
+}
+
+/** Returns a statement in which SQLite cannot take the chosen words in double quotes for strings. */
+export function withBackquotes(sql: string, isChosen: (name: string) => boolean): string {
+  const chosen = wordsOf(sql).filter((word) => word.doubleQuoted && isChosen(word.written));
+  return respelled(
+    sql,
+    chosen.map((word) => [word, word.written]),
+  );
+}
+
+/** Replaces tokens with names. A token without a name stays as it is. */
+function respelled(sql: string, names: readonly (readonly [Word, string | undefined])[]): string {
+  let text = '';
+  let copied = 0;
+  for (const [word, name] of names) {
+    if (name === undefined) continue;
+    // Backquotes, because SQLite would read an unknown name in double quotes as a string.
+    text += `${sql.slice(copied, word.start)} \`${name.replaceAll('`', '``')}\` `;
+    copied = word.end;
+  }
+  return text + sql.slice(copied);
 }
 
 function namesIn(sql: string): string[] {

@@ -1,10 +1,17 @@
 import { QuorateError } from '../../common/base/index.ts';
 import type { Rename } from '../../common/sql/index.ts';
-import type { ForkStore } from '../pages/index.ts';
+import type { ForkStore, Pin } from '../pages/index.ts';
 import { bytecodeOf, changesSchema } from './bytecode.ts';
 import type { DoubleQuotes } from './exact-names.ts';
+import { SqlError } from './nested-query.ts';
 import { forkOf, OldSchema, withVisibleVersion } from './old-schema.ts';
-import { type Compile, orSqlError, type PlainConnection } from './plain-connection.ts';
+import {
+  type Compile,
+  executeUnchecked,
+  orSqlError,
+  type PlainConnection,
+} from './plain-connection.ts';
+import { hasUncommittedSchema, privateTablesSql } from './private-tables.ts';
 import { RenamedWords } from './respellings.ts';
 import type { Statement, WrittenAs } from './statement.ts';
 
@@ -51,6 +58,8 @@ export class Translator {
   /** Translated texts by their original, for the schema with the cookie `#schema`. */
   readonly #remembered = new Map<string, string | undefined>();
   #schema: number | undefined;
+  /** The statements that have given the helpers the private tables of the connection. */
+  #privateTables = '';
 
   constructor(connection: PlainConnection, undone: readonly Rename[]) {
     this.words = new RenamedWords(undone);
@@ -60,19 +69,69 @@ export class Translator {
 
   /** Returns SQLite's error if the statement is not valid with the old names; undefined if there is no statement. */
   translate(compile: Compile, quotes: DoubleQuotes): Translation | QuorateError | undefined {
-    return withVisibleVersion(this.#connection, (pin) => {
-      const fork = this.#helpers?.fork ?? forkOf(this.#connection);
-      fork.begin(pin.version, pin);
-      const helpers = this.#helpers ?? this.#open(fork);
-      if (this.#schema !== pin.version.schema) {
-        this.#remembered.clear();
-        this.#schema = pin.version.schema;
-      }
-      return orSqlError(() => {
-        for (const schema of helpers.schemas) if (!schema.isLoaded()) schema.load();
-        return this.#translate(helpers, compile, quotes);
-      });
+    return this.#withHelpers((helpers) => this.#translate(helpers, compile, quotes));
+  }
+
+  /**
+   * Whether a statement on a table with a renamed column needs more of the connection's private schema than the helpers
+   * have, such as an index. That it is not valid with the old names then proves nothing.
+   */
+  isBlindTo({ sql }: Statement, quotes: DoubleQuotes): boolean {
+    const connection = this.#connection;
+    if (!connection.hasSessionState && !hasUncommittedSchema(connection)) return false;
+    if (!this.words.hasTableOfRenamedColumn(sql)) return false;
+    const isBlind = this.#withHelpers(({ stored }) => {
+      return orSqlError(() => stored.prepareAsIs(sql, quotes)?.release()) instanceof QuorateError;
     });
+    return isBlind === true;
+  }
+
+  /** Returns the result of `work`, or SQLite's error about its SQL or about undoing the renames. */
+  #withHelpers<T>(work: (helpers: Helpers) => T): T | QuorateError {
+    return withVisibleVersion(this.#connection, (pin) => {
+      return orSqlError(() => work(this.#upToDate(pin)));
+    });
+  }
+
+  #upToDate(pin: Pin): Helpers {
+    let helpers = this.#loaded(pin);
+    const privateTables = this.#readPrivateTables(helpers);
+    if (privateTables === this.#privateTables) return helpers;
+    if (this.#privateTables !== '') {
+      this.close();
+      helpers = this.#loaded(pin);
+    }
+    this.#remembered.clear();
+    try {
+      for (const helper of [helpers.old, helpers.stored]) executeUnchecked(helper, privateTables);
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+    this.#privateTables = privateTables;
+    // A cached statement may refer to a table that is now hidden.
+    for (const schema of helpers.schemas) schema.unload();
+    return this.#loaded(pin);
+  }
+
+  #readPrivateTables({ stored }: Helpers): string {
+    try {
+      return privateTablesSql(this.#connection, stored).join(';\n');
+    } catch (error) {
+      throw error instanceof SqlError ? this.#connection.errorOf(error.code) : error;
+    }
+  }
+
+  #loaded(pin: Pin): Helpers {
+    const fork = this.#helpers?.fork ?? forkOf(this.#connection);
+    fork.begin(pin.version, pin);
+    const helpers = this.#helpers ?? this.#open(fork);
+    if (this.#schema !== pin.version.schema) {
+      this.#remembered.clear();
+      this.#schema = pin.version.schema;
+    }
+    for (const schema of helpers.schemas) if (!schema.isLoaded()) schema.load();
+    return helpers;
   }
 
   #open(fork: ForkStore): Helpers {
@@ -96,12 +155,7 @@ export class Translator {
     if (!(exact instanceof QuorateError)) return exact && this.#respell(helpers, exact, 'names');
     if (allowed === 'names') throw exact;
     const lenient = compile(helpers.old, allowed);
-    // A new name in double quotes compiles here only because SQLite takes it for a string.
-    if (lenient !== undefined && !this.words.hasNewName(lenient.sql)) {
-      return this.#respell(helpers, lenient, allowed);
-    }
-    lenient?.release();
-    throw exact;
+    return lenient && this.#respell(helpers, lenient, allowed);
   }
 
   /** Releases the statement, which was compiled with the old names, and returns its translation. */
@@ -135,5 +189,6 @@ export class Translator {
     this.#helpers?.old.close();
     this.#helpers?.stored.close();
     this.#helpers = undefined;
+    this.#privateTables = '';
   }
 }
