@@ -53,9 +53,9 @@ class Main {
   }
 
   #job(number: number): SeedJob {
-    const { first, hours, profiles, reduction, twice } = this.#settings;
+    const { first, hours, profiles, reduction, twice, released } = this.#settings;
     const profile = profiles[number % profiles.length];
-    return { seed: first + number, hours, profile, reduction, twice };
+    return { seed: first + number, hours, profile, reduction, twice, released };
   }
 
   /**
@@ -121,8 +121,8 @@ class Main {
   }
 
   #repeat(seed: number, profile: ProfileName): string {
-    const { hours, reduction, twice } = this.#settings;
-    return `${command({ seed, profile, hours, reduction, twice })} --trace`;
+    const { hours, reduction, twice, released } = this.#settings;
+    return `${command({ seed, profile, hours, reduction, twice, released })} --trace`;
   }
 
   /** The first interrupt starts no new seed. The second one ends at once. */

@@ -5,6 +5,7 @@ import type { Reduction } from '../profile/reduction.ts';
 import { type RunOptions, runSeed } from '../run.ts';
 import type { Platform } from '../world/world.ts';
 import type { SeedResult } from './campaign.ts';
+import { releasedCode } from './released-code.ts';
 import { strayErrors } from './stray-errors.ts';
 import { symptomOf } from './symptom.ts';
 
@@ -15,6 +16,8 @@ export interface SeedJob {
   readonly profile: ProfileName;
   readonly reduction: Reduction;
   readonly twice: boolean;
+  /** Whether earlier members run the code of the earlier release, instead of an imitation. */
+  readonly released?: boolean;
 }
 
 /** What a run needs of the platform; `sabotage` is for tests. */
@@ -58,8 +61,9 @@ async function runAwaited(
   const failedAt = (sinceFaultsMs: number): void => {
     atMs = sinceFaultsMs;
   };
-  const options = { ...platform, seed, hours, profileName, reduction, failedAt };
   try {
+    const earlierCode = job.released ? await releasedCode() : undefined;
+    const options = { ...platform, seed, hours, profileName, reduction, failedAt, earlierCode };
     const startedAt = process.cpuUsage();
     const report = await runSeed({ ...options, trace });
     const { user, system } = process.cpuUsage(startedAt);

@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util';
 import { PROFILE_NAMES, type ProfileName } from '../profile/profile.ts';
 import { isPart, PART_NAMES, parseRanges, type Reduction } from '../profile/reduction.ts';
 import { WORKLOAD_NAMES } from '../workloads/index.ts';
+import { EARLIER_RELEASE } from './released-code.ts';
 
 export const HELP = `usage: npm run sim -- [--seed N | --seeds A..B | --fresh] [options]
 
@@ -11,6 +12,7 @@ Runs whole nodes and clients on simulated time, network and disks. The same seed
   --fresh          seeds from a random one on, until stopped
   --profile NAME   of ${PROFILE_NAMES.join(', ')};
                    'all' = one after another but calm (default mixed)
+  --released       in the profile migrations, some members begin with the code of ${EARLIER_RELEASE}, from git
   --plan           print what the seed draws, with its planned faults, and run nothing
   --shrink         find a shorter run in which the same thing fails, and print the command and its trace
   --runs N         so many runs to shrink a seed at most (default 60)
@@ -46,6 +48,7 @@ export interface Settings {
   readonly minutes: number;
   readonly jobs: number;
   readonly twice: boolean;
+  readonly released: boolean;
   readonly stop: boolean;
   readonly trace: boolean;
   readonly json: boolean;
@@ -77,6 +80,7 @@ export function parseSettings(
       hours: { type: 'string', default: '0.01' },
       jobs: { type: 'string', default: '1' },
       twice: { type: 'boolean', default: false },
+      released: { type: 'boolean', default: false },
       stop: { type: 'boolean', default: false },
       trace: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
@@ -94,7 +98,7 @@ export function parseSettings(
   if (values.help || seeds === undefined || profiles.length === 0) return undefined;
   if (reduction === undefined || !(runs > 0)) return undefined;
   if (!(hours > 0) || !(minutes > 0) || !Number.isInteger(jobs) || jobs < 1) return undefined;
-  const { twice, stop, trace, json, results, plan, shrink } = values;
+  const { twice, released, stop, trace, json, results, plan, shrink } = values;
   return {
     ...seeds,
     hours,
@@ -106,6 +110,7 @@ export function parseSettings(
     minutes,
     jobs,
     twice,
+    released,
     stop,
     trace,
     json,

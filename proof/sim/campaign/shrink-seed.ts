@@ -28,7 +28,8 @@ export function planLines(job: SeedJob): string[] {
 /** Returns the command that runs a job again. */
 export function command(job: SeedJob): string {
   const { seed, profile, hours, reduction } = job;
-  return `npm run sim -- --seed ${seed} --profile ${profile} --hours ${hours}${reductionArguments(reduction)}`;
+  const released = job.released ? ' --released' : '';
+  return `npm run sim -- --seed ${seed} --profile ${profile} --hours ${hours}${released}${reductionArguments(reduction)}`;
 }
 
 /** Returns what a run can do without. */

@@ -1,4 +1,4 @@
-import type { NodeId, Random } from '../../../src/common/base/index.ts';
+import { type NodeId, type Random, randomBelow } from '../../../src/common/base/index.ts';
 
 /** Share of the runs with migrations in which some members begin with an earlier version. */
 const SHARE_OF_RUNS = 0.4;
@@ -11,7 +11,7 @@ interface Machine {
   start(mode: 'resume'): Promise<void>;
 }
 
-/** A rolling upgrade of Quorate itself. It knows which machines still run the earlier version (`like-earlier.ts`). */
+/** A rolling upgrade of Quorate itself. It knows which machines still run the earlier version. */
 export class EarlierMembers {
   /** The machines whose next start is one of the earlier version. */
   readonly #installed = new Set<NodeId>();
@@ -19,11 +19,12 @@ export class EarlierMembers {
   readonly #started = new Set<NodeId>();
   readonly #machines: () => readonly Machine[];
 
-  /** Draws the earlier members among the first `nodes` machines. */
-  constructor(random: Random, nodes: number, machines: () => readonly Machine[]) {
+  /** Draws the earlier members among the first `nodes` machines. With `hasAny`, there is at least one. */
+  constructor(random: Random, nodes: number, machines: () => readonly Machine[], hasAny: boolean) {
     this.#machines = machines;
-    if (random.float() >= SHARE_OF_RUNS) return;
+    if (random.float() >= SHARE_OF_RUNS && !hasAny) return;
     for (let id = 1n; id <= nodes; id++) if (random.float() < 0.6) this.#installed.add(id);
+    if (hasAny && nodes > 0) this.#installed.add(BigInt(1 + randomBelow(random, nodes)));
   }
 
   get isAnyLeft(): boolean {

@@ -4,7 +4,6 @@ import {
   type Clock,
   DamagedPage,
   type HashFactory,
-  LIMITS,
   type Logger,
   type LogIndex,
   type LogLevel,
@@ -19,34 +18,26 @@ import {
   type ReadPlace,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
-import { NodeRecorder } from '../../../src/common/metrics/index.ts';
 import {
   crc32,
   encodeSnapshotDatabase,
   encodeSnapshotHeader,
 } from '../../../src/common/wire/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
-import {
-  Forks,
-  type FromMachine,
-  type FromReader,
-  Machine,
-  type Published,
-  Reader,
-  ShortReader,
-  type ToMachine,
-  type ToReader,
+import type {
+  FromMachine,
+  FromReader,
+  Published,
+  ToMachine,
+  ToReader,
 } from '../../../src/core/machine/index.ts';
 import {
   type ConsensusWatch,
-  FoundDirectory,
-  Node,
+  type Node,
   type NodePlatform,
   SHARED_READ_STATE_BYTES,
   SharedReadState,
 } from '../../../src/core/node/index.ts';
-import { SlotArena } from '../../../src/core/pages/index.ts';
-import { Server } from '../../../src/core/server/index.ts';
 import type { Invariants } from '../invariants/invariants.ts';
 import { Witness } from '../invariants/witness.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
@@ -57,6 +48,7 @@ import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
 import { memoryFile, withMemoryFiles } from '../twins/temporary-file.ts';
 import type { TraceHash } from '../twins/trace-hash.ts';
+import { CURRENT_CODE, type NodeCode } from './node-code.ts';
 import { watchedServices } from './watched-services.ts';
 
 /** Codes with which a node refuses a damaged directory. */
@@ -93,6 +85,8 @@ export interface Environment {
   isReticent(id: NodeId): boolean;
   /** Called when a node starts. Returns whether it behaves like an earlier version of Quorate. */
   startsEarlier(id: NodeId): boolean;
+  /** The code of that version; undefined = today's code imitates it. */
+  readonly earlierCode: NodeCode | undefined;
   readonly trace: TraceHash;
   log(level: LogLevel, host: string, message: string): void;
   /** Adds a note for readers of the trace. */
@@ -326,6 +320,9 @@ export class SimulatedProcess {
 
   async #assemble(clock: ProcessClock, mode: 'bootstrap' | 'wait' | 'resume'): Promise<Node> {
     const { module, random, ports, network, hash } = this.#environment;
+    const isEarlier = this.#environment.startsEarlier(this.id);
+    const released = isEarlier ? this.#environment.earlierCode : undefined;
+    const code = released ?? CURRENT_CODE;
     const own = new SeededRandom(random.uint32());
     const log = (level: LogLevel, message: string): void => {
       if (clock.alive) this.#environment.log(level, this.address, message);
@@ -339,9 +336,9 @@ export class SimulatedProcess {
     // Some of the latter put the other pages into a temporary file.
     const temporaryFile = draw % 8 < 2 ? memoryFile : undefined;
     const limits = { entryPages: this.#environment.entryPages };
-    const machine = new Machine({
+    const machine = new code.Machine({
       port: machineEnd,
-      arena: new SlotArena({ poison: true, ...memory }),
+      arena: new code.SlotArena({ poison: true, ...memory }),
       module,
       clock,
       random: own,
@@ -350,26 +347,27 @@ export class SimulatedProcess {
       temporaryFile,
     });
     const { directory } = machine;
-    new Reader({ port: readerEnd, module, clock, random: own, directory, temporaryFile });
+    new code.Reader({ port: readerEnd, module, clock, random: own, directory, temporaryFile });
     const published = {
       module: () => module,
       clock,
       random: own,
       directory: () => directory,
-      engineBytes: LIMITS.engineBytes,
+      engineBytes: code.LIMITS.engineBytes,
     };
     const readMemory = new SharedArrayBuffer(SHARED_READ_STATE_BYTES);
     const reads = new SharedReadState(clock, readMemory);
-    this.published = { ...published, reads };
-    const grantsLeases = this.#environment.clockSkew <= LEASE_SKEW;
+    // Today's programs cannot read the memory of another version. They use the network then.
+    this.published = released ? undefined : { ...published, reads };
+    const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
-    const forks = hasShortReader ? Forks.short(published) : undefined;
+    const forks = hasShortReader ? code.Forks.short(published) : undefined;
     const disk = this.disk.mount();
     const port = this.#watched(nodeEnd);
-    const recorder = new NodeRecorder(clock, log);
-    const found = await FoundDirectory.read(disk, port, recorder.work);
-    const node = await Node.start(
+    const recorder = new code.NodeRecorder(clock, log);
+    const found = await code.FoundDirectory.read(disk, port, recorder.work);
+    const node = await code.Node.start(
       {
         id: this.id,
         address: this.address,
@@ -383,7 +381,7 @@ export class SimulatedProcess {
         sharedReads: new SharedReadState(clock, readMemory),
         promiseMs: grantsLeases ? undefined : 0,
         readers: [readerPort],
-        shortReader: forks && new ShortReader(forks),
+        shortReader: forks && new code.ShortReader(forks),
         forks,
         directory,
         electionTimeoutMs: this.#environment.electionTimeoutMs,
@@ -410,10 +408,10 @@ export class SimulatedProcess {
       }
     });
     const services = watchedServices(node, () => this.#arrives(clock));
-    const server = new Server({
-      services: this.#environment.startsEarlier(this.id) ? likeEarlier(services) : services,
+    const server = new code.Server({
+      services: isEarlier && !released ? likeEarlier(services) : services,
       hash,
-      limits: LIMITS,
+      limits: code.LIMITS,
       dqliteReads: this.#environment.dqliteReads,
       logger: log,
       clock,

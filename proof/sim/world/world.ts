@@ -29,6 +29,7 @@ import {
 import { Churn } from './churn.ts';
 import { EarlierMembers } from './earlier-members.ts';
 import { Fleet } from './fleet.ts';
+import type { NodeCode } from './node-code.ts';
 import type { Environment } from './process.ts';
 import { HostingProgram } from './program.ts';
 
@@ -55,6 +56,8 @@ export interface Platform {
   readonly turn: () => Promise<void>;
   /** Creates encrypted disks; missing = no disk is encrypted. */
   readonly encryptedDisk?: (seed: number) => DiskView;
+  /** The code of an earlier release. With it, every run with migrations begins with members that run it. */
+  readonly earlierCode?: NodeCode | undefined;
 }
 
 /** Simulated time, network and machines, all from one seed, and the loop in which time passes. */
@@ -107,6 +110,7 @@ export class World {
       this.stream('earlier members'),
       mayBeEarlier,
       () => this.fleet.processes,
+      platform.earlierCode !== undefined,
     );
     const environment: Environment = {
       scheduler,
@@ -132,6 +136,7 @@ export class World {
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
       startsEarlier: (id: NodeId) => this.#earlier.starts(id),
+      earlierCode: platform.earlierCode,
       trace,
       log: (level: LogLevel, host: string, message: string) => this.#log(level, host, message),
       note: (host: string, text: string) => this.note(text, host),

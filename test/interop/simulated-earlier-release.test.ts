@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { releasedCode } from '../../proof/sim/campaign/released-code.ts';
+import { encryptedDisk, loadSqlite, sha256, turn } from '../../proof/sim/platform.ts';
+import { runSeed } from '../../proof/sim/run.ts';
+
+const platform = { module: loadSqlite(), hash: sha256, turn, encryptedDisk };
+
+test.each([1, 2, 3])(
+  'the simulator renames under faults, beside nodes with the code of 1076d65c: seed %i',
+  async (seed) => {
+    const released = await releasedCode();
+    let starts = 0;
+    const Machine = new Proxy(released.Machine, {
+      construct: (target, args) => {
+        starts++;
+        return Reflect.construct(target, args);
+      },
+    });
+    const earlierCode = { ...released, Machine };
+    const plan = { seed, hours: 0.005, profileName: 'migrations' } as const;
+    const report = await runSeed({ ...platform, ...plan, earlierCode });
+    expect(starts).toBeGreaterThan(0);
+    expect(report.faults).toBeGreaterThan(0);
+    expect(report.acknowledged).toBeGreaterThan(0);
+  },
+);
