@@ -45,7 +45,7 @@ export async function directoryInUse(site) {
   const address = await freeAddress();
   await site.withNode('data', { address }, async (db) => {
     const second = await site.fail('start', '--dir', 'data', '--address', address);
-    assert.match(second, /uses the data directory/);
+    assert.match(second, /is using the data directory/);
     await addNotes(db, 1);
   });
   assert.doesNotMatch(await site.run('inspect', 'data'), /in use by/);

@@ -83,7 +83,8 @@ export class AdapterConnection {
   }
 
   #place(): AdapterPlace {
-    if (this.#end !== '') throw new QuorateError('TX_CLOSED', `the query came after ${this.#end}`);
+    if (this.#end !== '')
+      throw new QuorateError('TX_CLOSED', `the query was sent after ${this.#end}`);
     return this.#transaction ?? this.#held ?? this.#database;
   }
 
@@ -239,7 +240,7 @@ export class AdapterConnection {
     }
     this.#loses = new QuorateError(
       'TRANSACTION_OPEN',
-      'a statement has begun a transaction, which is rolled back now because its connection is given back: use the function transaction of the query builder',
+      "a raw SQL statement began a transaction, which was rolled back when its connection returned to the pool: use the query builder's transaction() method instead",
       { outcome: 'rolled-back' },
     );
   }
@@ -248,7 +249,7 @@ export class AdapterConnection {
   async tryOut<R>(sql: string, values: readonly unknown[]): Promise<R[]> {
     const place = this.#place();
     let rows: R[] = [];
-    const undo = new QuorateError('TX_ABORTED', 'tried out');
+    const undo = new QuorateError('TX_ABORTED', 'the trial run of the statement was rolled back');
     const run = async (tx: Transaction): Promise<never> => {
       rows = adapterResult<R>(await tx.execute(sql, toArguments(values), INDEXED)).rows;
       throw undo;

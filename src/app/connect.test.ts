@@ -32,7 +32,7 @@ test('a program can use more databases than a node accepts connections', async (
 });
 
 test('a database with refused options leaves nothing open', async () => {
-  for (let i = 0; i < DATABASES; i++) expect(() => open('')).toThrow('a database name has');
+  for (let i = 0; i < DATABASES; i++) expect(() => open('')).toThrow('a database name must be');
   const db = open('customer-1');
   expect(await db.first('select 1 as one')).toEqual({ one: 1 });
   await db.close();

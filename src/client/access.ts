@@ -47,5 +47,8 @@ export function wholeDatabase(place: Transactional): DatabaseHandle {
 
 function ours<T>(place: object, type: abstract new (...args: never[]) => T): T {
   if (place instanceof type) return place;
-  throw new QuorateError('INVALID_ARGUMENT', 'this is no database that Quorate has opened');
+  throw new QuorateError(
+    'INVALID_ARGUMENT',
+    'expected a Quorate database: pass the result of node.database() or connect()',
+  );
 }

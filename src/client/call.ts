@@ -67,7 +67,7 @@ export class Call implements Limited {
   /** Ends the call with TIMEOUT. Called when the deadline has passed. */
   expire(): void {
     const last = this.lastFailure;
-    const failure = isError(last) ? `; last: ${last.message}` : '';
+    const failure = isError(last) ? `; last error: ${last.message}` : '';
     const reasons = [this.explain?.() ?? '', this.obstacle?.() ?? ''].filter(Boolean);
     const text = [`no result within ${this.#timeoutMs} ms${failure}`, ...reasons].join('; ');
     this.end(

@@ -145,7 +145,7 @@ export class ClusterHandle implements Cluster {
     return this.#within(options, async (call) => {
       const member = (await this.#members(call)).find((candidate) => candidate.id === id);
       if (member === undefined) {
-        throw new QuorateError('NODE_NOT_FOUND', `no member has the id ${id}`);
+        throw new QuorateError('NODE_NOT_FOUND', `no cluster member has the ID ${id}`);
       }
       const request = { type: 'describe', format: 0n } as const;
       const answer = await this.#ask(member.address, 'metadata', request, call);
@@ -194,14 +194,14 @@ export class ClusterHandle implements Cluster {
     return this.#within(options, async (call) => {
       const link = await this.#scrubbing(address, call);
       if (link.nodeId === id) return await link.scrub(index, call);
-      return `is not the member ${id} any more, but another node: start that member, or remove it`;
+      return `is now the address of a different node than member ${id}: start member ${id}, or remove it from the cluster`;
     });
   }
 
   async #scrubbing(address: string, call: Call): Promise<ExtensionLink> {
     const link = await this.#extension(address, call);
     const older = (): QuorateError =>
-      new QuorateError('NOT_SUPPORTED', `${address} runs an older release`);
+      new QuorateError('NOT_SUPPORTED', `${address} runs an older release of Quorate`);
     if (readJson(await link.status(call), CAPABILITIES, older).canScrub) return link;
     throw older();
   }
@@ -209,13 +209,13 @@ export class ClusterHandle implements Cluster {
   async #extension(address: string, call: Call): Promise<ExtensionLink> {
     const link = await this.#context.pool.get(address, call);
     if (link instanceof ExtensionLink) return link;
-    throw new QuorateError('NOT_SUPPORTED', `${address} is no Quorate node`);
+    throw new QuorateError('NOT_SUPPORTED', `${address} runs C dqlite rather than Quorate`);
   }
 }
 
 function checkId(id: NodeId): NodeId {
   if (typeof id !== 'bigint' || id <= 0n || id >= 2n ** 64n) {
-    throw invalidArgument('a node id is a bigint from 1 to 2^64 - 1');
+    throw invalidArgument('a node ID must be a bigint from 1 to 2^64 - 1');
   }
   return id;
 }

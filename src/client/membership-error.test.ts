@@ -4,14 +4,20 @@ import { plainFailure } from './links/plain-failure.ts';
 import { membershipError } from './membership-error.ts';
 
 test.each([
-  ['server ID is not valid', 'MEMBER_NOT_FOUND', false, 'no member has this id'],
-  ['Resource not found', 'MEMBER_NOT_FOUND', false, 'no member has this id'],
+  ['server ID is not valid', 'MEMBER_NOT_FOUND', false, 'no cluster member has this ID'],
+  ['Resource not found', 'MEMBER_NOT_FOUND', false, 'no cluster member has this ID'],
   ['server role is not valid', 'BAD_ROLE', false],
-  ['no voter would be left', 'LAST_VOTER', false],
+  [
+    'no voter would be left',
+    'LAST_VOTER',
+    false,
+    'the only voter cannot be removed or demoted: promote another member to voter first',
+  ],
   [
     'a majority of the voters that would be left does not answer: start them, or first remove those that are gone',
     'NO_MAJORITY',
     true,
+    'after this change, a majority of the voters would be unreachable: start the voters that are down, or first remove those that are gone for good',
   ],
   ['server ID already in use', 'DUPLICATE_ID', false],
   ['server address already in use', 'DUPLICATE_ADDRESS', false],
@@ -19,7 +25,7 @@ test.each([
     'no connection to remote server available',
     'NO_CONNECTION',
     true,
-    'the member cannot be reached, or does not have all data yet, which goes on being sent',
+    'the member is unreachable, or has not caught up yet: the leader keeps sending it data, so try again later',
   ],
   ['leadership transfer failed', 'TRANSFER_FAILED', true],
 ])('"%s" is %s', (message, code, retryable, told = message) => {
@@ -45,5 +51,5 @@ test('other failures stay unchanged', () => {
 
 test('only voters can get the leadership', () => {
   const refused = plainFailure(1, 'server ID is not valid', true);
-  expect(membershipError(refused, 'transfer')).toMatchObject({ message: 'no voter has this id' });
+  expect(membershipError(refused, 'transfer')).toMatchObject({ message: 'no voter has this ID' });
 });

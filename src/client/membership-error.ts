@@ -10,11 +10,22 @@ interface Meaning {
 
 const refused = (code: string): Meaning => ({ code, retryable: false });
 const passing = (code: string): Meaning => ({ code, retryable: true });
-const NO_SUCH_MEMBER = { ...refused('MEMBER_NOT_FOUND'), message: 'no member has this id' };
+const NO_SUCH_MEMBER = { ...refused('MEMBER_NOT_FOUND'), message: 'no cluster member has this ID' };
 
 const NOT_THERE_YET = {
   ...passing('NO_CONNECTION'),
-  message: 'the member cannot be reached, or does not have all data yet, which goes on being sent',
+  message:
+    'the member is unreachable, or has not caught up yet: the leader keeps sending it data, so try again later',
+};
+
+const LAST_VOTER = {
+  ...refused('LAST_VOTER'),
+  message: 'the only voter cannot be removed or demoted: promote another member to voter first',
+};
+const NO_MAJORITY = {
+  ...passing('NO_MAJORITY'),
+  message:
+    'after this change, a majority of the voters would be unreachable: start the voters that are down, or first remove those that are gone for good',
 };
 
 /** Membership errors by message text, since dqlite gives them all the same error number (client-protocol.md §10.3). */
@@ -22,10 +33,10 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map([
   ['server ID is not valid', NO_SUCH_MEMBER],
   ['Resource not found', NO_SUCH_MEMBER],
   ['server role is not valid', refused('BAD_ROLE')],
-  ['no voter would be left', refused('LAST_VOTER')],
+  ['no voter would be left', LAST_VOTER],
   [
     'a majority of the voters that would be left does not answer: start them, or first remove those that are gone',
-    passing('NO_MAJORITY'),
+    NO_MAJORITY,
   ],
   ['server address is too long', refused('ADDRESS_TOO_LONG')],
   ['the cluster has as many members as it can have', refused('TOO_MANY_MEMBERS')],
@@ -44,6 +55,6 @@ export function membershipError(error: unknown, request: ClientRequest['type']):
   if (meaning === undefined) return error;
   const { code, retryable } = meaning;
   const isNoVoter = request === 'transfer' && code === 'MEMBER_NOT_FOUND';
-  const message = isNoVoter ? 'no voter has this id' : (meaning.message ?? error.message);
+  const message = isNoVoter ? 'no voter has this ID' : (meaning.message ?? error.message);
   return new QuorateError(code, message, { retryable, cause: error });
 }

@@ -89,7 +89,7 @@ test('a misspelt option is reported once, wherever it is, and fails no call', as
     transaction.close();
   }
   const names = ['timeout', 'consistancy', 'consistence', 'idle', 'timeoutMS'];
-  expect(told).toEqual(names.map((name) => `there is no option ${name}, so it has no effect`));
+  expect(told).toEqual(names.map((name) => `the unknown option ${name} is ignored`));
 });
 
 test('valid option names cause no warning', async () => {
@@ -108,7 +108,9 @@ test("servers may be the result of split(',') on a list written by hand", async 
   await cluster.clock.until(cluster.client.database('d').query('select 1'));
   expect(cluster.statements).toEqual(['select 1']);
   for (const servers of [[''], [' ', ''], []]) {
-    expect(() => new FakeCluster({}, { servers })).toThrow(/servers: pass an array of addresses/);
+    expect(() => new FakeCluster({}, { servers })).toThrow(
+      /servers must be an array of one or more addresses/,
+    );
   }
   expect(() => new FakeCluster({}, { servers: ['a:1', 'b'] })).toThrow(/"b" is not an address/);
 });

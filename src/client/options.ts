@@ -58,7 +58,7 @@ export function warningCheck(warn?: (error: QuorateError) => void): typeof check
     for (const name in options) {
       if (known.has(name)) continue;
       known.add(name);
-      warn?.(invalidArgument(`there is no option ${name}, so it has no effect`));
+      warn?.(invalidArgument(`the unknown option ${name} is ignored`));
     }
   };
 }
@@ -69,7 +69,9 @@ export function warningCheck(warn?: (error: QuorateError) => void): typeof check
  */
 export function checkOptions(options: CallOptions): void {
   if (typeof options !== 'object' || options === null) {
-    throw invalidArgument(`options: ${String(options)} is no object; arguments go into one array`);
+    throw invalidArgument(
+      `options must be an object, not ${String(options)}; pass all SQL parameters in one array`,
+    );
   }
   for (const name in options) {
     const rule = RULES.get(name);
@@ -79,7 +81,7 @@ export function checkOptions(options: CallOptions): void {
   const { readFrom, key } = options;
   if (key !== undefined) {
     throw invalidArgument(
-      'key: only execute, query, first and batch of a database, session or connection take one, outside of transactions',
+      'the option key (an idempotency key) works only with execute, query, first and batch on a database, session or connection, and not inside a transaction',
     );
   }
   if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader') checkPlace(readFrom);
@@ -92,7 +94,9 @@ export function checkBackupOptions(options: BackupOptions): void {
   checkOptions(options);
   const unknown = Object.keys(options).find((name) => !OF_BACKUP.includes(name));
   if (unknown !== undefined) {
-    throw invalidArgument(`there is no option ${unknown}; there are ${OF_BACKUP.join(', ')}`);
+    throw invalidArgument(
+      `unknown option ${unknown}; the valid options are ${OF_BACKUP.join(', ')}`,
+    );
   }
   const { consistency = 'local' } = options;
   checkOption('consistency', consistency, oneWord('linearizable', 'local'));
@@ -103,6 +107,9 @@ function checkPlace(readFrom: string): void {
     parseAddress(readFrom);
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    throw new QuorateError(error.code, `readFrom: 'leader', 'any' or an address; ${error.message}`);
+    throw new QuorateError(
+      error.code,
+      `readFrom must be 'leader', 'any' or an address; ${error.message}`,
+    );
   }
 }

@@ -49,7 +49,7 @@ export async function purgeDatabase(
   options: PurgeOptions = {},
 ): Promise<PurgeResult> {
   if (!(cluster instanceof ClusterHandle))
-    throw invalidArgument('this is no cluster that Quorate has opened');
+    throw invalidArgument('expected a Quorate cluster: pass node.cluster or db.cluster');
   return await new Purge(database, cluster, options).run();
 }
 
@@ -113,7 +113,7 @@ class Purge {
 
   async #requireAbsent(): Promise<void> {
     if (!(await this.#exists())) return;
-    const message = `a client has created ${this.#database.name} again by writing to it: stop that client, and repeat the purge`;
+    const message = `a client has created the database ${this.#database.name} again by writing to it: stop that client, and repeat the purge`;
     throw new QuorateError('DATABASE_EXISTS', message);
   }
 
@@ -125,7 +125,7 @@ class Purge {
     const { clock } = wholeDatabase(this.#database).context;
     const until = clock.now() + BACKUP_LOG_MS;
     while (clock.now() < until && (await this.#isBackupLogInterrupted())) {
-      this.#options.onWaiting?.(['no member is copying the log to the backups yet']);
+      this.#options.onWaiting?.(['no member is archiving the log to the backup destination yet']);
       await this.#pause(POLL_MS);
     }
   }
@@ -174,17 +174,17 @@ class Purge {
         const obstacle = await ask(member, { ...this.#call, timeoutMs: MEMBER_MS });
         const remedy =
           role === 'spare'
-            ? `. It is a spare, which gets no new data: quorate cluster assign ${id} stand-by, or remove it and destroy its directory`
+            ? `. This member is a spare, so it receives no new data: run quorate cluster assign ${id} stand-by, or remove the member and destroy its data directory`
             : '';
         return obstacle === '' ? [] : [`${address} ${obstacle}${remedy}`];
       } catch (error) {
         if (!(error instanceof QuorateError) || error.code === 'ABORTED') throw error;
         if (error.code !== 'NOT_SUPPORTED') {
           return [
-            `${address} does not answer (${error.message}). Start it, or remove it from the cluster and destroy its directory`,
+            `${address} does not answer (${error.message}). Start it, or remove it from the cluster and destroy its data directory`,
           ];
         }
-        const message = `${error.message}, and cannot purge its directory: upgrade it, or remove it from the cluster; ${state}`;
+        const message = `${error.message}, so it cannot purge its data directory: upgrade it, or remove it from the cluster; ${state}`;
         throw new QuorateError('NOT_SUPPORTED', message, { cause: error });
       }
     };

@@ -23,7 +23,10 @@ export class Position {
     const [, digits = '', unknown] = TOKEN.exec(token) ?? [];
     const index = Number.parseInt(digits, 36);
     if (!Number.isSafeInteger(index)) {
-      throw new QuorateError('INVALID_TOKEN', 'not the token of a session');
+      throw new QuorateError(
+        'INVALID_TOKEN',
+        'this is not a valid session token: pass the value of session.token, or start a new session without a token',
+      );
     }
     this.index = logIndex(index);
     if (unknown === '-') this.untold = 1;

@@ -118,7 +118,7 @@ export function parseWork(json: string): readonly WorkProgress[] {
 }
 
 function refusal(why: string, cause: unknown): QuorateError {
-  return new QuorateError('PROTOCOL', `the status that a node sent cannot be read: ${why}`, {
+  return new QuorateError('PROTOCOL', `a node sent an invalid status report: ${why}`, {
     cause,
   });
 }

@@ -93,12 +93,14 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
   return {
     async add(name, { databases, readOnly = false }, call) {
       if (typeof name !== 'string' || !NAME.test(name)) {
-        throw invalidArgument('the name of a token has 1 to 100 characters that can be shown');
+        throw invalidArgument('a token name must have 1 to 100 printable characters');
       }
       if (typeof databases !== 'string' || !(await canMatch(databases, call))) {
-        throw invalidArgument("databases: name a database, or one pattern such as 'customer-*'");
+        throw invalidArgument(
+          "databases must be a valid database name, or one pattern such as 'customer-*'",
+        );
       }
-      if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly: true or false');
+      if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly must be true or false');
       const [id, secret] = [ID_BYTES, SECRET_BYTES].map((length) => {
         const bytes = new Uint8Array(length);
         fillRandom(random, bytes);
@@ -106,7 +108,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
       });
       const text = `quorate_${id}_${secret}`;
       if (await change([ADD, [name, id, digestOf(text), databases, readOnly]], call)) return text;
-      const message = `there is a token ${name}: remove it first, or choose another name`;
+      const message = `a token named ${name} already exists: remove it first, or choose another name`;
       throw new QuorateError('TOKEN_EXISTS', message);
     },
 
@@ -135,7 +137,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
 
     async remove(name, call) {
       if (await change([REMOVE, [name]], call)) return;
-      throw new QuorateError('TOKEN_NOT_FOUND', `there is no token ${name}`);
+      throw new QuorateError('TOKEN_NOT_FOUND', `there is no token named ${name}`);
     },
   };
 }

@@ -91,7 +91,7 @@ test('a listener is told why no more changes follow', async () => {
   const { event, data } = (await heard.next()).value ?? {};
   expect([event, JSON.parse(data ?? '{}')]).toEqual([
     'failure',
-    { code: 'CHANGES_LOST', message: expect.stringContaining('Begin anew with after: 0') },
+    { code: 'CHANGES_LOST', message: expect.stringContaining('again with after: 0') },
   ]);
   expect((await heard.next()).done).toBe(true);
 });

@@ -78,7 +78,7 @@ test('the databases of Quorate itself are open only to the tokens of the node', 
   expect((await port.post('/dashboard/api/sql', question, json)).status).toBe(403);
   // Such a token would open nothing.
   for (const databases of ['_quorate-tokens', 'one,two', 'one two', 'customer-%']) {
-    await expect(add({ databases })).rejects.toThrow('name a database');
+    await expect(add({ databases })).rejects.toThrow('must be a valid database name');
   }
 });
 

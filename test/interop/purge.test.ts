@@ -31,7 +31,7 @@ async function expectRefusal(name: string, other: NodeProcess, reason: string): 
   await node.cluster.assign(2n, 'stand-by');
   const { code, stdout, stderr } = await quorateInProcess(purgeCommand(node.address));
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-  expect(stderr).toContain(`${other.address} ${reason}, and cannot purge its directory`);
+  expect(stderr).toContain(`${other.address} ${reason}, so it cannot purge its data directory`);
   expect(await node.cluster.databases('app')).toEqual(['app']);
   expect(await node.cluster.tokens.list()).toHaveLength(1);
 }
@@ -41,7 +41,7 @@ it('a purge is refused beside a member of an earlier release', async () => {
   const program = join(root, 'earlier', 'bin', 'quorate.js');
   const flags = ['--start', 'wait', '--id', '2', '--roles', 'manual'];
   const other = NodeProcess.inPlace(await freePort(), join(root, 'old'), flags, program);
-  await expectRefusal('beside-old', other, 'runs an older release');
+  await expectRefusal('beside-old', other, 'runs an older release of Quorate');
 });
 
 it('a purge is refused beside a C node', async ({ skip }) => {
@@ -50,7 +50,7 @@ it('a purge is refused beside a C node', async ({ skip }) => {
   if (missing !== undefined && !interoperabilityRequired) skip(missing);
   mkdirSync(join(root, 'c'));
   const other = NodeProcess.c(program, 2, await freePort(), join(root, 'c'));
-  await expectRefusal('beside-c', other, 'is no Quorate node');
+  await expectRefusal('beside-c', other, 'runs C dqlite rather than Quorate');
 });
 
 it('a purge does not end while a spare has an old replica', async () => {

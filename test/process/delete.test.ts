@@ -27,7 +27,7 @@ test('a database is deleted when that was confirmed, and no other one', async ()
   await expect(app.query('select * from t')).rejects.toThrow('no such table');
   expect(await remove('app', '--yes')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('there is no database app'),
+    stderr: expect.stringContaining('the database app does not exist'),
   });
   await other.deleteDatabase();
   await eventually('a list without databases', async () => {

@@ -53,7 +53,7 @@ describe.runIf(canUnshare)('a data directory on a volume of two containers', () 
     await first.says('first acknowledged 3');
     const second = await container(dir, 'second').finish();
     expect(second.code).toBe(3);
-    expect(second.stdout).toMatch(/DIRECTORY_LOCKED process \d+ on .* uses the data directory/);
+    expect(second.stdout).toMatch(/DIRECTORY_LOCKED process \d+ on .* is using the data directory/);
     await first.stop('SIGKILL');
     const third = container(dir, 'third');
     await third.says('third acknowledged 1');

@@ -50,7 +50,7 @@ test.each(['on', 'off'])(
       code: 1,
       stdout: '',
       stderr: expect.stringMatching(
-        /FORMAT_UNSUPPORTED.*a newer release wrote it.*Nothing was changed/s,
+        /FORMAT_UNSUPPORTED.*a newer release of Quorate wrote it.*Nothing was changed/s,
       ),
     });
   },

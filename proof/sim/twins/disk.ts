@@ -277,7 +277,7 @@ export class SimulatedDisk {
   /** Takes the lock for a view. */
   takeLock(life: number): void {
     if (this.#lockedInLife === life) {
-      throw new DiskError('ELOCKED', `another process uses the data directory ${this.path}`);
+      throw new DiskError('ELOCKED', `another process is using the data directory ${this.path}`);
     }
     this.#lockedInLife = life;
   }

@@ -30,7 +30,7 @@ export async function migrate(
   const former = opened.get(database);
   if (database.schema !== former) {
     const text =
-      'the database has the option schema, which applies migrations: await database.schema.ready()';
+      'the database was opened with the option schema, which already applies migrations: await database.schema.ready() instead of calling migrate()';
     throw new QuorateError('INVALID_ARGUMENT', text);
   }
   await former?.close();

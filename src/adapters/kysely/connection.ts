@@ -74,7 +74,7 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
   /** Cancels the running query, and drops the transaction and all other state of the connection. */
   async killSession(): Promise<void> {
     this.cancel();
-    await this.release('its connection was ended');
+    await this.release('its connection was closed');
   }
 }
 

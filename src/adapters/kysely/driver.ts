@@ -12,7 +12,10 @@ export class QuorateDriver extends SqliteDriver {
   readonly #connections = new Set<KyselyConnection>();
 
   constructor(connect: () => KyselyConnection) {
-    super({ database: () => Promise.reject(new Error('Quorate opens no file')) });
+    super({
+      database: () =>
+        Promise.reject(new Error("Quorate's Kysely driver does not open SQLite files")),
+    });
     this.#connect = connect;
   }
 
@@ -37,7 +40,7 @@ export class QuorateDriver extends SqliteDriver {
   override async releaseConnection(connection?: DatabaseConnection): Promise<void> {
     if (!(connection instanceof KyselyConnection)) return;
     this.#connections.delete(connection);
-    const loses = await connection.release('its connection was given back: await every query');
+    const loses = await connection.release('its connection was released: await every query');
     if (loses !== undefined) throw loses;
   }
 

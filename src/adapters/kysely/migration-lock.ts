@@ -56,7 +56,7 @@ export async function takeMigrationLock(
 function explainLoss(cause: unknown): never {
   if (!(cause instanceof QuorateError) || !cause.message.includes('LOCK_LOST')) throw cause;
   const text =
-    'this process gave no sign of life for so long that another copy has begun to migrate';
+    'this instance did not renew the migration lock in time, so another instance has taken over the migrations';
   throw new QuorateError('MIGRATION_LOCK_LOST', text, { cause });
 }
 
@@ -107,6 +107,6 @@ async function sleep(database: WholeDatabase, ms: number, signal?: AbortSignal):
       call.sleep(ms),
     );
   } catch (cause) {
-    throw new QuorateError('ABORTED', 'the lock is not waited for any more', { cause });
+    throw new QuorateError('ABORTED', 'the wait for the migration lock was cancelled', { cause });
   }
 }

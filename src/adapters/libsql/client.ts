@@ -29,12 +29,12 @@ const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
 export function createClient(config: Config): Client {
   if (typeof config?.database?.execute !== 'function') {
     throw new TypeError(
-      'createClient takes { database }, with the database of a node or of connect(); there are no URLs',
+      'createClient takes { database }, not a URL: pass the result of node.database() or connect()',
     );
   }
   const { database, intMode = 'number' } = config;
   if (!INT_MODES.includes(intMode)) {
-    throw new TypeError(`intMode: "${intMode}" is none of "number", "bigint", "string"`);
+    throw new TypeError(`intMode must be "number", "bigint" or "string", not "${intMode}"`);
   }
   return new LibsqlClient(database, intMode);
 }

@@ -76,7 +76,7 @@ function toValue(value: QuorateValue, intMode: IntMode): Value {
     if (intMode === 'string') return value.toString();
     if (intMode === 'bigint') return value;
     throw new RangeError(
-      `the integer ${value} does not fit into a number; use another intMode, or read it as a text: cast(column as text)`,
+      `the integer ${value} does not fit into a JavaScript number; use another intMode, or read it as a string with cast(column as text)`,
     );
   }
   // Copy a blob into an ArrayBuffer of its own, since its bytes are only a part of the response's buffer.

@@ -27,13 +27,13 @@ function withArgs(sql: string, args: InArgs | undefined): Statement {
 function toValue(value: InValue): QuorateValue {
   if (isDate(value)) return toValue(value.valueOf());
   if (typeof value === 'number' && !Number.isFinite(value)) {
-    throw new RangeError(`${value} is no value of SQL; pass a finite number, or null`);
+    throw new RangeError(`${value} is not a valid SQL parameter; pass a finite number, or null`);
   }
   if (typeof value === 'bigint' && !isInt64(value)) {
-    throw new RangeError(`${value} does not fit into 64 bits`);
+    throw new RangeError(`the integer parameter ${value} does not fit into 64 bits`);
   }
   if (value === undefined) {
-    throw new TypeError('undefined is no value of SQL; pass null for an SQL NULL');
+    throw new TypeError('undefined is not a valid SQL parameter; pass null for an SQL NULL');
   }
   return value;
 }

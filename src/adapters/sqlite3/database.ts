@@ -78,7 +78,10 @@ export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
 
   configure(option: string): void {
     if (option === 'busyTimeout') return;
-    throw new QuorateError('NOT_SUPPORTED', `quorate/sqlite3 has no option ${option}`);
+    throw new QuorateError(
+      'NOT_SUPPORTED',
+      `quorate/sqlite3 does not support the option ${option}`,
+    );
   }
 
   close(callback?: (error: null) => void): this {

@@ -19,7 +19,8 @@ function cluster(found: Readonly<Record<string, NodeId | 'c'>>) {
   return {
     status: async (address: string) => {
       const id = at(address);
-      if (id === 'c') throw new QuorateError('NOT_SUPPORTED', `${address} is no Quorate node`);
+      if (id === 'c')
+        throw new QuorateError('NOT_SUPPORTED', `${address} runs C dqlite rather than Quorate`);
       return { id } as NodeStatusReport;
     },
     describe: async (id: NodeId) => {

@@ -84,7 +84,7 @@ function transfer(
   function checkSilence(): void {
     const silentMs = clock.now() - heardAt;
     if (isPaused || silentMs < SILENCE_MS) silence = clock.after(SILENCE_MS, checkSilence);
-    else end(lost(address, new Error(`nothing came for ${silentMs} ms`)));
+    else end(lost(address, new Error(`no data arrived for ${silentMs} ms`)));
   }
 
   async function pauseIfBehind(): Promise<void> {
@@ -136,19 +136,27 @@ function transfer(
 }
 
 export function notFound(database: string): QuorateError {
-  return new QuorateError('DATABASE_NOT_FOUND', `there is no database ${database}`);
+  return new QuorateError('DATABASE_NOT_FOUND', `the database ${database} does not exist`);
 }
 
 function malformed(address: string, error: DecodeError): QuorateError {
-  return new QuorateError('PROTOCOL', `${address} sent a dump that is none: ${error.message}`, {
-    cause: error,
-  });
+  return new QuorateError(
+    'PROTOCOL',
+    `${address} sent an invalid database dump: ${error.message}`,
+    {
+      cause: error,
+    },
+  );
 }
 
 function lost(address: string, reason: Error | undefined): QuorateError {
-  const why = reason === undefined ? 'it ended the connection' : reason.message;
-  return new QuorateError('CONNECTION_LOST', `${address} did not send all of the backup: ${why}`, {
-    retryable: true,
-    cause: reason,
-  });
+  const why = reason === undefined ? 'the node closed the connection' : reason.message;
+  return new QuorateError(
+    'CONNECTION_LOST',
+    `${address} did not send the complete backup: ${why}`,
+    {
+      retryable: true,
+      cause: reason,
+    },
+  );
 }

@@ -149,7 +149,7 @@ async function refuseExisting(place: FilePlace): Promise<void> {
 function exists({ disk }: FilePlace, name: string): QuorateError {
   return new QuorateError(
     'FILE_EXISTS',
-    `${name} exists already in ${disk.path}; give the backup another name`,
+    `${name} already exists in ${disk.path}; choose another name for the backup`,
   );
 }
 
@@ -158,7 +158,7 @@ function fileError(error: unknown, { disk, name }: FilePlace): QuorateError {
   if (!(error instanceof DiskError)) throw error;
   const isFull = isDiskFull(error);
   const why = isFull
-    ? 'its disk is full; make room there, or name a file on another one'
+    ? 'the disk is full; free some space, or write the backup to another disk'
     : error.message;
   return new QuorateError(
     isFull ? 'DISK_FULL' : 'FILE_FAILED',

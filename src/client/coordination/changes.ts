@@ -46,7 +46,7 @@ export function checkChangesOptions(options: ChangesOptions, { context }: Site):
     throw invalidArgument('signal: expected an AbortSignal');
   }
   for (const name of Object.keys(options).filter((each) => !CHANGES_OPTIONS.includes(each))) {
-    const text = `changes() has no option ${name}, so it has no effect; there are ${CHANGES_OPTIONS.join(', ')}`;
+    const text = `changes() ignores the unknown option ${name}; the valid options are ${CHANGES_OPTIONS.join(', ')}`;
     context.warn?.(invalidArgument(text));
   }
 }
@@ -69,7 +69,9 @@ export class TableChanges {
    */
   follow({ after, tables, signal }: ChangesOptions): AsyncIterableIterator<Change> {
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
-      throw invalidArgument(`after: ${after} is no index of a change or result`);
+      throw invalidArgument(
+        `after must be the index of an earlier change or query result, not ${after}`,
+      );
     }
     if (tables !== undefined) checkTableNames('tables', tables);
     const began = after ?? this.#now();
@@ -142,7 +144,7 @@ export class TableChanges {
     // Check unknown names again with a linearizable read: a lagging replica may lack a newly created table.
     const { unknown, toldBy } = seen.unknown.length === 0 ? seen : await read('linearizable');
     if (unknown.length > 0) {
-      const text = `changes of ${unknown.join(', ')}: the database ${this.#site.name} has no such table`;
+      const text = `cannot report changes to ${unknown.join(', ')}: the database ${this.#site.name} has no such table`;
       this.#site.context.warn?.(new QuorateError('NO_SUCH_TABLE', text));
     }
     return toldBy;
@@ -240,7 +242,8 @@ export class TableChanges {
 
 function explained(error: unknown): unknown {
   if (!(error instanceof QuorateError) || !error.message.includes('quorate_changes')) return error;
-  const text = 'this node does not tell of changes: it runs an earlier release, or is a C node';
+  const text =
+    'the node does not support change notifications, because it runs an older release of Quorate or C dqlite: upgrade it';
   return new QuorateError('NOT_SUPPORTED', text, { cause: error });
 }
 

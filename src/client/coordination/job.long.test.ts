@@ -57,7 +57,7 @@ test('the error of a run is reported, and the run is not repeated', () =>
     expect([runs, failures]).toEqual([1, [new TypeError('mine')]]);
     await job.close();
     expect(() => database.once('j', { every: '1 hour' as '1h' }, async () => undefined)).toThrow(
-      "every: '1 hour'",
+      "'1h', not '1 hour'",
     );
   }));
 

@@ -66,7 +66,7 @@ export class ScheduledJob implements Job {
 
   constructor(site: JobSite, name: string, options: JobOptions, run: JobRun) {
     if (typeof run !== 'function')
-      throw invalidArgument('once(name, options, run): run is missing');
+      throw invalidArgument('once(name, options, run) needs a function as its third argument');
     this.#site = site;
     this.#name = name;
     this.#schedule = scheduleOf(options);
@@ -153,15 +153,15 @@ export class ScheduledJob implements Job {
 
   #failed(error: unknown): void {
     try {
-      if (this.#options.onError === undefined) this.#warn('has failed', error);
+      if (this.#options.onError === undefined) this.#warn('failed', error);
       else this.#options.onError(error);
     } catch (another) {
-      this.#warn('has failed, and its onError, too', another);
+      this.#warn('failed, and its onError handler threw an error too', another);
     }
   }
 
   #warn(what: string, cause: unknown): void {
-    const text = `the job ${this.#name} ${what}: ${messageOf(cause)}`;
+    const text = `the scheduled job ${this.#name} ${what}: ${messageOf(cause)}`;
     this.#site.context.warn?.(new QuorateError('JOB_FAILED', text, { cause }));
   }
 
@@ -173,7 +173,11 @@ export class ScheduledJob implements Job {
     });
     // Wait only `CLOSE_MS` for the running job: if the job itself has called `close`, it would wait for itself.
     await new Call(this.#site.context.deadlines, Number.POSITIVE_INFINITY).sleep(CLOSE_MS, ended);
-    if (!hasEnded) this.#warn('is not closed yet', 'its run goes on, or waits for close() itself');
+    if (!hasEnded)
+      this.#warn(
+        'did not stop in time',
+        'its function is still running, or is itself awaiting close()',
+      );
   }
 
   [Symbol.asyncDispose](): Promise<void> {

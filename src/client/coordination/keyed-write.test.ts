@@ -39,7 +39,10 @@ test('a key that belongs to another write, or cannot be used, is an error', () =
     const other = { code: 'KEY_REUSED', outcome: 'rolled-back' };
     await expect(database.execute(insert, [2], { key: 'k' })).rejects.toMatchObject(other);
     await expect(database.execute(`${insert} `, [1], { key: 'k' })).rejects.toMatchObject(other);
-    const misplaced = { code: 'INVALID_ARGUMENT', message: expect.stringContaining('key:') };
+    const misplaced = {
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining('idempotency key'),
+    };
     const inside = database.transaction((tx) => tx.execute(insert, [1], { key: 'x' }));
     await expect(inside).rejects.toMatchObject(misplaced);
     const script = database.executeMultiple('delete from paid', { key: 'x' });

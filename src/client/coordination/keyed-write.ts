@@ -91,7 +91,9 @@ export async function keyedWrite(
   signal: AbortSignal | undefined,
 ): Promise<Answered> {
   if (typeof key !== 'string' || key === '' || key.length > KEY_MAX) {
-    throw invalidArgument(`key: a text of 1 to ${KEY_MAX} characters`);
+    throw invalidArgument(
+      `key (the idempotency key) must be a string of 1 to ${KEY_MAX} characters`,
+    );
   }
   // A hash of the statements detects a key that is reused for a different write. It omits the check that a lock is held
   // (`FENCE`), since the lock's next holder repeats the same write with another lock token.
@@ -162,7 +164,7 @@ async function known(
   if (rows.length === 0) return undefined;
   const [{ write, answer }] = rows;
   if (digests.includes(write)) return { results: JSON.parse(String(answer)), executedBy };
-  const text = `the key ${key} belongs to a write that is in effect, with other statements or other values`;
+  const text = `the idempotency key ${key} was already used for a committed write with different statements or values: use a new key for each write`;
   throw new QuorateError('KEY_REUSED', text, { outcome: 'rolled-back' });
 }
 

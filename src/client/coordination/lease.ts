@@ -161,7 +161,7 @@ export class Leases {
   /** Waits until the lock is acquired, and returns its fencing token. */
   async take(name: string, options: TakeOptions): Promise<number> {
     if (typeof name !== 'string' || name === '' || name.length > NAME_MAX) {
-      throw invalidArgument(`the name of a lock has 1 to ${NAME_MAX} characters`);
+      throw invalidArgument(`a lock name must be a string of 1 to ${NAME_MAX} characters`);
     }
     const { random, who = '' } = this.site.context;
     const { timeoutMs, signal } = options;
@@ -232,7 +232,7 @@ export class Leases {
         call.obstacle = undefined;
       }
       if (timeoutMs === 0) {
-        const text = call.obstacle?.() ?? `nobody could tell whether the lock ${name} is free`;
+        const text = call.obstacle?.() ?? `could not find out whether the lock ${name} is free`;
         throw new QuorateError('TIMEOUT', text, { retryable: true, cause: call.lastFailure });
       }
       const pauseMs = Math.min(WAIT_MS, restMs + PLACE_MS * ahead);
@@ -290,13 +290,13 @@ function unlessMissing(error: unknown): undefined {
 
 /** Returns the program name that follows the random id in `holder`. Earlier builds of version 0.1.0 write no name. */
 function whoOf(holder: unknown): string {
-  return String(holder).replace(/^\S+ ?/, '') || 'another program';
+  return String(holder).replace(/^\S+ ?/, '') || 'another instance';
 }
 
 function obstacle(name: string, holder: unknown, isOurs = false): string {
-  if (holder === null) return `others wait for the lock ${name}, and are first`;
+  if (holder === null) return `other callers are ahead in the queue for the lock ${name}`;
   if (isOurs) {
-    return `this program holds the lock ${name} itself: within its function it cannot be taken again`;
+    return `this instance already holds the lock ${name}; a lock is not reentrant, so its callback cannot acquire it again`;
   }
   return `the lock ${name} is held by ${whoOf(holder)}`;
 }

@@ -95,7 +95,7 @@ test('a lock without waiting time is taken if it is free; otherwise the error na
       database.lock('l', { timeoutMs: 0 }, async () => {
         await expect(two.lock('l', { timeoutMs: 0 }, async () => '')).rejects.toMatchObject({
           code: 'TIMEOUT',
-          message: 'the lock l is held by another program',
+          message: 'the lock l is held by another instance',
         });
         return 'taken';
       });
@@ -111,7 +111,7 @@ test('a write through a lock is refused after the lock’s function has returned
       forgotten = world.sleep(50).then(() => lock.execute("insert into done values ('x', 1)"));
       forgotten.catch(() => undefined);
     });
-    await expect(forgotten).rejects.toThrow('await every call in it');
+    await expect(forgotten).rejects.toThrow('await every call inside the callback');
     expect(await database.query('select who from done')).toHaveLength(0);
   }));
 
@@ -124,7 +124,7 @@ test('taking a lock within itself is detected, while other locks and databases s
       const again = database.lock('l', { timeoutMs: 1_000 }, async () => 'never');
       await expect(again).rejects.toMatchObject({
         code: 'TIMEOUT',
-        message: expect.stringContaining('this program holds the lock l itself'),
+        message: expect.stringContaining('this instance already holds the lock l;'),
       });
       expect(await database.lock('m', {}, async ({ token }) => token)).toBeGreaterThan(first);
     });

@@ -30,7 +30,8 @@ export class Locks extends Leases {
     restMs?: number,
   ): Promise<T> {
     if (typeof run !== 'function') {
-      const text = 'lock(name, options, run): run is missing; without options, lock(name, {}, run)';
+      const text =
+        'lock(name, options, run) needs a function as its third argument; if you have no options, call lock(name, {}, run)';
       throw invalidArgument(text);
     }
     const isOurs = (): boolean => [...this.#held.keys()].some((held) => held.name === name);
@@ -38,7 +39,9 @@ export class Locks extends Leases {
     const lock = new HeldLock(this, name, token);
     const unlisten = onAbort(signal, () => {
       const cause: unknown = signal?.reason;
-      lock.lose(new QuorateError('ABORTED', 'the holder of the lock was told to end', { cause }));
+      lock.lose(
+        new QuorateError('ABORTED', 'the signal that was passed to lock() was aborted', { cause }),
+      );
     });
     const running = lock.run(run);
     this.#held.set(lock, running);
@@ -188,7 +191,10 @@ class HeldLock implements Lock {
   }
 
   async #write<T>(write: () => Promise<T>): Promise<T> {
-    if (this.#over) throw lost(' because its function has returned: await every call in it');
+    if (this.#over)
+      throw lost(
+        ' because its callback has already returned: await every call inside the callback',
+      );
     try {
       return await write();
     } catch (error) {
@@ -201,9 +207,9 @@ class HeldLock implements Lock {
 }
 
 function lost(
-  why = ': its program gave no sign of life in time, or its function has returned',
+  why = ': this instance did not renew it in time, or its callback has already returned',
 ): QuorateError {
-  return new QuorateError('LOCK_LOST', `the lock is not held any more${why}`, {
+  return new QuorateError('LOCK_LOST', `the lock is no longer held${why}`, {
     outcome: 'rolled-back',
   });
 }

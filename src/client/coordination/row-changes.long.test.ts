@@ -90,8 +90,10 @@ test('a listener that returns too late is told so, and its table must exist', ()
     await expect(take(database, { rows: ['itme'] }, 1)).rejects.toMatchObject({
       code: 'NO_SUCH_TABLE',
     });
-    expect(() => database.changes({ rows: [] })).toThrow('rows: name the tables');
-    expect(() => database.changes({ rows: ['item'], after: -1 })).toThrow('after: -1');
+    expect(() => database.changes({ rows: [] })).toThrow('rows must name at least one table');
+    expect(() => database.changes({ rows: ['item'], after: -1 })).toThrow(
+      /^after must be .*, not -1$/,
+    );
   }));
 
 test('a copy built from row changes stays equal to its table through killed leaders, migrations and restarts of the listener', () =>

@@ -37,7 +37,10 @@ async function startLogging(database: Listened, given: readonly string[]): Promi
     if (await isLogged()) continue;
     const found = await database.first<{ name: string }>(FOUND, [table]);
     if (found === undefined) {
-      throw new QuorateError('NO_SUCH_TABLE', `rows of ${table}: there is no table with this name`);
+      throw new QuorateError(
+        'NO_SUCH_TABLE',
+        `cannot capture row changes of ${table}: there is no table with this name`,
+      );
     }
     // Request logging by creating a dummy view named after the table. The leader then adds the table's triggers.
     const view = quoteIdentifier(LOGGED + found.name);
@@ -47,7 +50,7 @@ async function startLogging(database: Listened, given: readonly string[]): Promi
     await createTables(database, [FIRST_ENTRY, ...begin]);
     if (!(await isLogged())) {
       const text =
-        'the leader does not log changed rows: it runs an earlier release, or is a C node';
+        'the leader does not support change data capture, because it runs an older release of Quorate or C dqlite: upgrade it';
       throw new QuorateError('NOT_SUPPORTED', text);
     }
   }
@@ -62,9 +65,12 @@ export function followRows(
 ): AsyncIterableIterator<RowChange> {
   const { rows, after } = options;
   checkTableNames('rows', rows);
-  if (rows.length === 0) throw invalidArgument('rows: name the tables whose rows are to be told');
+  if (rows.length === 0)
+    throw invalidArgument(
+      'rows must name at least one table whose changed rows you want to receive',
+    );
   if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
-    throw invalidArgument(`after: ${after} is no index of a changed row`);
+    throw invalidArgument(`after must be 0 or the index of an earlier row change, not ${after}`);
   }
   const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.

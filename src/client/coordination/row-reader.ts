@@ -140,7 +140,7 @@ export class RowReader {
     if (isKnown !== 1) {
       if (cursor === anchor) {
         throw lost(
-          `changed rows behind ${anchor} are not known: there were too many since, or the database was restored from a backup`,
+          `the row changes after index ${anchor} are no longer available: too many changes have happened since then, or the database was restored from a backup`,
         );
       }
       this.#position = { cursor: anchor, anchor };
@@ -163,7 +163,9 @@ export class RowReader {
       const { rows, index } = await session.execute(PAGE, values, { integers: 'auto', signal });
       return { rows: rowsAs<PageRow>(rows), index };
     } catch (error) {
-      throw isMissing(error) ? lost(`the log of changed rows (${ROW_LOG}) was dropped`) : error;
+      throw isMissing(error)
+        ? lost(`the table that records row changes (${ROW_LOG}) was dropped`)
+        : error;
     }
   }
 
@@ -172,7 +174,10 @@ export class RowReader {
     const values = { table, after: this.#position.cursor };
     const [marker] = await session.query<RenameMarker>(RENAME, values, { ...PLAIN, signal });
     if (marker === undefined || this.#followed.has(marker.number)) {
-      throw new QuorateError('NO_SUCH_TABLE', `rows of ${table}: the table was dropped or renamed`);
+      throw new QuorateError(
+        'NO_SUCH_TABLE',
+        `cannot capture row changes of ${table}: the table was dropped or renamed`,
+      );
     }
     const { number, name, renamedTo } = marker;
     const former = this.#formerNames.get(table) ?? name.slice(LOGGED.length);
@@ -181,7 +186,7 @@ export class RowReader {
     this.#formerNames.delete(table);
     if (sameName(former, renamedTo)) return;
     this.#formerNames.set(renamedTo, former);
-    const text = `rows of ${former}: the table was renamed. Its changes are still reported, but ask for ${renamedTo} next time`;
+    const text = `the table ${former} was renamed to ${renamedTo}. Its row changes are still reported, but use the new name the next time you subscribe`;
     this.#warn(new QuorateError('NO_SUCH_TABLE', text));
   }
 
@@ -201,7 +206,10 @@ function replaced(table: string): string {
 }
 
 function lost(reason: string): QuorateError {
-  return new QuorateError('CHANGES_LOST', `${reason}. Begin anew with after: 0`);
+  return new QuorateError(
+    'CHANGES_LOST',
+    `${reason}. Subscribe again with after: 0 to start over from the current rows`,
+  );
 }
 
 /** Decodes a row (`core/engine/row-encoding.ts`). The triggers of earlier releases split wide rows into several lines. */

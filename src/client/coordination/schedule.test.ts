@@ -54,9 +54,9 @@ test('intervals are counted from 1970', () => {
 
 test.each([
   [{ every: '1h', at: '03:00' }, "every: '1d'"],
-  [{ every: '1d', at: '3:00' }, "at: '3:00'"],
-  [{ every: '1d', at: '24:00' }, "at: '24:00'"],
-  [{ every: '1d', at: '03:00', timeZone: 'Wien' }, "'Wien' is not known"],
+  [{ every: '1d', at: '3:00' }, "'18:30', not '3:00'"],
+  [{ every: '1d', at: '24:00' }, "'18:30', not '24:00'"],
+  [{ every: '1d', at: '03:00', timeZone: 'Wien' }, "'Europe/Vienna', not 'Wien'"],
   [{ every: '1d', timeZone: 'Europe/Vienna' }, "at: '03:00'"],
 ] as const)('refuses %j', (options, text) => {
   expect(() => scheduleOf(options)).toThrow(text);

@@ -21,11 +21,15 @@ export interface Schedule {
 export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   const everyMs = durationMs(every);
   if (everyMs === undefined || every.length > EVERY_MAX) {
-    throw invalidArgument(`every: '${every}'; a number with s, m, h or d, as '90s' or '1h'`);
+    throw invalidArgument(
+      `every must be a number followed by s, m, h or d, such as '90s' or '1h', not '${every}'`,
+    );
   }
   if (at === undefined) {
     if (timeZone !== undefined)
-      throw invalidArgument("timeZone: needs a time of day, as at: '03:00'");
+      throw invalidArgument(
+        "timeZone applies only to a job with a time of day, such as at: '03:00'",
+      );
     return {
       everyMs,
       around(nowMs) {
@@ -36,8 +40,9 @@ export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   }
   const [, hours, minutes] = AT.exec(at) ?? [];
   if (hours === undefined)
-    throw invalidArgument(`at: '${at}'; a time of day as '03:00' or '18:30'`);
-  if (everyMs !== DAY_MS) throw invalidArgument("at: a job at a time of day has every: '1d'");
+    throw invalidArgument(`at must be a time of day such as '03:00' or '18:30', not '${at}'`);
+  if (everyMs !== DAY_MS)
+    throw invalidArgument("at sets a time of day, so it requires every: '1d'");
   return daily(Number(hours) * 3_600_000 + Number(minutes) * 60_000, timeZone ?? 'UTC');
 }
 
@@ -72,7 +77,9 @@ function offsetOf(timeZone: string): (time: number) => number {
   try {
     format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
   } catch {
-    throw invalidArgument(`timeZone: '${timeZone}' is not known here; a name as 'Europe/Vienna'`);
+    throw invalidArgument(
+      `timeZone must be a time zone that this host knows, such as 'Europe/Vienna', not '${timeZone}'`,
+    );
   }
   return (time) => {
     // The formatted date ends with the zone's offset, such as "GMT+05:30", or with just "GMT".

@@ -38,7 +38,8 @@ export function isMissing(error: unknown): boolean {
 /** Turns RESERVED_TABLE into NOT_SUPPORTED: a leader of an earlier release refuses writes to `__quorate_*` tables. */
 export function explained(error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'RESERVED_TABLE') return error;
-  const text = 'the leader runs a release without locks, jobs and keys of writes: upgrade it first';
+  const text =
+    'the leader runs an older release of Quorate that does not support locks, scheduled jobs or idempotency keys: upgrade it first';
   return new QuorateError('NOT_SUPPORTED', text, { outcome: 'rolled-back', cause: error });
 }
 

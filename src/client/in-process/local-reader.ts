@@ -166,7 +166,11 @@ function refuseStale(
   const tooOld = ms !== undefined && ageMs > ms;
   if (!tooOld && (entries === undefined || lag <= entries)) return;
   const age = Number.isFinite(ageMs) ? `${Math.round(ageMs)} ms old` : 'of unknown age';
-  throw new QuorateError('TOO_STALE', `this replica is ${age} and ${lag} entries behind`, {
-    retryable: true,
-  });
+  throw new QuorateError(
+    'TOO_STALE',
+    `this replica is ${age} and ${lag} log entries behind, which exceeds maxStaleness`,
+    {
+      retryable: true,
+    },
+  );
 }

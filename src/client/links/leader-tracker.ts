@@ -118,7 +118,7 @@ export class LeaderTracker implements LinkEvents {
     if (members.length > 0 && !members.some(isThere)) {
       const theirs = await link.members(call);
       if (!theirs.some((member) => member.id === id)) {
-        throw new NotAnswered('the node there belongs to another cluster', false);
+        throw new NotAnswered('the node at this address belongs to another cluster', false);
       }
     }
     this.#trusted.add(link);
@@ -165,7 +165,7 @@ export class LeaderTracker implements LinkEvents {
     try {
       await link.members(call);
     } catch {
-      const reason = `${address} gives no sign of life, and another server leads`;
+      const reason = `${address} has stopped responding, and another node is now the leader`;
       if (call.ended !== undefined) link.destroy(new Error(reason));
     } finally {
       call.finish();

@@ -33,7 +33,7 @@ describe('the client of a node whose leader’s address now belongs to another c
     await expect(refused).rejects.toMatchObject({
       code: 'TIMEOUT',
       outcome: 'rolled-back',
-      message: expect.stringContaining('a:1: the node there belongs to another cluster'),
+      message: expect.stringContaining('a:1: the node at this address belongs to another cluster'),
     });
     cluster.b.setLeader({ id: 3n, address: 'c:1' });
     cluster.c.setLeader({ id: 3n, address: 'c:1' });

@@ -46,7 +46,7 @@ export class PlainConnection {
           this.destroy(error);
         }
       },
-      close: (reason) => this.#end(reason ?? new Error('the server ended the connection')),
+      close: (reason) => this.#end(reason ?? new Error('the server closed the connection')),
     });
     connection.write(HANDSHAKE);
   }
@@ -69,7 +69,8 @@ export class PlainConnection {
 
   #receive({ type, body }: WireMessage): void {
     const waiting = this.#waiting;
-    if (waiting === undefined) throw new DecodeError('an answer without a request');
+    if (waiting === undefined)
+      throw new DecodeError('the server sent a response that matches no request');
     const response = decodeClientResponse(type, body, { afterQuery: waiting.afterQuery });
     if (response.type === 'rows') {
       waiting.rows(response.body);
@@ -90,7 +91,8 @@ export class PlainConnection {
     return new Promise((resolve, reject) => {
       call.check();
       if (this.#closed !== undefined) throw new NotAnswered(this.#closed.message, false);
-      if (this.#waiting !== undefined) throw new Error('a request is under way');
+      if (this.#waiting !== undefined)
+        throw new Error('another request is already in progress on this connection');
       const message = encodeClientRequest(request);
       const listener = { callEnded: (reason: Error) => this.destroy(reason) };
       call.listeners.add(listener);
@@ -119,7 +121,9 @@ export class PlainConnection {
       throw plainFailure(response.code, response.message, committing);
     }
     if (isType<ClientResponse, T>(response, type)) return response;
-    const error = new Error(`an unexpected answer ${response.type} to ${request.type}`);
+    const error = new Error(
+      `the server sent an unexpected response of type ${response.type} to a request of type ${request.type}`,
+    );
     this.destroy(error);
     throw new NotAnswered(error.message, true);
   }

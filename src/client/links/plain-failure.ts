@@ -31,7 +31,11 @@ export function plainFailure(code: number, message: string, committing: boolean)
     );
   }
   if (code === NOT_FOUND) {
-    return new QuorateError('CONNECTION_LOST', `the server forgot the session: ${message}`, undone);
+    return new QuorateError(
+      'CONNECTION_LOST',
+      `the server no longer has this connection's database or statement open: ${message}`,
+      undone,
+    );
   }
   if (code === 0) return new QuorateError('EMPTY_STATEMENT', message);
   if (code === 1002) return new QuorateError('DATABASE_NOT_FOUND', message);

@@ -51,9 +51,13 @@ async function runStatement(
   };
   if (!reading && kind !== 'pragma' && !returning) return execute();
   if (returning && old) {
-    throw new QuorateError('NOT_SUPPORTED', 'this server cannot replicate RETURNING', {
-      outcome: 'rolled-back',
-    });
+    throw new QuorateError(
+      'NOT_SUPPORTED',
+      'the server runs C dqlite 1.11 or older, which would not replicate a write with RETURNING: remove the RETURNING clause, or upgrade the server',
+      {
+        outcome: 'rolled-back',
+      },
+    );
   }
   const request = { type: 'query-sql', ...sent } as const;
   let columns: readonly string[] = [];
@@ -99,7 +103,7 @@ export async function runPlain(
   if (run.kind === 'schema') {
     throw new QuorateError(
       'SCHEMA_UNAVAILABLE',
-      'the leader is a C node, which knows no schema migrations: move leadership to a Quorate node',
+      'the leader runs C dqlite, which does not support schema migrations: move leadership to a Quorate node (quorate cluster transfer)',
       { retryable: true, outcome: 'rolled-back' },
     );
   }

@@ -73,7 +73,7 @@ export class LinkPool {
       link.destroy();
       throw closedError('client');
     }
-    if (link.closed) throw new NotAnswered(`${address} ended the connection`, false);
+    if (link.closed) throw new NotAnswered(`${address} closed the connection`, false);
     this.#open.set(address, link);
     return link;
   }

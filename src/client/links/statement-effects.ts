@@ -91,14 +91,14 @@ export function checkLone(sql: string): void {
   if (begins(sql)) {
     throw new QuorateError(
       'TRANSACTION_OPEN',
-      'the text would leave a transaction open, and was not run: use transaction(), or end it in the same text',
+      'the SQL was not run because it would leave a transaction open: use transaction(), or end the transaction in the same script',
       { outcome: 'rolled-back' },
     );
   }
   if (!concernsConnection(sql)) return;
   throw new QuorateError(
     'SESSION_STATE',
-    'the statement needs or changes the state of its connection, which ends with the call: run it in one script with the statements that need it, or on a connection that you hold (db.connection())',
+    'the statement reads or changes connection state, which is not kept between calls: run it in one script with the statements that depend on it, or on a dedicated connection (db.connection())',
     { outcome: 'rolled-back' },
   );
 }

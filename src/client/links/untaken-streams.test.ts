@@ -63,5 +63,7 @@ test('a call that times out behind unread streams names them in its error', asyn
   const { cluster, db } = await crowded();
   const error = await failure(cluster, db.execute(INSERT, [], { timeoutMs: 1000 }));
   expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'rolled-back' });
-  expect(error.message).toContain('3 of them streams whose rows nobody takes');
+  expect(error.message).toContain(
+    '3 of which are streams whose rows the application is not reading',
+  );
 });

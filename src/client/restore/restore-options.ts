@@ -43,7 +43,7 @@ function check(options: CopyOptions, rules: Readonly<Record<string, OptionRule>>
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(rules, name)) {
       throw invalidArgument(
-        `there is no option ${name}; there are ${Object.keys(rules).join(', ')}`,
+        `unknown option ${name}; the valid options are ${Object.keys(rules).join(', ')}`,
       );
     }
     if (value !== undefined) checkOption(name, value, rules[name]);
@@ -51,14 +51,17 @@ function check(options: CopyOptions, rules: Readonly<Record<string, OptionRule>>
 }
 
 export function checkRestoreArguments(from: string, options: DatabaseRestoreOptions): void {
-  if (!isName(from)) throw invalidArgument('name the source: backups or a SQLite file');
+  if (!isName(from))
+    throw invalidArgument(
+      'restore() needs a source: the path of a SQLite file, or the directory or S3 URL of scheduled backups',
+    );
   check(options, RESTORE);
   if (options.as !== undefined) checkNewName(options.as);
 }
 
 export function checkCopyArguments(from: string, to: string, options: CopyOptions): void {
-  if (!isName(to)) throw invalidArgument('name the database to copy to');
-  if (to === from) throw invalidArgument(`${from} cannot be copied onto itself`);
+  if (!isName(to)) throw invalidArgument('copyTo() needs the name of the target database');
+  if (to === from) throw invalidArgument(`the database ${from} cannot be copied onto itself`);
   check(options, COPY);
   checkNewName(to);
 }
@@ -67,12 +70,12 @@ function checkNewName(name: string): void {
   if (name === TOKENS_DATABASE) {
     throw new QuorateError(
       'DATABASE_NAME',
-      `${name} holds the tokens of the HTTP port: choose another name`,
+      `the database name ${name} is reserved for HTTP access tokens: choose another name`,
     );
   }
   if (isNewNameAllowed(name)) return;
   throw new QuorateError(
     'DATABASE_NAME',
-    `'${name}' cannot name a database: use letters, digits and . _ - only, and do not begin with a dot`,
+    `'${name}' is not a valid database name: use at most 255 letters, digits and . _ -, and do not begin with a dot or end in -wal or -journal`,
   );
 }

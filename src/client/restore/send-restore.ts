@@ -222,13 +222,17 @@ class RestoreAttempt {
       const why = signal?.aborted ? 'it was too late to abort' : failure.message;
       return new QuorateError(
         signal?.aborted ? 'ABORTED' : 'OUTCOME_UNKNOWN',
-        `the commit had begun (${why}), so ${database} will have either all of the new content or none: look at it before you repeat this`,
+        `the commit had already begun (${why}), so the database ${database} has either all of the new content or none of it: check its content before you retry`,
         { outcome: 'unknown', cause: failure },
       );
     }
     if (!signal?.aborted) return withOutcome(failure, 'rolled-back');
     const told = { outcome: 'rolled-back', cause: signal.reason } as const;
-    return new QuorateError('ABORTED', `the call was aborted, and ${database} is unchanged`, told);
+    return new QuorateError(
+      'ABORTED',
+      `the call was aborted, and the database ${database} is unchanged`,
+      told,
+    );
   }
 
   /** Makes the leader drop whatever is still staged. */
@@ -246,6 +250,6 @@ async function* stepsOf(source: PageImages | string, pages: number): AsyncGenera
 function notSupported(address: string): QuorateError {
   return new QuorateError(
     'NOT_SUPPORTED',
-    `the leader ${address} runs an earlier release or C dqlite, which cannot restore or copy a database while it runs: upgrade it, or transfer leadership to an upgraded member`,
+    `the leader ${address} runs an older release of Quorate or C dqlite, which cannot restore or copy a database in a running cluster: upgrade the leader, or transfer leadership to an upgraded member`,
   );
 }

@@ -21,7 +21,7 @@ export const INTEGER_READERS: Readonly<Record<Integers, IntegerReader>> = {
 export function integerRange(value: Value): QuorateError {
   return new QuorateError(
     'INTEGER_RANGE',
-    `the integer ${value} does not fit into a number; use integers: 'auto' or 'bigint'`,
+    `the integer ${value} does not fit into a JavaScript number; use the option integers: 'auto' or 'bigint'`,
   );
 }
 

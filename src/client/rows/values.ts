@@ -29,7 +29,8 @@ export function toValue(value: unknown, place: number | string): Value {
     case 'string':
       return value;
     case 'number':
-      if (Number.isNaN(value)) throw refused(place, 'is NaN, which is no SQL value; pass null');
+      if (Number.isNaN(value))
+        throw refused(place, 'is NaN, which SQLite cannot store; pass null instead');
       return value;
     case 'bigint':
       if (!isInt64(value)) {
@@ -50,14 +51,15 @@ export function toValue(value: unknown, place: number | string): Value {
         return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
       }
       if (isDate(value)) {
-        if (Number.isNaN(value.getTime())) throw refused(place, 'is an invalid Date; pass null');
+        if (Number.isNaN(value.getTime()))
+          throw refused(place, 'is an invalid Date; pass a valid Date or null');
         return value.toISOString();
       }
       break;
   }
   throw refused(
     place,
-    `is of type ${describeType(value)}; pass null, a text, number, bigint, boolean, Date or blob`,
+    `is of type ${describeType(value)}; pass null or a string, number, bigint, boolean, Date or Uint8Array`,
   );
 }
 
@@ -88,7 +90,7 @@ export function toParameters(args: Args | undefined): ExtensionParameters {
   }
   if (!isPlainObject(args)) {
     throw invalidArgument(
-      `arguments of type ${describeType(args)}; pass an array of values, also for a single one, or a plain object of names`,
+      `the SQL parameters are of type ${describeType(args)}; pass an array (even for a single value), or a plain object for named parameters`,
     );
   }
   const values = Object.entries(args).map(([name, value]): [string, Value] => [
@@ -120,11 +122,13 @@ export function toStatement(statement: BatchStatement, args?: Args): StatementTe
   if (typeof statement !== 'string' && isPair(statement)) [text, values] = statement;
   else if (typeof statement !== 'string') {
     if (typeof statement !== 'object' || statement === null) {
-      throw invalidArgument(`a statement of type ${describeType(statement)}`);
+      throw invalidArgument(
+        `a statement must be a string or { sql, args }, not a value of type ${describeType(statement)}`,
+      );
     }
     if (args !== undefined) {
       throw invalidArgument(
-        'arguments beside a statement that is an object; put them into its `args`',
+        'a statement that is given as { sql, args } cannot take separate parameters; put them into its `args`',
       );
     }
     text = statement.sql;
@@ -155,7 +159,7 @@ export function toScript(sql: string): StatementText {
   if (typeof sql !== 'string') throw notSql(sql);
   const placeholder = firstPlaceholder(sql);
   if (placeholder !== undefined) {
-    const message = `several statements in one text take no values, and this has the parameter ${placeholder}; use batch`;
+    const message = `a script for executeMultiple() cannot have parameters, but this one contains ${placeholder}; use batch() instead`;
     throw new QuorateError('PARAMETERS', message, { rawCode: RANGE });
   }
   return withoutParameters(sql);
@@ -199,5 +203,5 @@ function isPair(
 }
 
 function notSql(value: unknown): QuorateError {
-  return invalidArgument(`SQL of type ${describeType(value)}`);
+  return invalidArgument(`the SQL must be a string, not a value of type ${describeType(value)}`);
 }

@@ -238,7 +238,7 @@ test.each(['database', 'session', 'transaction'] as const)(
     const stream = { database, session: database.session(), transaction }[kind].stream('select n');
     await expect(cluster.clock.until(stream.next())).rejects.toMatchObject({
       code: 'TIMEOUT',
-      message: expect.stringContaining('no rows within 40000 ms'),
+      message: expect.stringContaining('received no rows for 40000 ms'),
     });
   },
 );

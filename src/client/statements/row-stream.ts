@@ -157,7 +157,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     await call.sleep(this.#nextMs, ready).catch(() => undefined);
     const hasOwnLimit = this.#options.timeoutMs !== undefined;
     if (this.#arrivals.isEmpty && !this.#arrivals.isOver && !hasOwnLimit) {
-      const text = `no rows within ${this.#nextMs} ms: give a slow stream the option timeoutMs`;
+      const text = `the stream received no rows for ${this.#nextMs} ms: for a slow query, pass the option timeoutMs`;
       call.end(new QuorateError('TIMEOUT', text, { retryable: true }));
     }
     await ready;
@@ -178,7 +178,9 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     this.#current = [];
     this.#error = undefined;
     if (isRunning && classify(this.#text.sql).isRead) {
-      this.#call?.end(new QuorateError('ABORTED', 'the stream was left early'));
+      this.#call?.end(
+        new QuorateError('ABORTED', 'the application closed the stream before its last row'),
+      );
     }
     return { done: true, value: undefined };
   }

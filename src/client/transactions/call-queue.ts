@@ -102,7 +102,7 @@ export class CallQueue {
     } catch (error) {
       // This call failed, so a commit that is waiting for it must fail too, unless the program itself aborted the call.
       const isMissed = this.#closedBy !== '' && call.ended?.code !== 'ABORTED';
-      if (isMissed) this.blame(`${name()} failed after it: ${String(error)}`);
+      if (isMissed) this.blame(`${name()} then failed: ${String(error)}`);
       throw error;
     } finally {
       this.#leave(turn);
@@ -116,7 +116,7 @@ export class CallQueue {
   check(name: () => string): void {
     this.checkKept(name);
     if (this.#closedBy === '') return;
-    this.blame(`${name()} came after it`);
+    this.blame(`${name()} was called afterwards`);
     throw closedBefore(this.#closedBy, name());
   }
 
@@ -154,7 +154,7 @@ export class CallQueue {
   async #within(call: Call, promise: Promise<void>): Promise<void> {
     const obstacle = (): string => {
       const [first] = this.#running;
-      return first === undefined ? '' : `it waits for ${first.name()}, which was called before`;
+      return first === undefined ? '' : `the call is waiting for the earlier call ${first.name()}`;
     };
     await call.waitFor(promise, obstacle).catch((error: unknown) => {
       throw asQuorateError(error);
@@ -209,12 +209,12 @@ export class CallQueue {
     // Yield once, so that code that awaited those calls can resume. If it makes another call, the commit must fail.
     await call.sleep(0);
     if (this.#flaw === '') return;
-    const text = `${this.#closedBy} came too early, for ${this.#flaw}; nothing of it is in effect: await every call`;
+    const text = `${this.#closedBy} was reached while other calls were still running, and ${this.#flaw}; the changes were rolled back: await every call in a transaction`;
     throw new QuorateError('TX_UNFINISHED', text, { outcome: 'rolled-back' });
   }
 }
 
 function closedBefore(by: string, name: string): QuorateError {
-  const text = `${name} was refused, since ${by} came before it: await every call of a transaction`;
+  const text = `${name} was refused because it came after ${by}: await every call in a transaction`;
   return new QuorateError('TX_CLOSED', text);
 }

@@ -166,7 +166,7 @@ test('transaction() has exclusive use of the connection', async () => {
   expect(connection.inTransaction).toBe(true);
   const late = await failure(cluster, connection.execute('select 1', [], { timeoutMs: 50 }));
   expect(late.code).toBe('TIMEOUT');
-  expect(late.message).toContain('inside it, use its own methods');
+  expect(late.message).toContain('inside a transaction, call tx.execute');
   const next = connection.execute('select 2');
   await cluster.clock.until(tx.execute('select 3'));
   // Given up without waiting: the connection goes on once it is rolled back.

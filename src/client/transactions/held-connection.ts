@@ -13,10 +13,10 @@ import { mayBegin, refuseWrites, transactionEnd } from '../links/statement-effec
 import type { StatementInfo } from '../types.ts';
 
 const GONE =
-  'the connection has ended, and with it its settings, temporary tables and counters: begin a new one';
+  'the dedicated connection was lost, along with its settings, temporary tables and counters: open a new connection and set it up again';
 const WAITS_FOR_TRANSACTION =
-  'a transaction that was begun on this connection is open: inside it, use its own methods (tx.execute)';
-const WAITS_FOR_ROLLBACK = 'what was begun on this connection before is still being rolled back';
+  'a transaction is open on this connection, and other calls wait until it ends: inside a transaction, call tx.execute instead of connection.execute';
+const WAITS_FOR_ROLLBACK = 'an earlier transaction on this connection is still being rolled back';
 
 /**
  * The SQLite connection behind `Database.connection()`, at one node. All its requests run there, one after another.
@@ -159,12 +159,14 @@ export class HeldConnection implements Place {
   /** Returns the request stream of a `transaction()` call, which has exclusive use of this connection until it ends. */
   openStream({ readOnly, idleMs }: StreamOptions): LinkStream {
     if (idleMs !== 0 && idleMs !== this.#idleMs) {
-      throw invalidArgument('idleMs: pass it to db.connection(), for all of its transactions');
+      throw invalidArgument(
+        'on a dedicated connection, idleMs cannot be set for a single transaction: pass it to db.connection()',
+      );
     }
     if (this.#begun) {
       throw new QuorateError(
         'TRANSACTION_OPEN',
-        'a transaction is open on this connection that was begun by a statement: end it first',
+        'a BEGIN or SAVEPOINT statement has already opened a transaction on this connection: commit it or roll it back first',
       );
     }
     const ended = this.#hold(WAITS_FOR_TRANSACTION);

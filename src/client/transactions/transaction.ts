@@ -91,7 +91,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
    */
   #checkOutermost(name: string): void {
     if (!this.#calls.isEnclosed) return;
-    const text = `${name} was refused within a savepoint: let its function return first`;
+    const text = `${name} is not allowed inside a savepoint: commit after the savepoint's callback has returned`;
     throw new QuorateError('TX_UNFINISHED', text);
   }
 
@@ -123,7 +123,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     if (ending !== undefined) {
       if (this.#calls.isEnclosed) {
         // The pending commit waits for the caller's savepoint, so awaiting it would deadlock. Fail the commit.
-        server.calls.blame('rollback() came after it');
+        server.calls.blame('rollback() was called afterwards');
         return;
       }
       // A commit or rollback that began earlier takes precedence, so wait for it.

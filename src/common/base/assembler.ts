@@ -95,7 +95,7 @@ function translate(tokens: string[], variables: readonly string[]): Code {
   tokens.pop();
   if (copies !== undefined) return join(...new Array<Code>(copies).fill(operands[0]));
   if (name in FORMS) return FORMS[name](...operands);
-  return join(...operands, must(INSTRUCTIONS[name], `${name} is no instruction`));
+  return join(...operands, must(INSTRUCTIONS[name], `${name} is not an instruction`));
 }
 
 /** A WebAssembly function with one result. */

@@ -48,7 +48,7 @@ export class ByteReader {
     const at = this.offset;
     if (count < 0 || at + count > this.bytes.length) {
       throw new DecodeError(
-        `a field of ${count} bytes at ${at} runs past the end (${this.bytes.length})`,
+        `a field of ${count} bytes at offset ${at} runs past the end of the data (${this.bytes.length} bytes)`,
       );
     }
     this.offset = at + count;
@@ -79,7 +79,7 @@ export class ByteReader {
   safe(): number {
     const at = this.skip(8);
     const high = u32At(this.bytes, at + 4);
-    if (high >= 0x200000) throw new DecodeError(`the number at ${at} is above 2^53`);
+    if (high >= 0x200000) throw new DecodeError(`the number at offset ${at} is above 2^53`);
     return high * 2 ** 32 + u32At(this.bytes, at);
   }
 
@@ -92,7 +92,7 @@ export class ByteReader {
   /** Reads a zero-terminated UTF-8 string that has no padding. */
   cstring(): string {
     const end = this.bytes.indexOf(0, this.offset);
-    if (end < 0) throw new DecodeError(`the text at ${this.offset} has no terminator`);
+    if (end < 0) throw new DecodeError(`the string at offset ${this.offset} has no NUL terminator`);
     const text = decoder.decode(this.bytes.subarray(this.offset, end));
     this.offset = end + 1;
     return text;

@@ -14,7 +14,10 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array<Ar
   writer.u8(FORMAT).safe(configuration.members.length);
   for (const member of configuration.members) {
     assert(member.id !== 0n, 'a member has the id 0');
-    assert(member.address !== '' && !member.address.includes('\0'), 'a member has a bad address');
+    assert(
+      member.address !== '' && !member.address.includes('\0'),
+      'a member has an invalid address',
+    );
     writer.u64(member.id).cstring(member.address).u8(ROLES.indexOf(member.role));
   }
   writer.zeros(pad8(writer.length) - writer.length);
@@ -25,10 +28,12 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array<Ar
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
-  if (format !== FORMAT) throw new DecodeError(`configuration format ${format} is not known`);
+  if (format !== FORMAT) throw new DecodeError(`unknown format ${format} of the member list`);
   const count = reader.safe();
   if (count > Math.floor(reader.remaining / MEMBER_BYTES_MIN)) {
-    throw new DecodeError(`a configuration of ${count} members does not fit ${bytes.length} bytes`);
+    throw new DecodeError(
+      `the member list claims ${count} members, but has only ${bytes.length} bytes`,
+    );
   }
   const members: Member[] = [];
   const ids = new Set<bigint>();
@@ -38,11 +43,12 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration {
     const address = reader.cstring();
     const code = reader.u8();
     const role = ROLES[code];
-    if (role === undefined) throw new DecodeError(`role ${code} is not known`);
+    if (role === undefined) throw new DecodeError(`unknown role ${code} in the member list`);
     if (id === 0n) throw new DecodeError('a member has the id 0');
     if (address === '') throw new DecodeError('a member has an empty address');
-    if (ids.has(id)) throw new DecodeError(`the member ${id} occurs twice`);
-    if (addresses.has(address)) throw new DecodeError(`the address ${address} occurs twice`);
+    if (ids.has(id)) throw new DecodeError(`the ID ${id} occurs twice in the member list`);
+    if (addresses.has(address))
+      throw new DecodeError(`the address ${address} occurs twice in the member list`);
     ids.add(id);
     addresses.add(address);
     members.push({ id, address, role });

@@ -1,6 +1,6 @@
 import { LIMITS, type Limits } from './limits.ts';
 
-const PROTOCOL = 'all members must agree on it';
+const PROTOCOL = 'all members of a cluster must use the same value';
 const REPLICATION = 'it is internal to replication';
 
 /** The limits that no option changes, each with the reason or with what to set instead. */
@@ -12,7 +12,8 @@ export const FIXED_LIMITS = {
   schemaLeaseMs: 'clients renew their leases at a fixed rate',
   addressBytes: PROTOCOL,
   members: PROTOCOL,
-  smallDatabasePages: 'it is what older releases can store; set databasePages for a quota',
+  smallDatabasePages:
+    'it is the largest database that older releases can store; set databasePages for a quota',
   raftHeaderBytes: PROTOCOL,
   raftPayloadBytes: PROTOCOL,
   appendEntriesBytes: REPLICATION,
@@ -20,7 +21,7 @@ export const FIXED_LIMITS = {
   replicationWindowBytes: REPLICATION,
   rowsBatchBytes: 'it is part of the client protocol',
   rowsBatchesAhead: 'it is part of the client protocol',
-  electionTimeoutMinMs: 'leases depend on it; set electionTimeoutMs instead',
+  electionTimeoutMinMs: 'read leases depend on it; set electionTimeoutMs instead',
   leaseMs: PROTOCOL,
 } as const satisfies { readonly [Name in keyof Limits]?: string };
 

@@ -14,7 +14,7 @@ type Variant<T extends string, S extends Readonly<Record<string, Shapes>>> = {
 class WrongShape extends Error {}
 
 function wrong(name: string, expected: string): WrongShape {
-  return new WrongShape(`${name === '' ? 'it' : name} must be ${expected}`);
+  return new WrongShape(`${name === '' ? 'the JSON value' : name} must be ${expected}`);
 }
 
 /** Parses JSON. If it is invalid or does not match `shape`, throws the error that `refuse` builds from the reason. */
@@ -26,16 +26,16 @@ export function readJson<T>(
   try {
     return shape(JSON.parse(json), '');
   } catch (error) {
-    if (error instanceof SyntaxError) throw refuse('it is not JSON', error);
+    if (error instanceof SyntaxError) throw refuse('it is not valid JSON', error);
     throw error instanceof WrongShape ? refuse(error.message, error) : error;
   }
 }
 
 export function text(charactersMin = 0, charactersMax = Number.POSITIVE_INFINITY): Shape<string> {
   return (value, name) => {
-    if (typeof value !== 'string' || value.length < charactersMin) throw wrong(name, 'a text');
+    if (typeof value !== 'string' || value.length < charactersMin) throw wrong(name, 'a string');
     if (value.length <= charactersMax) return value;
-    throw wrong(name, `a text of at most ${charactersMax} characters`);
+    throw wrong(name, `a string of at most ${charactersMax} characters`);
   };
 }
 
@@ -52,7 +52,7 @@ export const decimal: Shape<number> = (value, name) => {
 /** Accepts a non-negative safe integer. */
 export const count: Shape<number> = (value, name) => {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw wrong(name, 'a whole number from 0');
+  throw wrong(name, 'a whole number, 0 or more');
 };
 
 export function oneOf<const T extends string>(...words: readonly T[]): Shape<T> {
@@ -65,7 +65,7 @@ export function oneOf<const T extends string>(...words: readonly T[]): Shape<T> 
 
 export function listOf<T>(shape: Shape<T>): Shape<readonly T[]> {
   return (value, name) => {
-    if (!Array.isArray(value)) throw wrong(name, 'a list');
+    if (!Array.isArray(value)) throw wrong(name, 'an array');
     return value.map((item: unknown, i) => shape(item, `${name}[${i}]`));
   };
 }

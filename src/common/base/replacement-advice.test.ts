@@ -26,6 +26,6 @@ test('no text tells anybody to destroy a data directory without saying in the sa
 });
 
 test('the advice for replacing a member never tells an operator to delete the only copy of the data', () => {
-  expect(REPLACEMENT_ADVICE).toMatch(/While the other members have a leader.*rename its data dir/);
-  expect(REPLACEMENT_ADVICE).toMatch(/no leader.*keep it as it is/);
+  expect(REPLACEMENT_ADVICE).toMatch(/If the other members have a leader.*rename its data dir/);
+  expect(REPLACEMENT_ADVICE).toMatch(/no leader.*leave the directory as it is/);
 });

@@ -3,12 +3,12 @@
  * says to keep the member's old data directory until then, because that may hold the only copy of some data.
  */
 export const REPLACEMENT_ADVICE =
-  'While the other members have a leader (quorate cluster list): stop this node, rename its data directory, and ' +
-  'start it with --join and the addresses of other members; it joins under a new id and gets all data from them. ' +
-  'Delete the old directory only when that is done. ' +
-  'While they have no leader, or if there are no others, keep it as it is: it may hold the only copy';
+  'If the other members have a leader (see quorate cluster list), stop this node, rename its data directory, and ' +
+  'restart the node with --join and the addresses of other members; it then joins with a new ID and copies all data from them. ' +
+  'Delete the old directory only when the node has caught up. ' +
+  'If the other members have no leader, or there are no other members, leave the directory as it is: it may hold the only copy of the data';
 
 /** Advice for a partly damaged log: rejoin the cluster, or else keep the intact part with `quorate recover`. */
 export const REST_ADVICE: string =
-  `${REPLACEMENT_ADVICE}. If they never get one again, or this is a single node, ` +
-  'continue with the remaining data: quorate recover DIRECTORY';
+  `${REPLACEMENT_ADVICE}. If the cluster can never elect a leader again, or this is its only node, ` +
+  'rebuild the cluster from the remaining data with quorate recover DIRECTORY';

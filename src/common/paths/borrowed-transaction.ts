@@ -107,7 +107,10 @@ const STEPS: Readonly<Record<BorrowState, Partial<Record<BorrowEvent, BorrowStep
 
 /** Returns what follows from an event. An event that cannot happen in this state is a failed assertion. */
 export function nextStep(state: BorrowState, event: BorrowEvent): BorrowStep {
-  return must(STEPS[state][event], 'an event that a borrowed transaction cannot have now');
+  return must(
+    STEPS[state][event],
+    'this event is impossible in the current state of the borrowed transaction',
+  );
 }
 
 /** The changes of a transaction, as it hands them to the leader. */

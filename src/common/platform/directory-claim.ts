@@ -118,8 +118,8 @@ export class DirectoryClaim {
       clearInterval(this.#timer);
       this.#loss = new DiskError(
         'ELOCKED',
-        `the claim of this process on the data directory ${this.#directory} is gone: this process was ` +
-          'suspended and another one took over, or the file was deleted',
+        `this process has lost its lock on the data directory ${this.#directory}: either it was ` +
+          'suspended and another process took over, or its lock file was deleted',
       );
       if (!this.#isReleased) this.#options.lost(this.#loss);
     }
@@ -182,7 +182,7 @@ export async function ownerOf(directory: string): Promise<string | undefined> {
 export function lockedError(directory: string, owner = 'another process'): DiskError {
   return new DiskError(
     'ELOCKED',
-    `${owner} uses the data directory ${directory}: a directory belongs to one node at a time`,
+    `${owner} is using the data directory ${directory}: only one node at a time can use a directory`,
   );
 }
 

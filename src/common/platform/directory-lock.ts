@@ -105,7 +105,8 @@ function openUnlessLocked(file: string, flags: number): Promise<number | undefin
 
 /** Fallback lock for Linux without `flock`: an abstract socket named after the directory, as in Quorate 0.1. */
 async function lockBySocket(path: string, log: Logger): Promise<() => Promise<void>> {
-  const warning = 'the program "flock" cannot be used: a dqlite C node could open this directory';
+  const warning =
+    'the "flock" command is missing or failed, so nothing prevents a C dqlite node from opening this data directory at the same time';
   log('warn', warning, { path });
   const { dev, ino } = await stat(path, { bigint: true });
   return await holdSocket(`\0quorate-lock-${dev}-${ino}`).catch((error: NodeJS.ErrnoException) => {

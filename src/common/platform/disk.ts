@@ -69,7 +69,7 @@ async function makeDirectory(path: string): Promise<void> {
 }
 
 function lookAt(path: string): Promise<fs.Stats> {
-  return call(`look at ${path}`, (done) => fs.stat(path, done));
+  return call(`stat ${path}`, (done) => fs.stat(path, done));
 }
 
 class RealDisk implements Disk {

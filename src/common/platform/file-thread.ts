@@ -67,7 +67,7 @@ export class FileThread {
       this.isReady = true;
     });
     worker.on('error', (error) => this.#end(error));
-    worker.on('exit', () => this.#end(new Error('the thread for files has ended')));
+    worker.on('exit', () => this.#end(new Error('the file I/O thread has exited')));
     port1.on('message', ([error, value]: Answer) => {
       this.#finish(error === null ? null : Object.assign(new Error(error.message), error), value);
     });

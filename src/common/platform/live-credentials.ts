@@ -37,7 +37,9 @@ export class LiveCredentials {
     if (Date.now() >= next.validTo) throw refuse(`expired at ${time(next.validTo)}`);
     if (Date.now() < next.validFrom) throw refuse(`is not valid before ${time(next.validFrom)}`);
     if (this.#current.trustsItself && !next.trustsItself) {
-      throw refuse('is not trusted by tls.ca (--ca): add it or its authority there, on all nodes');
+      throw refuse(
+        'is not trusted by tls.ca (--ca): add the certificate or its CA to tls.ca on all nodes',
+      );
     }
     return next;
   }

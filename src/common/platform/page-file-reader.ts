@@ -62,8 +62,8 @@ export class PageFileReader {
       remedy = `Delete ${checkpoint} and restart the node`;
     }
     throw new DamagedPage(
-      `page ${place} of ${this.#path} is damaged or unreadable: ${reason}. ${remedy}: it then rebuilds ` +
-        'this file from snapshot and log',
+      `page ${place} of ${this.#path} is damaged or unreadable: ${reason}. ${remedy}, which then rebuilds ` +
+        'this file from its snapshot and log',
     );
   };
 

@@ -35,7 +35,7 @@ export async function retryWhileHeld<T>(call: () => Promise<T>, options: RetryOp
     } catch (error) {
       if (!isHeldFile(error) || waitedMs >= waitMs) throw withRemedy(error);
       if (waitedMs <= QUIET_MS && waitedMs + pauseMs > QUIET_MS && waitMs > 2 * QUIET_MS) {
-        log('warn', 'waiting for another program to release a file', { reason: messageOf(error) });
+        log('warn', 'waiting for another process to release a file', { reason: messageOf(error) });
       }
     }
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
@@ -46,7 +46,7 @@ export async function retryWhileHeld<T>(call: () => Promise<T>, options: RetryOp
 function withRemedy(error: unknown): unknown {
   if (!(error instanceof DiskError && isHeldFile(error))) return error;
   const remedy =
-    'Check the permissions, and exclude the directory from virus scanners and file backups, which may hold the file';
+    'Check the permissions, and exclude the directory from virus scanners and file backup tools, which may be keeping the file open';
   return new DiskError(error.code, `${error.message}. ${remedy}`, error);
 }
 

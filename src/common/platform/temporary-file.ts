@@ -33,7 +33,7 @@ export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): Tem
         }
       }),
     truncate: (sizeBytes) => attempt('truncate', () => fs.ftruncateSync(descriptor, sizeBytes)),
-    size: () => attempt('look at', () => fs.fstatSync(descriptor).size),
+    size: () => attempt('stat', () => fs.fstatSync(descriptor).size),
     close: () => {
       attempt('close', () => fs.closeSync(descriptor));
       if (!isRemoved) tryToRemove(path);

@@ -1,16 +1,19 @@
 const NEVER = /(?!)/;
 const OFF = /^(?!on$|yes$|true$|0*[1-9])/i;
-const MEMORY = 'it would bind other clients too';
-const FILES = 'SQL does not reach the file system';
+const MEMORY = 'the limit would also apply to other clients';
+const FILES = 'SQL statements have no access to the file system';
 
 /** Pragmas with a fixed value: a pattern of the accepted values, and the reason to refuse others (fsm.md §7.1, M17). */
 const FIXED: ReadonlyMap<string, readonly [holds: RegExp, reason: string]> = new Map([
-  ['journal_mode', [/^wal$/i, 'fixed to "wal"']],
-  ['page_size', [/^4096$/, 'fixed to 4096']],
-  ['locking_mode', [/^normal$/i, 'no connection has a database for itself']],
-  ['trusted_schema', [OFF, 'fixed to off']],
-  ['writable_schema', [OFF, 'the schema is changed by statements only']],
-  ['schema_version', [NEVER, 'it would corrupt what other connections know of the schema']],
+  ['journal_mode', [/^wal$/i, 'the journal mode is always "wal"']],
+  ['page_size', [/^4096$/, 'the page size is always 4096']],
+  ['locking_mode', [/^normal$/i, 'no connection can have exclusive access to a database']],
+  ['trusted_schema', [OFF, 'it is always off']],
+  ['writable_schema', [OFF, 'the schema can be changed only with CREATE, ALTER and DROP']],
+  [
+    'schema_version',
+    [NEVER, 'other connections could then use an outdated schema and corrupt the database'],
+  ],
   ['hard_heap_limit', [NEVER, MEMORY]],
   ['soft_heap_limit', [NEVER, MEMORY]],
   ['temp_store_directory', [NEVER, FILES]],

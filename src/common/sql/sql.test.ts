@@ -318,9 +318,9 @@ describe('template tag', () => {
   it('refuses arguments that would not become parameters', () => {
     expect(() => sql`select '${1}'`).toThrow('inside a string');
     expect(() => sql`select 1 -- ${1}`).toThrow('inside a string');
-    expect(() => sql`select ?, ${1}`).toThrow('no argument');
-    expect(() => sql`select ${1}2`).toThrow('no argument');
-    expect(() => sql`select :a`).toThrow('no argument');
+    expect(() => sql`select ?, ${1}`).toThrow('has no value');
+    expect(() => sql`select ${1}2`).toThrow('has no value');
+    expect(() => sql`select :a`).toThrow('has no value');
   });
 });
 

@@ -25,11 +25,17 @@ export function sql<const T extends readonly unknown[]>(
     parameters++;
     if (!places.has(token.start) || token.end !== token.start + 1) {
       const found = text.slice(token.start, token.end);
-      throw new QuorateError('INVALID_ARGUMENT', `the parameter ${found} has no argument`);
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        `the sql template contains the placeholder ${found}, which has no value: write \${value} in its place`,
+      );
     }
   }
   if (parameters !== args.length) {
-    throw new QuorateError('INVALID_ARGUMENT', 'an argument stands inside a string or a comment');
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      'the sql template has a value inside a string literal or a comment, where it cannot be bound as a parameter',
+    );
   }
   return { sql: text, args };
 }

@@ -16,7 +16,10 @@ export const NOW_MS = "cast((julianday('now') - 2440587.5) * 86400000 as integer
 export function timestamp(date: Date): string {
   const year = date.getUTCFullYear();
   if (!(year >= 0 && year <= 9999)) {
-    throw new QuorateError('INVALID_ARGUMENT', 'SQLite has no text for this date');
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      'timestamp() needs a valid Date with a year from 0 to 9999',
+    );
   }
   return date.toISOString().slice(0, SECONDS_LENGTH).replace('T', ' ');
 }

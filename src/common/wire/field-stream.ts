@@ -105,7 +105,8 @@ export class ParsedStream {
   }
 
   readonly #take = (field: Uint8Array): number => {
-    if (this.#isComplete) throw new DecodeError(`${this.#name}: bytes after the end`);
+    if (this.#isComplete)
+      throw new DecodeError(`${this.#name}: unexpected bytes after the end of the data`);
     const next = this.#parser.next(field);
     this.#isComplete = next.done === true;
     return next.value ?? 1;
@@ -118,6 +119,6 @@ export class ParsedStream {
 
   /** Must be called after the last byte. Throws DecodeError when content is missing. */
   finish(): void {
-    if (!this.#isComplete) throw new DecodeError(`${this.#name}: the content is cut off`);
+    if (!this.#isComplete) throw new DecodeError(`${this.#name}: the data is truncated`);
   }
 }

@@ -124,7 +124,8 @@ export function listOf<T>(item: Field<T>): Field<readonly T[]> {
 
 /** Reads an item count. Each item takes at least 8 bytes, so an impossible count is refused before allocating. */
 export function readCount(reader: ByteReader, count: number = reader.safe()): number {
-  if (count > reader.remaining / 8) throw new DecodeError(`${count} items do not fit the message`);
+  if (count > reader.remaining / 8)
+    throw new DecodeError(`the message is too short for its ${count} items`);
   return count;
 }
 
@@ -175,7 +176,7 @@ export function format(name: string, version: number): Field<undefined> {
     write: (writer) => writer.safe(version),
     read: (reader) => {
       const found = reader.u64();
-      if (found !== BigInt(version)) throw new DecodeError(`${name} format ${found} is not known`);
+      if (found !== BigInt(version)) throw new DecodeError(`unknown ${name} format ${found}`);
     },
   };
 }

@@ -20,14 +20,17 @@ export interface WireMessage {
 
 /** Starts a message in an empty writer; the length is filled in by `finishMessage`. */
 export function beginMessage(writer: ByteWriter, type: number, schema = 0): ByteWriter {
-  assert(writer.length === 0, 'a message begins in an empty writer');
+  assert(writer.length === 0, 'a message must begin in an empty writer');
   return writer.u32(0).u32(type | (schema << 8));
 }
 
 /** Completes the message and returns its bytes. The writer must not be used afterwards. */
 export function finishMessage(writer: ByteWriter): Uint8Array<ArrayBuffer> {
   const bodyBytes = writer.length - MESSAGE_HEADER_BYTES;
-  assert(bodyBytes > 0 && bodyBytes % 8 === 0, 'the body of a message is not whole words');
+  assert(
+    bodyBytes > 0 && bodyBytes % 8 === 0,
+    'the length of a message body is not a multiple of 8 bytes',
+  );
   return writer.patchU32(0, bodyBytes / 8).finish();
 }
 
@@ -37,7 +40,10 @@ export function encodeMessageHeader(
   schema: number,
   bodyBytes: number,
 ): Uint8Array<ArrayBuffer> {
-  assert(bodyBytes > 0 && bodyBytes % 8 === 0 && bodyBytes / 8 < 2 ** 32, 'a bad body length');
+  assert(
+    bodyBytes > 0 && bodyBytes % 8 === 0 && bodyBytes / 8 < 2 ** 32,
+    'invalid length of a message body',
+  );
   const writer = beginMessage(new ByteWriter(MESSAGE_HEADER_BYTES), type, schema);
   return writer.patchU32(0, bodyBytes / 8).finish();
 }
@@ -114,9 +120,11 @@ export class MessageReader {
     const reader = new ByteReader(field);
     const bodyBytes = reader.u32() * 8;
     const bytes = MESSAGE_HEADER_BYTES + bodyBytes;
-    if (bodyBytes === 0) throw new DecodeError('a message without body');
+    if (bodyBytes === 0) throw new DecodeError('the message has no body');
     if (bytes > this.#limitBytes) {
-      throw new DecodeError(`a message of ${bytes} bytes is above the limit ${this.#limitBytes}`);
+      throw new DecodeError(
+        `a message of ${bytes} bytes exceeds the limit of ${this.#limitBytes} bytes`,
+      );
     }
     this.#header = { type: reader.u8(), schema: reader.u8() };
     return bodyBytes;

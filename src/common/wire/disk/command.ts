@@ -54,9 +54,12 @@ export function encodeFrames(
   writer.utf8(database);
   const name = writer.finish();
   const count = pageNumbers.length;
-  assert(count > 0, 'a FRAMES command without pages');
-  assert(name.length > 0 && name.length <= DATABASE_NAME_BYTES_MAX, 'a bad database name');
-  assert(!name.includes(0), 'a database name with NUL');
+  assert(count > 0, 'a FRAMES command must have at least one page');
+  assert(
+    name.length > 0 && name.length <= DATABASE_NAME_BYTES_MAX,
+    'the database name is empty or too long',
+  );
+  assert(!name.includes(0), 'the database name contains NUL');
   const headerBytes = HEADER_BYTES + pad8(name.length + 1) + 16 + 8 + count * 8;
   const bytes = new Uint8Array(headerBytes + count * PAGE_SIZE_BYTES);
   const view = new DataView(bytes.buffer);
@@ -73,7 +76,7 @@ export function encodeFrames(
   at += 16;
   for (let i = 0; i < count; i++) {
     const page = pageNumbers[i];
-    assert(page >= 1 && page <= PAGE_NUMBER_MAX, () => `page number ${page}`);
+    assert(page >= 1 && page <= PAGE_NUMBER_MAX, () => `invalid page number ${page}`);
     view.setUint32(at, page, true);
     at += 8;
   }
@@ -104,13 +107,16 @@ export function requireKnownCommand(data: Uint8Array): void {
   if (isKnownCommand(data)) return;
   const [format, type] = data;
   const what = format === FORMAT ? `type ${type}` : `format ${format}`;
-  throw new DecodeError(`command ${what} is not known: a newer release wrote it`);
+  throw new DecodeError(
+    `a log entry has the unknown command ${what}: a newer release of Quorate wrote it`,
+  );
 }
 
 /** Decodes the data of a command entry without copying pages. Throws DecodeError on anything unknown. */
 export function decodeCommand(bytes: Uint8Array): Command {
   requireKnownCommand(bytes);
-  if (bytes.length < HEADER_BYTES) throw new DecodeError(`a command of ${bytes.length} bytes`);
+  if (bytes.length < HEADER_BYTES)
+    throw new DecodeError(`a log entry of ${bytes.length} bytes is too short to be a command`);
   if (bytes[1] !== TYPE_FRAMES) return { kind: 'historic' };
   const isPart = bytes[2] === PART;
   const reader = new ByteReader(bytes, HEADER_BYTES);
@@ -119,21 +125,27 @@ export function decodeCommand(bytes: Uint8Array): Command {
   reader.skip(isPart ? 8 : 12);
   const isLast = reader.u8() !== 0;
   if (isPart ? isLast && before === 0 : !isLast) {
-    throw new DecodeError('pages without a commit are not supported');
+    throw new DecodeError(
+      'a log entry has the pages of an uncommitted transaction, which is not supported',
+    );
   }
   // Skip the padding after the commit flag without checking it, because C dqlite 1.11 leaves garbage there.
   reader.skip(3);
   const count = reader.u32();
   const pageBytes = reader.u16();
   reader.skip(2);
-  if (pageBytes !== PAGE_SIZE_BYTES) throw new DecodeError(`pages of ${pageBytes} bytes`);
+  if (pageBytes !== PAGE_SIZE_BYTES)
+    throw new DecodeError(`a log entry has the unsupported page size ${pageBytes}`);
   if (count === 0 || reader.remaining !== count * (8 + PAGE_SIZE_BYTES)) {
-    throw new DecodeError(`${count} pages in ${reader.remaining} bytes`);
+    throw new DecodeError(
+      `a log entry claims ${count} pages, which does not match its ${reader.remaining} bytes of page data`,
+    );
   }
   const pageNumbers = new Uint32Array(count);
   for (let i = 0; i < count; i++) {
     const page = reader.safe();
-    if (page === 0 || page > PAGE_NUMBER_MAX) throw new DecodeError(`page number ${page}`);
+    if (page === 0 || page > PAGE_NUMBER_MAX)
+      throw new DecodeError(`a log entry has the invalid page number ${page}`);
     pageNumbers[i] = page;
   }
   const images = reader.take(count * PAGE_SIZE_BYTES);
@@ -147,13 +159,13 @@ export function readDatabaseName(reader: ByteReader): string {
   const name = reader.text();
   const bytes = end - start;
   if (bytes === 0 || bytes > DATABASE_NAME_BYTES_MAX) {
-    throw new DecodeError(`a database name of ${bytes} bytes`);
+    throw new DecodeError(`a database name has the invalid length of ${bytes} bytes`);
   }
   if (
     name.includes('\ufffd') &&
     Buffer.compare(utf8(name), reader.bytes.subarray(start, end)) !== 0
   ) {
-    throw new DecodeError('a database name that is not UTF-8');
+    throw new DecodeError('a database name is not valid UTF-8');
   }
   return name;
 }

@@ -226,9 +226,11 @@ describe('snapshot content', () => {
     expect(() => decodeSnapshot(withWal(1, wal([[1, 0, 30]])))).toThrow('commit');
     const other = wal([[1, 1, 1]]);
     other[10] = 0x20;
-    expect(() => decodeSnapshot(withWal(1, other))).toThrow('other pages');
-    expect(() => decodeSnapshot(withWal(1, new Uint8Array(40)))).toThrow('WAL of 40 bytes');
-    expect(() => decodeSnapshot(withWal(0, new Uint8Array(0)))).toThrow('empty database');
+    expect(() => decodeSnapshot(withWal(1, other))).toThrow('page size other than');
+    expect(() => decodeSnapshot(withWal(1, new Uint8Array(40)))).toThrow(
+      'WAL in the snapshot has the invalid size of 40 bytes',
+    );
+    expect(() => decodeSnapshot(withWal(0, new Uint8Array(0)))).toThrow('has no pages');
   });
 
   it('refuses forged sizes before any page, cut content and a name that occurs twice (W3)', () => {
@@ -237,7 +239,7 @@ describe('snapshot content', () => {
     forged[24 + 5] = 1;
     expect(() => decodeSnapshot(forged.subarray(0, 40))).toThrow('in the snapshot');
     for (const length of [0, 15, 20, 40, 41, content.length - 1]) {
-      expect(() => decodeSnapshot(content.subarray(0, length))).toThrow('cut off');
+      expect(() => decodeSnapshot(content.subarray(0, length))).toThrow('truncated');
     }
     expect(() => decodeSnapshot(Uint8Array.from([...content, 0]))).toThrow('after the end');
     const record = content.subarray(16);

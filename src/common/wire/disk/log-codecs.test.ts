@@ -142,13 +142,13 @@ describe('batch header', () => {
 
   it('refuses too many entries, unknown types and odd lengths', () => {
     const header = encodeBatchHeader(entries);
-    expect(() => readBatchHeader(new ByteReader(header), 2)).toThrow('above 2');
+    expect(() => readBatchHeader(new ByteReader(header), 2)).toThrow('limit of 2');
     const type = header.slice();
     type[16] = 4;
     expect(() => readBatchHeader(new ByteReader(type), 9)).toThrow('entry type 4');
     const length = header.slice();
     length[20] = 41;
-    expect(() => readBatchHeader(new ByteReader(length), 9)).toThrow('whole words');
+    expect(() => readBatchHeader(new ByteReader(length), 9)).toThrow('multiple of 8');
   });
 
   it('throws nothing but DecodeError', () => {

@@ -29,9 +29,11 @@ export function encodeMetadata(metadata: Metadata): Uint8Array<ArrayBuffer> {
 /** Decodes a metadata file. Throws DecodeError unless it has 32 bytes, format 1 and a version above 0. */
 export function decodeMetadata(bytes: Uint8Array): Metadata {
   if (bytes.length !== METADATA_BYTES) {
-    throw new DecodeError(`metadata of ${bytes.length} bytes instead of ${METADATA_BYTES}`);
+    throw new DecodeError(
+      `the metadata file has ${bytes.length} bytes instead of ${METADATA_BYTES}`,
+    );
   }
   const metadata = FILE.read(new ByteReader(bytes));
-  if (metadata.version === 0) throw new DecodeError('metadata version 0');
+  if (metadata.version === 0) throw new DecodeError('the metadata file has the invalid version 0');
   return metadata;
 }

@@ -42,8 +42,11 @@ export function encodeSnapshotHeader(databaseCount: number): Uint8Array<ArrayBuf
 
 /** Encodes the header of one database in a snapshot. The format allows a WAL, whose size is always written as 0. */
 export function encodeSnapshotDatabase(database: SnapshotDatabase): Uint8Array<ArrayBuffer> {
-  assert(database.pages >= 1, 'a database without pages does not belong into a snapshot');
-  assert(database.name !== '' && !database.name.includes('\0'), 'a bad database name');
+  assert(database.pages >= 1, 'a database without pages does not belong in a snapshot');
+  assert(
+    database.name !== '' && !database.name.includes('\0'),
+    'the database name is empty or contains NUL',
+  );
   return new ByteWriter(64)
     .text(database.name)
     .safe(database.pages * PAGE_SIZE_BYTES)
@@ -77,7 +80,7 @@ function* readSnapshot(events: SnapshotDecoderEvents): FieldParser {
   const names = new Set<string>();
   while (names.size < databases) {
     const name = yield* databaseName();
-    if (names.has(name)) throw new DecodeError(`the database ${name} occurs twice`);
+    if (names.has(name)) throw new DecodeError(`the database ${name} occurs twice in the snapshot`);
     names.add(name);
     const sizes = new ByteReader(yield 16);
     const { pages, frames } = imageSizes(sizes.safe(), sizes.safe());
@@ -96,13 +99,13 @@ export function imageSizes(
 ): { readonly pages: number; readonly frames: number } {
   const pages = mainBytes / PAGE_SIZE_BYTES;
   if (!Number.isInteger(pages) || pages > LIMITS.databasePages) {
-    throw new DecodeError(`a database of ${mainBytes} bytes in the snapshot`);
+    throw new DecodeError(`a database in the snapshot has the invalid size of ${mainBytes} bytes`);
   }
   const frames = walBytes === 0 ? 0 : (walBytes - WAL_HEADER_BYTES) / WAL_FRAME_BYTES;
   if (!Number.isInteger(frames) || frames < 0 || (walBytes !== 0 && frames === 0)) {
-    throw new DecodeError(`a WAL of ${walBytes} bytes in the snapshot`);
+    throw new DecodeError(`a WAL in the snapshot has the invalid size of ${walBytes} bytes`);
   }
-  if (pages === 0 && frames === 0) throw new DecodeError('an empty database in the snapshot');
+  if (pages === 0 && frames === 0) throw new DecodeError('a database in the snapshot has no pages');
   return { pages, frames };
 }
 
@@ -121,8 +124,10 @@ export function* readWal(
 ): FieldParser<number> {
   if (frames === 0) return mainPages;
   const header = viewOf(yield WAL_HEADER_BYTES);
-  if (((header.getUint32(0) ^ WAL_MAGIC) & ~1) !== 0) throw new DecodeError('not a WAL');
-  if (header.getUint32(8) !== PAGE_SIZE_BYTES) throw new DecodeError('a WAL of other pages');
+  if (((header.getUint32(0) ^ WAL_MAGIC) & ~1) !== 0)
+    throw new DecodeError('a WAL has an invalid header');
+  if (header.getUint32(8) !== PAGE_SIZE_BYTES)
+    throw new DecodeError('a WAL has a page size other than 4096');
   let pages = 0;
   /** Numbers of the WAL's pages that lie beyond the end of the main database file. */
   const added = new Set<number>();
@@ -131,21 +136,22 @@ export function* readWal(
     const pageNumber = viewOf(frame).getUint32(0);
     pages = viewOf(frame).getUint32(4);
     if (pageNumber === 0 || pageNumber > LIMITS.databasePages) {
-      throw new DecodeError(`page number ${pageNumber} in a WAL`);
+      throw new DecodeError(`a WAL has the invalid page number ${pageNumber}`);
     }
     if (pageNumber > mainPages) added.add(pageNumber);
     events.page(pageNumber, frame.subarray(WAL_FRAME_HEADER_BYTES));
   }
   // The last frame must be a commit frame. Other frames have 0 in place of the database size.
   if (pages === 0 || pages > LIMITS.databasePages) {
-    throw new DecodeError('a WAL that does not end with a commit');
+    throw new DecodeError('a WAL does not end with a commit');
   }
   let present = Math.min(mainPages, pages);
   for (const number of added) if (number <= pages) present++;
   // The lock-byte page (at 1 GiB) may be missing from the WAL, because SQLite never writes it.
   const lockBytePage = 2 ** 30 / PAGE_SIZE_BYTES + 1;
   const absent = pages >= lockBytePage && mainPages < lockBytePage ? 1 : 0;
-  if (present < pages - absent) throw new DecodeError('pages are missing in a snapshot');
+  if (present < pages - absent)
+    throw new DecodeError('pages are missing from a database in the snapshot');
   return pages;
 }
 

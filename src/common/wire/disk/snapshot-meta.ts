@@ -34,7 +34,7 @@ export function encodeSnapshotMeta(meta: SnapshotMeta): Uint8Array<ArrayBuffer> 
 /** Decodes a `.meta` file; bytes after the configuration are not read. Throws DecodeError on any damage. */
 export function decodeSnapshotMeta(bytes: Uint8Array): SnapshotMeta {
   if (bytes.length < HEADER_BYTES) {
-    throw new DecodeError(`snapshot metadata of ${bytes.length} bytes`);
+    throw new DecodeError(`the snapshot metadata is too short (${bytes.length} bytes)`);
   }
   const reader = new ByteReader(bytes);
   FORMAT.read(reader);
@@ -42,7 +42,9 @@ export function decodeSnapshotMeta(bytes: Uint8Array): SnapshotMeta {
   const configurationIndex = INDEX.read(reader);
   const length = reader.safe();
   if (length === 0 || length > CONFIGURATION_BYTES_MAX || length > reader.remaining) {
-    throw new DecodeError(`a configuration of ${length} bytes in snapshot metadata`);
+    throw new DecodeError(
+      `the member list in the snapshot metadata has the invalid length of ${length} bytes`,
+    );
   }
   const actual = crc32(bytes.subarray(CHECKED_FROM, HEADER_BYTES + length));
   if (checksum !== BigInt(actual)) throw new DecodeError('snapshot metadata has a wrong checksum');

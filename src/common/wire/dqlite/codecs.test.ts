@@ -419,11 +419,11 @@ describe('message reader', () => {
   it('refuses an empty body and a message above the limit as soon as the header is there', () => {
     const empty = new MessageReader();
     empty.push(hex('0000000000000000'));
-    expect(() => empty.next()).toThrow('without body');
+    expect(() => empty.next()).toThrow('has no body');
     for (const words of ['ffffffff', 'ffffff1f', '01008000']) {
       const large = new MessageReader();
       large.push(hex(`${words}00000000`));
-      expect(() => large.next()).toThrow('above the limit');
+      expect(() => large.next()).toThrow('exceeds the limit');
     }
     const allowed = new MessageReader();
     allowed.push(hex('ffff7f0000000000'));

@@ -104,7 +104,7 @@ describe('the answer to a Dump', () => {
     expect(changed(0, message[0] + 1)).toThrow(DecodeError);
     expect(() => decode(Buffer.concat([message, pageOf(0)]))).toThrow('after the end');
     const long = new ByteWriter(64).u32(2).u32(9).safe(2).text('abcdefgh').finish();
-    expect(() => decode(long)).toThrow('longer than its message');
+    expect(() => decode(long)).toThrow('longer than the message');
   });
 
   it('never fails with anything but a DecodeError', () => {

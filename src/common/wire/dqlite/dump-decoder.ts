@@ -37,29 +37,33 @@ function* readAnswer(events: DumpDecoderEvents): FieldParser {
   const header = new ByteReader(yield MESSAGE_HEADER_BYTES);
   const bodyBytes = header.u32() * WORD_BYTES;
   const type = header.u8();
-  if (bodyBytes === 0) throw new DecodeError('a message without a body');
+  if (bodyBytes === 0) throw new DecodeError('the message has no body');
   if (type === RESPONSE.files) yield* readFiles(bodyBytes, events);
   else if (type === RESPONSE.failure && bodyBytes <= FAILURE_BYTES_MAX) {
     events.refused(decodeFailure(yield bodyBytes, false));
-  } else throw new DecodeError(`response type ${type} to a Dump`);
+  } else throw new DecodeError(`unexpected response type ${type} to a Dump request`);
 }
 
 function* readFiles(bodyBytes: number, events: DumpDecoderEvents): FieldParser {
-  if ((yield* integer()) !== 2) throw new DecodeError('a dump has two files');
+  if ((yield* integer()) !== 2)
+    throw new DecodeError('the dump does not consist of exactly two files');
   const nameBytes = yield* skipName();
   const namesBytes = pad8(nameBytes + 1) + pad8(nameBytes + '-wal'.length + 1);
   const filesBytes = bodyBytes - 3 * WORD_BYTES - namesBytes;
   const mainBytes = filesBytes < 0 ? 0 : yield* integer();
   // The WAL's size is needed now but is sent only after the database file, so derive it from the message's length.
   const walBytes = filesBytes - mainBytes;
-  if (walBytes < 0) throw new DecodeError('a dump is longer than its message');
+  if (walBytes < 0) throw new DecodeError('the dump is longer than the message that contains it');
   const isAbsent = mainBytes === 0 && walBytes === 0;
   const { pages, frames } = isAbsent ? { pages: 0, frames: 0 } : imageSizes(mainBytes, walBytes);
   if (isAbsent) events.absent();
   else events.begin(pages);
   yield* readMainImage(pages, events);
   yield* skipName();
-  if ((yield* integer()) !== walBytes) throw new DecodeError('the WAL of a dump has another size');
+  if ((yield* integer()) !== walBytes)
+    throw new DecodeError(
+      'the size of the WAL in the dump does not match the length of the message',
+    );
   if (!isAbsent) events.end(yield* readWal(pages, frames, events));
 }
 
@@ -73,5 +77,5 @@ function* skipName(): FieldParser<number> {
     const end = (yield WORD_BYTES).indexOf(0);
     if (end >= 0) return bytes + end;
   }
-  throw new DecodeError('a name in a dump is too long');
+  throw new DecodeError('a file name in the dump is too long');
 }

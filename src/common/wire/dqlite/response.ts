@@ -36,12 +36,13 @@ const MESSAGE: Field<string> = {
 };
 const ROLE: Field<Role | undefined> = {
   write: (writer, role) => {
-    assert(role !== undefined, 'a server without role in format 1');
+    assert(role !== undefined, 'every server in a member list of format 1 must have a role');
     writer.safe(CLIENT_ROLES.indexOf(role));
   },
   read: (reader) => {
     const role = CLIENT_ROLES[Number(reader.u64())];
-    if (role === undefined) throw new DecodeError('a server with an unknown role');
+    if (role === undefined)
+      throw new DecodeError('a server in the member list has an unknown role');
     return role;
   },
 };
@@ -113,14 +114,14 @@ export function encodeFilesParts(
 ): Uint8Array<ArrayBuffer>[] {
   let bodyBytes = 0;
   const parts = files.map(({ name, sizeBytes }, index) => {
-    assert(sizeBytes % 8 === 0, 'the size of a dumped file is not whole words');
+    assert(sizeBytes % 8 === 0, 'the size of a dumped file is not a multiple of 8 bytes');
     const part = new ByteWriter(64);
     if (index === 0) part.zeros(MESSAGE_HEADER_BYTES).safe(files.length);
     part.text(name).safe(sizeBytes);
     bodyBytes += part.length + sizeBytes;
     return part.finish();
   });
-  assert(parts.length > 0, 'a Files response without files');
+  assert(parts.length > 0, 'a Files response must have at least one file');
   parts[0].set(encodeMessageHeader(RESPONSE.files, 0, bodyBytes - MESSAGE_HEADER_BYTES));
   return parts;
 }
@@ -140,7 +141,7 @@ export function decodeClientResponse(
     return { type: 'servers', format: 0, servers: SERVERS_WITHOUT_ROLES.read(reader) };
   }
   const response = RESPONSES.read(code, reader);
-  if (response === undefined) throw new DecodeError(`response type ${code} is not known`);
+  if (response === undefined) throw new DecodeError(`unknown response type ${code}`);
   return response.type === 'servers' ? { ...response, format: clusterFormat } : response;
 }
 
@@ -152,7 +153,8 @@ export function decodeFailure(body: Uint8Array, afterQuery: boolean): FailureRes
   const reader = new ByteReader(body, afterQuery ? failureOffset(body) : 0);
   const code = reader.u64();
   // Error codes fit into 32 bits. A larger number means that the peer speaks another protocol.
-  if (code > CODE_MAX) throw new DecodeError(`failure code ${code}`);
+  if (code > CODE_MAX)
+    throw new DecodeError(`a Failure response has the invalid error code ${code}`);
   return { type: 'failure', code: Number(code), message: reader.text() };
 }
 

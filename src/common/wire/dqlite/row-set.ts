@@ -108,7 +108,7 @@ export class RowSetWriter extends RowsWriter {
   override beginRow(): void {
     this.#assertRowComplete();
     this.#nextMessageIfFull();
-    assert(this.columns.length > 0, 'a row without columns');
+    assert(this.columns.length > 0, 'a result row has no columns');
     super.beginRow();
   }
 
@@ -170,18 +170,18 @@ export class RowSetReader {
   next(): Value[] | undefined {
     if (this.end !== undefined) return undefined;
     const reader = this.#reader;
-    if (reader.remaining < 8) throw new DecodeError('a row set without end marker');
+    if (reader.remaining < 8) throw new DecodeError('the result rows have no end marker');
     const first = reader.bytes[reader.offset];
     if (first === ROWS_END || first === ROWS_MORE) {
       const word = reader.take(8);
       if (reader.remaining !== 0 || word.some((byte) => byte !== first)) {
-        throw new DecodeError('a malformed end of a row set');
+        throw new DecodeError('the result rows have a malformed end marker');
       }
       this.end = first === ROWS_END ? 'done' : 'more';
       return undefined;
     }
     const count = this.columns.length;
-    if (count === 0) throw new DecodeError('a row without columns');
+    if (count === 0) throw new DecodeError('a result row has no columns');
     const header = reader.take(typesBytes(count));
     const values: Value[] = [];
     for (let i = 0; i < count; i++) {
@@ -212,7 +212,7 @@ export class RowSetReader {
         reader.skip(8);
         return null;
       default:
-        throw new DecodeError(`value type ${type} is not known`);
+        throw new DecodeError(`unknown value type ${type} in a result row`);
     }
   }
 }

@@ -48,7 +48,8 @@ export function writeTuple(
   if (count === 0) return;
   const start = writer.length;
   if (schema === 0) {
-    if (count > PARAMETERS_SHORT_MAX) throw new RangeError(`${count} parameters in schema 0`);
+    if (count > PARAMETERS_SHORT_MAX)
+      throw new RangeError(`${count} parameters are too many for a request of schema version 0`);
     writer.u8(count);
   } else writer.u32(count);
   for (const value of values) writer.u8(wireType(value, exact));
@@ -63,7 +64,10 @@ function writeTupleValue(writer: ByteWriter, value: Value, exact: boolean): void
     if (!exact && isInteger(value)) writer.u64(BigInt(value));
     else writer.f64(value);
   } else if (typeof value === 'string') {
-    if (value.includes('\0')) throw new RangeError('a text parameter contains NUL');
+    if (value.includes('\0'))
+      throw new RangeError(
+        'a string parameter contains NUL, which the dqlite protocol cannot carry',
+      );
     writer.text(value);
   } else writeBytes(writer, value);
 }
@@ -85,7 +89,7 @@ export function readTuple(reader: ByteReader, schema: number): DecodedParameters
   const start = reader.offset;
   const count = schema === 0 ? reader.u8() : reader.u32();
   if (count > reader.remaining) {
-    throw new DecodeError(`${count} parameters do not fit the message`);
+    throw new DecodeError(`the message is too short for its ${count} parameters`);
   }
   if (count > PARAMETERS_MAX) return MALFORMED_PARAMETERS;
   const types = reader.take(count);

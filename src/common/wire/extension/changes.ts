@@ -53,5 +53,5 @@ export function readChanges({ sql, parameters }: StatementText): {
 }
 
 function malformed(): DecodeError {
-  return new DecodeError('malformed changes of a transaction');
+  return new DecodeError("the message with a transaction's changed pages is malformed");
 }

@@ -93,5 +93,5 @@ function bigintsOf(values: unknown): bigint[] {
 }
 
 function malformed(): DecodeError {
-  return new DecodeError('malformed grant of the write lock');
+  return new DecodeError('the message that grants the write lock is malformed');
 }

@@ -55,5 +55,5 @@ export function readRestoreStep({ sql, parameters }: StatementText): RestoreStep
 }
 
 function malformed(): DecodeError {
-  return new DecodeError('malformed step of a restore');
+  return new DecodeError('a restore request is malformed');
 }

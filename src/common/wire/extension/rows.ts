@@ -134,14 +134,15 @@ export class ExtensionRowsReader {
 
   /** Decodes one batch of rows. Throws DecodeError, and any error of the `IntegerReader` given to the constructor. */
   batch(bytes: Uint8Array): Value[][] {
-    if (this.ended) throw new DecodeError('rows after the end of a row set');
+    if (this.ended) throw new DecodeError('more rows arrived after the end of the result');
     const reader = new ByteReader(bytes);
     const count = readCount(reader);
     if (this.columns === undefined) {
       const columns: string[] = [];
       for (let i = 0; i < count; i++) columns.push(readName(reader));
       this.columns = columns;
-    } else if (count !== 0) throw new DecodeError('columns in a later batch of a row set');
+    } else if (count !== 0)
+      throw new DecodeError('only the first batch of result rows may have column names');
     const rows: Value[][] = [];
     const columns = this.columns.length;
     const integer = this.#integer;
@@ -153,11 +154,12 @@ export class ExtensionRowsReader {
       if (at + 8 > end) throw new DecodeError(TOO_SHORT);
       const marker = bytes[at];
       if (marker === ROWS_END || marker === ROWS_MORE) {
-        if (at + 8 < end) throw new DecodeError('bytes after the end of a row batch');
+        if (at + 8 < end)
+          throw new DecodeError('a batch of result rows has extra bytes after its end marker');
         this.ended = marker === ROWS_END;
         return rows;
       }
-      if (columns === 0) throw new DecodeError('a row without columns');
+      if (columns === 0) throw new DecodeError('a result row has no columns');
       const types = at;
       at += typesBytes(columns);
       const values: Value[] = [];
@@ -180,7 +182,7 @@ export class ExtensionRowsReader {
           if (high !== 0 || next > end) throw new DecodeError(TOO_SHORT);
           if (type === COLUMN_TYPE.text) values.push(textOf(bytes, at, at + low));
           else if (type === COLUMN_TYPE.blob) values.push(bytes.slice(at, at + low));
-          else throw new DecodeError(`unknown type of value ${type} in a row`);
+          else throw new DecodeError(`unknown value type ${type} in a result row`);
           at = next;
         }
       }
@@ -189,7 +191,7 @@ export class ExtensionRowsReader {
   }
 }
 
-const TOO_SHORT = 'a row batch ends before its rows';
+const TOO_SHORT = 'a batch of result rows is truncated';
 const SHORT_TEXT_BYTES = 32;
 
 function textOf(bytes: Uint8Array, start: number, end: number): string {

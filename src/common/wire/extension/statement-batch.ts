@@ -55,7 +55,7 @@ export function readStatements(reader: ByteReader): StatementBatch {
   for (let texts = readCount(reader); texts > 0; texts--) {
     const sql = readName(reader);
     const count = readCount(reader);
-    if (count === 0) throw new DecodeError('a text without statements');
+    if (count === 0) throw new DecodeError('an SQL string in a batch has a repeat count of 0');
     runs.push({ sql, count });
     statements += count;
   }

@@ -157,7 +157,7 @@ function readValue(reader: ByteReader): Value {
     case COLUMN_TYPE.null:
       return null;
     default:
-      throw new DecodeError(`unknown type of value ${type}`);
+      throw new DecodeError(`unknown value type ${type} in a parameter`);
   }
 }
 
@@ -180,7 +180,7 @@ export function writeParameters(writer: ByteWriter, parameters: ExtensionParamet
 export function readParameters(reader: ByteReader): ExtensionParameters {
   const count = readCount(reader, reader.u32());
   const flags = reader.u32();
-  if (flags > NAMED) throw new DecodeError(`unknown flags of parameters ${flags}`);
+  if (flags > NAMED) throw new DecodeError(`the parameter list has the unknown flags ${flags}`);
   if (flags === NAMED) {
     const values: [string, Value][] = [];
     for (let i = 0; i < count; i++) values.push([readString(reader), readValue(reader)]);
@@ -236,5 +236,6 @@ function endOfBytes(view: DataView, at: number): number {
 
 /** Throws DecodeError if the message has unread bytes left. */
 export function expectEnd(reader: ByteReader): void {
-  if (reader.remaining !== 0) throw new DecodeError(`${reader.remaining} bytes too many`);
+  if (reader.remaining !== 0)
+    throw new DecodeError(`the message has ${reader.remaining} extra bytes at its end`);
 }

@@ -70,7 +70,7 @@ export class Lz4BlockDecoder {
 
   /** Decodes a block into `target`, from `at` up to at most `limit`. Returns the end offset. Throws DecodeError. */
   decode(block: Uint8Array, at: number, limit: number): number {
-    assert(limit <= this.target.length, 'a limit outside of the memory');
+    assert(limit <= this.target.length, 'lz4: the output limit is beyond the end of the buffer');
     this.#source.set(block);
     const start = this.#source.byteOffset;
     const end = this.#run(start, start + block.length, at, 0, limit);

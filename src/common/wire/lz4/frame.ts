@@ -127,7 +127,8 @@ export class Lz4FrameDecoder {
   }
 
   *#frame(): FieldParser {
-    if (!isLz4Frame(yield 4)) throw new DecodeError('lz4: not a frame');
+    if (!isLz4Frame(yield 4))
+      throw new DecodeError('lz4: the data does not begin with an LZ4 frame header');
     const [flags] = yield 1;
     const frame = readDescriptor(flags, yield flags & CONTENT_SIZE ? 10 : 2);
     this.contentBytes = frame.contentBytes;
@@ -137,17 +138,21 @@ export class Lz4FrameDecoder {
     for (let head = readU32(yield 4); head !== 0; head = readU32(yield 4)) {
       const bytes = head & ~STORED;
       // No valid block exceeds the frame's block size, because data that does not shrink is stored uncompressed.
-      if (bytes === 0 || bytes > frame.blockBytes) throw new DecodeError('lz4: a bad block size');
+      if (bytes === 0 || bytes > frame.blockBytes)
+        throw new DecodeError('lz4: a block has an invalid size');
       const field = yield bytes + (frame.blockChecksum ? 4 : 0);
       const content = this.#block(frame, head >= STORED, field);
       produced += content.length;
-      if (produced > limit) throw new DecodeError('lz4: the content is larger than announced');
+      if (produced > limit)
+        throw new DecodeError('lz4: the content is larger than the frame header says');
       hash.update(content);
       if (content.length > 0) this.#emit(content);
     }
     this.#blocks = undefined;
     if (produced !== (frame.contentBytes ?? produced)) {
-      throw new DecodeError(`lz4: content of ${produced} bytes instead of ${frame.contentBytes}`);
+      throw new DecodeError(
+        `lz4: the content has ${produced} bytes instead of ${frame.contentBytes}`,
+      );
     }
     if (frame.contentChecksum && readU32(yield 4) !== hash.digest()) {
       throw new DecodeError('lz4: the content has a wrong checksum');

@@ -150,7 +150,7 @@ describe('lz4 frame', () => {
     const decoder = new Lz4FrameDecoder();
     decoder.write(compress(pages(5000)).subarray(0, 15), () => undefined);
     expect(decoder.contentBytes).toBe(5000);
-    expect(() => decoder.finish()).toThrow('cut off');
+    expect(() => decoder.finish()).toThrow('truncated');
   });
 
   it('gives an error or the right content for every flipped bit', () => {

@@ -93,11 +93,13 @@ test('a header or an entry above its limit is refused before its content arrives
   const other = decoder();
   other.write(head);
   const headerBytes = LIMITS.raftHeaderBytes + 8;
-  expect(() => decoder().write(changed(8, headerBytes))).toThrow(`header of ${headerBytes}`);
+  expect(() => decoder().write(changed(8, headerBytes))).toThrow(
+    `invalid length of ${headerBytes}`,
+  );
   const entryBytes = LIMITS.raftPayloadBytes + 8;
   // The length of the entry stands before the last word.
   const tooLong = changed(head.length - 12, entryBytes);
-  expect(() => decoder().write(tooLong)).toThrow(`an entry of ${entryBytes} bytes`);
+  expect(() => decoder().write(tooLong)).toThrow(`a log entry of ${entryBytes} bytes`);
   expect(heard).toEqual([]);
   for (const bytes of payload) other.write(bytes);
   expect(heard).toHaveLength(1);

@@ -53,7 +53,9 @@ export class RaftDecoder {
       preamble.skip(6);
       const headerBytes = preamble.safe();
       if (headerBytes === 0 || headerBytes > LIMITS.raftHeaderBytes) {
-        throw new DecodeError(`a raft header of ${headerBytes} bytes`);
+        throw new DecodeError(
+          `a Raft message header has the invalid length of ${headerBytes} bytes`,
+        );
       }
       const { message, entries } = decodeRaftHeader(type, yield headerBytes);
       if (message.type === 'append-entries' && entries.length > 0) {
@@ -71,7 +73,8 @@ export class RaftDecoder {
    */
   *#entries(message: AppendEntries, headers: readonly EntryHeader[]): FieldParser {
     const tooLong = headers.find(({ dataBytes }) => dataBytes > LIMITS.raftPayloadBytes);
-    if (tooLong !== undefined) throw new DecodeError(`an entry of ${tooLong.dataBytes} bytes`);
+    if (tooLong !== undefined)
+      throw new DecodeError(`a log entry of ${tooLong.dataBytes} bytes exceeds the size limit`);
     this.arriving = message;
     for (let end = 0; end < headers.length; ) {
       const first = end;

@@ -146,12 +146,14 @@ export function decodeRaftHeader(code: number, header: Uint8Array): RaftHeader {
       ? decodeAppendEntries(reader)
       : { message: decodeMessage(code, reader), entries: [] };
   if (reader.remaining === 0) return decoded;
-  throw new DecodeError(`a raft header of ${header.length} bytes is too long for its type`);
+  throw new DecodeError(
+    `a Raft message header of ${header.length} bytes is too long for its message type`,
+  );
 }
 
 function decodeMessage(code: number, reader: ByteReader): RaftMessage {
   const message = MESSAGES.read(code, reader);
-  if (message === undefined) throw new DecodeError(`raft message type ${code} is not known`);
+  if (message === undefined) throw new DecodeError(`unknown Raft message type ${code}`);
   if (message.type !== 'request-vote') return message;
   // Old versions of dqlite do not send the flags word.
   const flags = reader.remaining > 0 ? reader.u64() : 0n;
@@ -191,8 +193,11 @@ export function batchHeaderBytes(count: number): number {
 export function writeBatchHeader(writer: ByteWriter, entries: readonly Entry[]): void {
   writer.safe(entries.length);
   for (const { term, type, data } of entries) {
-    assert(data.length % 8 === 0 && data.length > 0, 'entry data is not whole words');
-    assert(data.length <= 0xffff_fff8, 'entry data is longer than 2^32');
+    assert(
+      data.length % 8 === 0 && data.length > 0,
+      'the length of a log entry is not a positive multiple of 8 bytes',
+    );
+    assert(data.length <= 0xffff_fff8, 'a log entry is longer than 2^32 bytes');
     writer.safe(term).u32(TYPES.indexOf(type)).u32(data.length);
   }
 }
@@ -203,9 +208,10 @@ export function writeBatchHeader(writer: ByteWriter, entries: readonly Entry[]):
  */
 export function readBatchHeader(reader: ByteReader, countMax: number): EntryHeader[] {
   const count = reader.safe();
-  if (count > countMax) throw new DecodeError(`a batch of ${count} entries is above ${countMax}`);
+  if (count > countMax)
+    throw new DecodeError(`a batch of ${count} log entries exceeds the limit of ${countMax}`);
   if (count * ENTRY_HEADER_BYTES > reader.remaining) {
-    throw new DecodeError(`${count} entry headers run past the end`);
+    throw new DecodeError(`the headers of ${count} log entries run past the end of the data`);
   }
   const headers: EntryHeader[] = [];
   for (let i = 0; i < count; i++) {
@@ -214,9 +220,11 @@ export function readBatchHeader(reader: ByteReader, countMax: number): EntryHead
     reader.skip(3);
     const dataBytes = reader.u32();
     const type = TYPES[code];
-    if (type === undefined) throw new DecodeError(`entry type ${code} is not known`);
+    if (type === undefined) throw new DecodeError(`unknown log entry type ${code}`);
     if (dataBytes === 0 || dataBytes % 8 !== 0) {
-      throw new DecodeError(`entry data of ${dataBytes} bytes is not whole words`);
+      throw new DecodeError(
+        `the length of a log entry (${dataBytes} bytes) is not a positive multiple of 8`,
+      );
     }
     headers.push({ term, type, dataBytes });
   }
@@ -232,5 +240,5 @@ export function entriesFromPayload(headers: readonly EntryHeader[], payload: Uin
     end += dataBytes;
   }
   if (end === payload.length) return entries;
-  throw new DecodeError(`entry data of ${payload.length} bytes instead of ${end}`);
+  throw new DecodeError(`the log entries have ${payload.length} bytes instead of ${end}`);
 }

@@ -183,7 +183,7 @@ describe('restoring', () => {
     damaged[0] = 9;
     expect(restore(world, damaged, 50, 1000)).toMatch(/format/);
     world.others.length = 0;
-    expect(restore(world, bytes.subarray(0, bytes.length - 10), 50, 1000, 2)).toMatch(/cut off/);
+    expect(restore(world, bytes.subarray(0, bytes.length - 10), 50, 1000, 2)).toMatch(/truncated/);
     expect(world.machine.statistics().databases).toEqual([]);
     follower.world.send({ kind: 'restore-begin', id: 3, index: logIndex(90) });
     follower.world.send({ kind: 'restore-chunk', id: 3, bytes: bytes.subarray(0, 9000) });
