@@ -50,9 +50,12 @@ for (const page of documents('docs')) {
   const isListed = listed.includes(page) || dirname(page) === 'docs/spec';
   if (!isListed) errors.push(`${page}: name it in site/.vitepress/pages.js`);
 }
-for (const page of listed) {
-  if (!page.startsWith('site/') && !existsSync(join(root, page)))
-    errors.push(`site/.vitepress/pages.js: no ${page}`);
+for (const [title, page] of Object.values(PAGES).flatMap((pages) => Object.entries(pages))) {
+  // The API reference is generated, and the README is titled with the name of the product.
+  if (page.startsWith('site/') || page === 'README.md') continue;
+  if (!existsSync(join(root, page))) errors.push(`site/.vitepress/pages.js: no ${page}`);
+  else if (readFileSync(join(root, page), 'utf8').match(/^# (.*)/)?.[1] !== title)
+    errors.push(`site/.vitepress/pages.js: "${title}" is not the title of ${page}`);
 }
 
 const [limits] = readFileSync(join(root, 'src', 'common', 'base', 'limits.ts'), 'utf8').split(

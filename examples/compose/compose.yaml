@@ -1,5 +1,5 @@
-# Three nodes on one computer, to try a cluster. Their network is their own; only the HTTP ports are reachable, from this computer.
-# README.md makes the two keys. The commands differ only in --address.
+# Three nodes on one host, for trying out a cluster. They have a private network; only their HTTP ports are reachable, and only from this host.
+# README.md shows how to create the two keys. The commands differ only in --address.
 x-node: &node
   image: quorate
   build:

@@ -1,4 +1,4 @@
-// A list in the browser that shows what anybody adds, in whichever copy: http://127.0.0.1:8001
+// A live list in the browser, which shows what anybody adds on any instance: http://127.0.0.1:8001
 import { createServer } from 'node:http';
 import process from 'node:process';
 import { db } from './node.mjs';
@@ -39,7 +39,7 @@ server.listen(Number(process.env.PORT ?? 8001), '127.0.0.1', () => {
   console.log(`http://127.0.0.1:${server.address().port}`);
 });
 
-// One query for all browsers of this copy.
+// One live query serves all browsers that are connected to this instance.
 for await (const items of db.live('SELECT name FROM item ORDER BY id DESC LIMIT 50', [], {
   tables: ['item'],
 })) {

@@ -1,4 +1,4 @@
-// One copy of a service: its node, and the database that all copies share.
+// One instance of a service: its node, and the database that all instances share.
 import process from 'node:process';
 import { startNode } from 'quorate';
 

@@ -1,8 +1,8 @@
-// A lock around a service that is not in the database. Here a door that can be opened from one place only.
+// A lock that protects a service outside the database: here, a door that only one caller at a time may open.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { db, node } from './node.mjs';
 
-/** Stands for the outside service. It refuses whoever comes with a lower token than it has seen. */
+/** Stands in for the external service. It refuses a fencing token that is lower than one it has already seen. */
 class Door {
   #highest = 0;
   async use(who, token, signal) {
@@ -20,6 +20,6 @@ await Promise.all(
   ),
 );
 
-// Whoever stood still while others were at the door is refused by the door itself.
+// A holder that stalled while others used the door has an outdated token, so the door itself refuses it.
 await door.use('a sleeper', 0).catch((error) => console.log(error.message));
 await node.close();

@@ -1,4 +1,4 @@
-// Three workers in three processes. Whoever leads is killed every few seconds, and in the end everything is counted.
+// Three workers in three processes. The leader is killed every few seconds, and the results are checked at the end.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +40,7 @@ function start(address) {
     if (process.env.VERBOSE) process.stdout.write(text);
   });
   workers.set(address, worker);
-  // Whatever ends a worker, it is started again, as systemd or Kubernetes would do it.
+  // Restart a worker whenever it exits, as systemd or Kubernetes would.
   worker.once('exit', () => setTimeout(start, 1_000, address));
 }
 
@@ -57,7 +57,7 @@ await until('all three vote', async () => {
   return members.filter(({ role }) => role === 'voter').length === 3;
 });
 
-// A listener that is told of each change, and goes on by itself when the node that it asks is killed.
+// A listener that receives every change, and resumes automatically when its node is killed.
 let told = 0;
 const listening = (async () => {
   for await (const { index } of db.changes({ tables: ['result'], after: 0 })) told = index;
@@ -73,7 +73,7 @@ const killing = (async () => {
     ready.delete(leader.address);
     workers.get(leader.address).kill('SIGKILL');
     kills++;
-    // Two of three that are gone would be no test, but a standstill.
+    // Never kill two of the three nodes, or the cluster would lose its majority and stop.
     while (ready.size < 3) await sleep(100);
   }
 })();
@@ -81,7 +81,7 @@ const killing = (async () => {
 let tasks = 0;
 while (Date.now() < end) {
   tasks++;
-  // Thanks to the key it may be sent again until it is known to be there, and is there once.
+  // With the idempotency key, the write can be retried until it succeeds, and takes effect only once.
   const add = () => db.execute('INSERT INTO task (text) VALUES (?)', [text], { key: text });
   const text = `task ${tasks}`;
   while (!(await add().catch(() => false)));

@@ -1,4 +1,4 @@
-/** An application written for `@libsql/client`. It stays as it is, whoever made the client. */
+/** An application written for `@libsql/client`. The same code works with either client. */
 export async function sell(client, item, amount) {
   await client.execute(
     'create table if not exists sale (id integer primary key, item text not null, amount integer not null)',

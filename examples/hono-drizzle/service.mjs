@@ -1,4 +1,4 @@
-// One copy of a service that keeps notes: a node of the cluster, Drizzle on it, and Hono in front.
+// One instance of a notes service: a cluster node, Drizzle for the queries, and Hono for HTTP.
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { serve } from '@hono/node-server';
@@ -13,7 +13,7 @@ const { ADDRESS = '127.0.0.1:9001', PEERS, PORT = '8001', DATA = `data/${PORT}` 
 const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
 await node.ready();
 const db = drizzle({ database: node.database('notes'), schema: { note } });
-// All copies call this when they start; each migration is applied once.
+// All instances call this when they start; each migration is applied once.
 await migrate(db, { migrationsFolder: fileURLToPath(new URL('drizzle', import.meta.url)) });
 
 const app = new Hono();
@@ -30,7 +30,7 @@ app.get('/notes', async (context) => {
   return context.json(await (author ? notes.where(eq(note.author, author)) : notes));
 });
 app.onError((error, context) => {
-  // Drizzle's error has that of Quorate beneath, which says whether to try again.
+  // The cause of Drizzle's error is the QuorateError, which says whether to retry.
   const cause = error.cause?.cause ?? error;
   return context.json({ error: cause.message, retryable: cause.retryable ?? false }, 503);
 });
@@ -41,7 +41,7 @@ const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: Number(POR
 
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, () => {
-    // The node ends after the last answer, or else writes under way would end in doubt.
+    // Close the node after the last response. Otherwise, writes in progress could end with an unknown outcome.
     server.close(() => node.close());
   });
 }

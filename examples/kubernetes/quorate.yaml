@@ -1,10 +1,10 @@
-# Three nodes with an encrypted volume each, and hourly backups. README.md makes the secrets that they need.
+# Three nodes with an encrypted volume each, and hourly backups. README.md shows how to create the secrets that they need.
 apiVersion: v1
 kind: Service
 metadata:
   name: quorate
 spec:
-  # Gives each pod a name that stays. Nodes look for each other before they are ready.
+  # Gives each pod a stable name. Nodes must find each other before they are ready.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: quorate }

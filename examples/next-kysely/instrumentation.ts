@@ -4,14 +4,14 @@ export async function register(): Promise<void> {
     const { open } = await import('./notes');
     try {
       const { node } = await open();
-      // With this variable Next.js leaves the end of the process to us: the node hands its leadership over first.
+      // With this variable, Next.js lets us handle the shutdown, so that the node can hand over leadership first.
       if (process.env.NEXT_MANUAL_SIG_HANDLE) {
         const end = () => node.close().finally(() => process.exit());
         process.once('SIGTERM', end);
         process.once('SIGINT', end);
       }
     } catch (error) {
-      // The server would go on, and answer each request with an error.
+      // Exit, or the server would keep running and answer every request with an error.
       console.error(error);
       process.exit(1);
     }

@@ -1,4 +1,4 @@
-// The node of this copy of the application, and its queries.
+// The node of this instance of the application, and its queries.
 import process from 'node:process';
 import { type Generated, Kysely } from 'kysely';
 import { type QuorateNode, startNode } from 'quorate';
@@ -8,23 +8,23 @@ interface Tables {
   note: { id: Generated<number>; text: string };
 }
 
-interface Copy {
+interface Instance {
   readonly node: QuorateNode;
   readonly db: Kysely<Tables>;
 }
 
-// Next.js loads this module more than once into a process, which has one node.
-const kept = globalThis as { copy?: Promise<Copy> | undefined };
+// Next.js loads this module several times in one process, but the process must have only one node.
+const kept = globalThis as { instance?: Promise<Instance> | undefined };
 
-export function open(): Promise<Copy> {
-  kept.copy ??= start().catch((error) => {
-    kept.copy = undefined; // the next call tries again
+export function open(): Promise<Instance> {
+  kept.instance ??= start().catch((error) => {
+    kept.instance = undefined; // the next call tries again
     throw error;
   });
-  return kept.copy;
+  return kept.instance;
 }
 
-async function start(): Promise<Copy> {
+async function start(): Promise<Instance> {
   const { ADDRESS = '127.0.0.1:9001', PEERS, PORT = '3000', DATA = `data/${PORT}` } = process.env;
   const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
   try {

@@ -1,5 +1,5 @@
-// One copy of the service: a node of the cluster and an HTTP server in one process. Which release it is, its first argument says; the runner
-// starts it, tells it to stop, and hears what happens to the schema.
+// One instance of the service: a node of the cluster and an HTTP server in one process. Its first argument names the release.
+// The runner starts it, stops it, and receives its migration events.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import process from 'node:process';
@@ -30,10 +30,10 @@ const db = node.database('shop', {
   },
 });
 try {
-  // From now on the next copy may be replaced: this one serves, or waits for nothing but the end of older copies.
+  // The next instance may now be replaced: this one is serving, or is only waiting for the older instances to stop.
   await node.ready();
 } catch (error) {
-  // An older release than the schema allows ends here, before it has served anybody.
+  // A release that is too old for the schema exits here, before it has served any request.
   tell({ kind: 'turned away', text: `${error.code}: ${error.message}` });
   await node.close();
   process.exit(2);
@@ -77,7 +77,7 @@ async function answer(request) {
 
 const server = createServer((request, response) => {
   void answer(request).then(({ status, body }) => {
-    // Otherwise a connection that is kept open holds up the end.
+    // Otherwise a keep-alive connection would delay the shutdown.
     response.shouldKeepAlive = !stopping;
     response.writeHead(status, { 'content-type': 'application/json' });
     response.end(JSON.stringify(body));
@@ -87,11 +87,11 @@ server.listen(Number(port), '127.0.0.1');
 await once(server, 'listening');
 tell({ kind: 'ready', id: String(node.id) });
 await db.schema?.ready();
-// The first requests of a process are the slowest: it makes them itself before it takes some.
+// The first requests of a process are the slowest, so warm up before accepting real ones.
 for (let i = 0; i < 10; i++) await Promise.all([shop.user(0), shop.total(0)]);
 isWarm = true;
 
-/** As a deployment does it: nothing new comes in any more, what runs is finished, then the node leaves in order. */
+/** Graceful shutdown: stop accepting requests, finish the running ones, then close the node. */
 async function stop() {
   await drain();
   await db.close();
@@ -106,7 +106,7 @@ async function drain() {
   await once(server, 'close');
 }
 
-/** Before a computer is switched off in the example: its requests and the election of a leader are another story. */
+/** Runs before the example switches off a host. Lost requests and leader elections are not what this example shows. */
 async function handOver() {
   await drain();
   const leader = await node.cluster.leader();

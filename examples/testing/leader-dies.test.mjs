@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { startNode } from 'quorate';
 import { Orders } from './orders.mjs';
 
-/** Three nodes in this process, each of which has a vote. */
+/** Starts three voters in this process. */
 async function startCluster() {
   const options = { temporary: true, electionTimeoutMs: 400 };
   const first = await startNode(options);
@@ -25,7 +25,7 @@ test('orders go on when the leader dies', async () => {
   const orders = new Orders(follower.database('shop'));
   await orders.setUp();
   await orders.place('tea');
-  // Without handing anything over, as if its process were killed.
+  // Stop the leader without a handover, as if its process had been killed.
   await leader.close({ handover: false });
   assert.equal(await orders.count(), 1);
   await orders.place('coffee');

@@ -1,4 +1,4 @@
-/** What is tested: it gets its database from outside. */
+/** The code under test. Its caller supplies the database. */
 export class Orders {
   #db;
 

@@ -33,16 +33,16 @@ function story(name: string) {
   return program.finish(LIMIT_MS);
 }
 
-it('three copies go from release 1 to 3 under load, and no request fails', async () => {
+it('three instances go from release 1 to 3 under load, and no request fails', async () => {
   const { code, stdout } = await story('run.mjs');
   // The rename is applied by the first instance of release 3, while two of release 2 still serve.
   expect(stdout).toMatch(/c1 \(v3\): committed 0006_customers/);
-  expect(stdout).toMatch(/all copies are v3, and nothing is left to apply\n/);
+  expect(stdout).toMatch(/all instances are v3, and nothing is left to apply\n/);
   expect(stdout).toMatch(/\n[1-9]\d* requests, 0 failed/);
   expect(code).toBe(0);
 });
 
-it('a copy that is lost is named, excluded, refused with its old code and let in with the new', async () => {
+it('an instance that is lost is named, excluded, refused with its old code and let in with the new', async () => {
   const { code, stdout } = await story('absent-node.mjs');
   expect(stdout).toMatch(/c1 \(v2\): blocked 0005_drop_full_name/);
   expect(stdout).toMatch(/\$ quorate migrate exclude \d+/);

@@ -1,4 +1,4 @@
-// Release 2 splits the full name. Release 1 serves beside it until its last copy is gone, so both shapes are kept alike by triggers.
+// Release 2 splits the full name. Release 1 keeps serving until its last instance has stopped, so triggers keep the old and new columns in sync.
 import { batchMigration, defineMigrations, sqlMigration } from 'quorate';
 import { handlers as before, entries as released } from './v1.mjs';
 

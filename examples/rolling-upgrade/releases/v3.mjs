@@ -1,5 +1,5 @@
 // Release 3 renames a table and a column, which takes one plain migration: release 2 keeps its names while it runs.
-// It also counts money in cents. What ALTER TABLE cannot do at the end (a CHECK, no column for euros) is a rebuild of the table.
+// It also counts money in cents. The last step rebuilds the table, to add a CHECK constraint and drop the column for euros.
 import { batchMigration, defineMigrations, rebuildTable, sqlMigration } from 'quorate';
 import { entries as released } from './v2.mjs';
 

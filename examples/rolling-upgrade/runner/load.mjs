@@ -1,8 +1,8 @@
 const FAILURES_SHOWN = 5;
 
 /**
- * Requests at a constant rate, whether or not earlier ones were answered: each once, to the next copy that the balancer knows to be up, with a
- * deadline and without a retry. An answer with wrong content is a failure too.
+ * Sends requests at a constant rate, whether or not earlier ones were answered. Each goes to the next instance that is up, has a deadline,
+ * and is never retried. A response with the wrong content also counts as a failure.
  */
 export class Load {
   requests = 0;
@@ -10,16 +10,16 @@ export class Load {
   slowestMs = 0;
   /** @type {string[]} */
   failures = [];
-  #copies;
+  #instances;
   #deadlineMs;
   #timer;
   #turn = 0;
   #users = [];
   #running = new Set();
 
-  /** @param {import('./copy.mjs').Copy[]} copies */
-  constructor(copies, { perSecond, deadlineMs }) {
-    this.#copies = copies;
+  /** @param {import('./instance.mjs').Instance[]} instances */
+  constructor(instances, { perSecond, deadlineMs }) {
+    this.#instances = instances;
     this.#deadlineMs = deadlineMs;
     this.#timer = setInterval(() => {
       const one = this.#visit().finally(() => this.#running.delete(one));
@@ -32,7 +32,7 @@ export class Load {
     await Promise.all(this.#running);
   }
 
-  /** What one user does: signs up, or comes back and orders. Users met before are asked for on whatever release answers now. */
+  /** Simulates one user, who signs up, or returns and places an order. A returning user may be served by any release. */
   async #visit() {
     const n = this.#turn++;
     if (n % 3 === 0 || this.#users.length === 0) {
@@ -57,7 +57,7 @@ export class Load {
       { user: user.id, cents },
       ({ id }) => id > 0,
     );
-    // Whether an order that failed counts is not known.
+    // After a failed request, it is unknown whether the order was stored.
     if (order === undefined) return;
     user.cents += cents;
     await this.#request(
@@ -69,14 +69,14 @@ export class Load {
     this.#users.push(user);
   }
 
-  /** The answer, or undefined when the request has failed. */
+  /** Returns the response, or undefined if the request failed. */
   async #request(method, path, body, isRight) {
-    const up = this.#copies.filter((copy) => copy.up);
-    const copy = up[this.requests % up.length];
+    const up = this.#instances.filter((instance) => instance.up);
+    const instance = up[this.requests % up.length];
     const began = performance.now();
     this.requests++;
     try {
-      const response = await fetch(copy.url + path, {
+      const response = await fetch(instance.url + path, {
         method,
         body: body === undefined ? null : JSON.stringify(body),
         signal: AbortSignal.timeout(this.#deadlineMs),
@@ -91,7 +91,7 @@ export class Load {
     } catch (error) {
       this.failed++;
       const cause = error.cause === undefined ? '' : ` (${error.cause.message})`;
-      const told = `${method} ${path} at ${copy?.name} (${copy?.release}): ${error.message}${cause}`;
+      const told = `${method} ${path} at ${instance?.name} (${instance?.release}): ${error.message}${cause}`;
       if (this.failures.length < FAILURES_SHOWN) this.failures.push(told);
       return undefined;
     }

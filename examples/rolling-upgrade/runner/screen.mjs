@@ -2,7 +2,7 @@ import process from 'node:process';
 
 const EVERY_MS = 500;
 
-/** The table: redrawn in place on a terminal, one line a second elsewhere. */
+/** The status table. It is redrawn in place on a terminal, and otherwise printed as one line per second. */
 export class Screen {
   #stage;
   #timer;
@@ -11,13 +11,13 @@ export class Screen {
   #stopped = false;
   #schema;
 
-  /** @param {{ copies: import('./copy.mjs').Copy[], load: import('./load.mjs').Load | undefined }} stage */
+  /** @param {{ instances: import('./instance.mjs').Instance[], load: import('./load.mjs').Load | undefined }} stage */
   constructor(stage) {
     this.#stage = stage;
     this.#timer = setInterval(() => void this.#look(), EVERY_MS);
   }
 
-  /** A line that stays, above the table. */
+  /** Prints a permanent line above the table. */
   say(text) {
     this.#clear();
     console.log(text);
@@ -30,10 +30,12 @@ export class Screen {
   }
 
   async #look() {
-    const copy = this.#stage.copies.find(({ up }) => up);
-    if (copy !== undefined) {
+    const instance = this.#stage.instances.find(({ up }) => up);
+    if (instance !== undefined) {
       try {
-        const response = await fetch(`${copy.url}/schema`, { signal: AbortSignal.timeout(400) });
+        const response = await fetch(`${instance.url}/schema`, {
+          signal: AbortSignal.timeout(400),
+        });
         if (response.ok) [this.#schema] = await response.json();
       } catch {
         // The table shows what was last known; the load counts what fails.
@@ -46,7 +48,7 @@ export class Screen {
   }
 
   #rows() {
-    const { copies, load } = this.#stage;
+    const { instances, load } = this.#stage;
     const schema = this.#schema;
     const pending = schema?.pending.map(({ name, kind, blockedBy }) => {
       const waits = blockedBy.length > 0 ? ` waits for ${blockedBy.join(', ')}` : '';
@@ -54,9 +56,9 @@ export class Screen {
     });
     return [
       '',
-      '  copy  release  state',
-      ...copies.map(
-        ({ name, release, state }) => `  ${name.padEnd(5)} ${release.padEnd(8)} ${state}`,
+      '  instance  release  state',
+      ...instances.map(
+        ({ name, release, state }) => `  ${name.padEnd(9)} ${release.padEnd(8)} ${state}`,
       ),
       `  schema version ${schema?.version ?? '-'}, floor ${floorOf(schema)}`,
       ...(pending ?? []),
@@ -65,8 +67,8 @@ export class Screen {
   }
 
   #line() {
-    const { copies, load } = this.#stage;
-    const releases = copies.map(({ release, up }) => (up ? release : `(${release})`)).join(' ');
+    const { instances, load } = this.#stage;
+    const releases = instances.map(({ release, up }) => (up ? release : `(${release})`)).join(' ');
     const { version = '-' } = this.#schema ?? {};
     return `  ${releases} | schema ${version}, floor ${floorOf(this.#schema)} | requests ${load?.requests ?? 0}, failed ${load?.failed ?? 0}`;
   }
@@ -83,7 +85,7 @@ export class Screen {
   }
 }
 
-/** What code must know at least: the newest migration applied that breaks code which does not know it. */
+/** Returns the floor: the newest applied migration that an instance must know in order to run. */
 function floorOf(schema) {
   const breaking = schema?.applied.filter(({ kind }) => kind === 'contract' || kind === 'breaking');
   return breaking?.at(-1)?.name ?? '-';

@@ -3,19 +3,19 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { Copy } from './copy.mjs';
+import { Instance } from './instance.mjs';
 import { Load } from './load.mjs';
 import { Screen } from './screen.mjs';
 
 const NOTEWORTHY = new Set(['committed', 'blocked', 'failed', 'stuck', 'fenced', 'turned away']);
 
 /**
- * Three copies on this computer, the load and the screen; whatever ends the story, nothing of it is left. `pauses` are in seconds and
- * shorter with --short.
+ * Three instances on this host, the load generator and the display. Everything is cleaned up, however the scenario ends.
+ * `pauses` are in seconds, and are shorter with --short.
  */
 export class Stage {
-  /** @type {Copy[]} */
-  copies = [];
+  /** @type {Instance[]} */
+  instances = [];
   /** @type {Load | undefined} */
   load;
   screen = new Screen(this);
@@ -33,7 +33,7 @@ export class Stage {
       await story(stage);
       await stage.#close();
     } catch (error) {
-      stage.screen.say(`the story ended early: ${error.stack}`);
+      stage.screen.say(`the scenario ended early: ${error.stack}`);
       process.exitCode = 1;
     } finally {
       await clean();
@@ -49,22 +49,22 @@ export class Stage {
     return new Promise((resolve) => setTimeout(resolve, seconds * (this.short ? 150 : 1000)));
   }
 
-  /** Stops a copy in order and starts it as another release. */
-  async upgrade(copy, version) {
-    this.say(`${copy.name}: ${copy.release} -> ${version}`);
-    await copy.stop();
-    await copy.start(version);
+  /** Stops an instance gracefully, and restarts it with another release. */
+  async upgrade(instance, version) {
+    this.say(`${instance.name}: ${instance.release} -> ${version}`);
+    await instance.stop();
+    await instance.start(version);
     await this.pause(3);
   }
 
-  /** What is left to apply, as a copy that serves sees it. */
+  /** Returns the pending migrations, as a serving instance sees them. */
   async status() {
-    const copy = this.copies.find(({ up }) => up);
-    const [status] = await (await fetch(`${copy?.url}/schema`)).json();
+    const instance = this.instances.find(({ up }) => up);
+    const [status] = await (await fetch(`${instance?.url}/schema`)).json();
     return status;
   }
 
-  /** Waits until the database says that something is so. */
+  /** Waits until the migration status meets a condition. */
   async until(what, reached) {
     const deadline = performance.now() + 30_000;
     while (!reached(await this.status())) {
@@ -81,7 +81,7 @@ export class Stage {
       .map((port) => `127.0.0.1:${port}`)
       .sort();
     for (let i = 0; i < 3; i++) {
-      const copy = new Copy({
+      const instance = new Instance({
         name: `c${i + 1}`,
         dir: join(this.#root, String(i + 1)),
         address: peers[i],
@@ -90,15 +90,15 @@ export class Stage {
         threads: !this.short,
         onEvent: (of, event) => this.#hear(of, event),
       });
-      this.copies.push(copy);
+      this.instances.push(instance);
     }
-    await Promise.all(this.copies.map((copy) => copy.start('v1')));
-    this.say('three copies of v1 serve; the load begins');
-    // In a test on a busy computer, wrong and refused requests count, not slow ones.
+    await Promise.all(this.instances.map((instance) => instance.start('v1')));
+    this.say('three instances of v1 serve; the load begins');
+    // In a test on a busy machine, only wrong and refused responses count as failures, not slow ones.
     const rate = this.short
       ? { perSecond: 15, deadlineMs: 10_000 }
       : { perSecond: 25, deadlineMs: 1000 };
-    this.load = new Load(this.copies, rate);
+    this.load = new Load(this.instances, rate);
     await this.pause(4);
   }
 
@@ -114,10 +114,10 @@ export class Stage {
     if (failed > 0) process.exitCode = 1;
   }
 
-  /** A copy repeats what blocks it; people want to read it once. */
-  #hear(copy, { kind, name = '', text = '' }) {
+  /** An instance reports repeatedly what blocks it, so print each message only once. */
+  #hear(instance, { kind, name = '', text = '' }) {
     if (!NOTEWORTHY.has(kind)) return;
-    const line = `  ${copy.name} (${copy.release}): ${kind} ${name}${text === '' ? '' : `\n      ${text}`}`;
+    const line = `  ${instance.name} (${instance.release}): ${kind} ${name}${text === '' ? '' : `\n      ${text}`}`;
     if (this.#told.has(line)) return;
     this.#told.add(line);
     this.screen.say(line);
@@ -125,12 +125,12 @@ export class Stage {
 
   async #clean() {
     this.screen.stop();
-    await Promise.all(this.copies.map((copy) => copy.kill()));
+    await Promise.all(this.instances.map((instance) => instance.kill()));
     rmSync(this.#root, { recursive: true, force: true });
   }
 }
 
-/** Ports that are free now, all different: they are held until the last is known. */
+/** Returns distinct free ports. Each stays bound until all have been chosen. */
 async function freePorts(count) {
   const servers = await Promise.all(
     Array.from({ length: count }, () => {

@@ -5,20 +5,20 @@ import { fileURLToPath } from 'node:url';
 
 const SERVICE = fileURLToPath(new URL('../service.mjs', import.meta.url));
 
-/** One copy of the service as the runner and the load balancer see it: a directory, two addresses, and a process of some release. */
-export class Copy {
-  /** The load balancer sends requests here, since `/serving` says so. */
+/** One instance of the service as the runner and the load balancer see it: a directory, two addresses, and a process of some release. */
+export class Instance {
+  /** True while the `/serving` check passes, so that the load balancer sends requests here. */
   up = false;
   state = 'not started';
   release = '';
-  /** Identifier of the node, which is what operators name. */
+  /** The node's ID, which operators pass to commands. */
   id = '';
   #child;
   #told = [];
   #listeners = new Set();
   #options;
 
-  /** @param {{ name: string, dir: string, address: string, port: number, peers: string[], onEvent: (copy: Copy, event: any) => void, threads: boolean }} options */
+  /** @param {{ name: string, dir: string, address: string, port: number, peers: string[], onEvent: (instance: Instance, event: any) => void, threads: boolean }} options */
   constructor(options) {
     this.#options = options;
   }
@@ -35,7 +35,7 @@ export class Copy {
     return `http://127.0.0.1:${this.#options.port}`;
   }
 
-  /** Resolves when it serves; throws what it says when it is refused, or its migration fails. */
+  /** Resolves when the instance is serving. Throws its error if it is refused or its migration fails. */
   async start(version) {
     const { dir, address, port, peers, threads } = this.#options;
     this.state = 'starting';
@@ -65,7 +65,7 @@ export class Copy {
     return response?.ok === true;
   }
 
-  /** As a rolling deployment does: first out of the balancer, then the process in order. */
+  /** Stops the instance as a rolling deployment does: removes it from the load balancer, then shuts it down gracefully. */
   async stop() {
     this.up = false;
     this.state = 'stopping';
@@ -74,7 +74,7 @@ export class Copy {
     this.state = 'stopped';
   }
 
-  /** Its computer goes away, without a word to anybody. */
+  /** Simulates the sudden loss of the instance's host. */
   async lose() {
     this.up = false;
     this.#child?.send('hand-over');
@@ -97,7 +97,7 @@ export class Copy {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** The first event of one of these kinds since the start, now or later. */
+  /** Waits for the first event of one of these kinds since the start, which may already have happened. */
   #heard(...kinds) {
     return new Promise((resolve) => {
       const look = () => {
