@@ -86,7 +86,7 @@ describe('a release that lacks a rename (E10, M24)', () => {
       'create table backup as select * from user',
       'alter table user rename column full_name to title',
     ]) {
-      expect(answer(old, sql)).toMatch(/^RENAMED: this statement defines/);
+      expect(answer(old, sql)).toMatch(/^RENAMED: this schema change involves/);
     }
     rows(old, 'create table if not exists user (id integer primary key, full_name text)');
     expect(rows(pair.writer, 'select sql from sqlite_schema')).toEqual(before);
@@ -100,7 +100,9 @@ describe('a release that lacks a rename (E10, M24)', () => {
     rows(old, 'begin immediate');
     rows(old, 'create table other (a)');
     expect(one(old, 'select name from pet')).toBe('Rex');
-    expect(answer(old, 'update pet set owner = 2')).toMatch(/^RENAMED: .*temporary trigger on pet/);
+    expect(answer(old, 'update pet set owner = 2')).toMatch(
+      /^RENAMED: .*temporary trigger on the table pet/,
+    );
     rows(old, 'commit');
     rows(old, 'update pet set owner = 2');
     expect(one(old, 'select count(*) from seen')).toBe(1);

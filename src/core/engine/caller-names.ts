@@ -143,7 +143,7 @@ export class CallerNames {
     if (table === undefined || query.isExplain) return;
     query.release();
     throw renamed(
-      `this query reads sqlite_sequence, where a newer release has renamed ${table.old} to ${table.stored}: run it from that release`,
+      `this query cannot read sqlite_sequence, because a newer release of the application has renamed the table ${table.old} to ${table.stored}: run the query from the newer release`,
     );
   }
 
@@ -259,7 +259,7 @@ export class CallerNames {
     if (table === undefined || statement.readonly) return statement;
     statement.release();
     throw renamed(
-      `this connection has a temporary trigger on ${table}, which a migration has renamed, and the trigger would not run: drop it, or deploy the newer release`,
+      `this connection has a temporary trigger on the table ${table}, which a migration has renamed, so the trigger would not run: drop the trigger, or deploy the newer release of the application`,
     );
   }
 
@@ -307,19 +307,19 @@ function dependsOnNames(older: OlderRelease, sql: string, columns: readonly stri
 
 function cannotDefine(): QuorateError {
   return renamed(
-    'this statement defines something with a name that a newer release has renamed: run it from that release',
+    'this schema change involves a table or column that a newer release of the application has renamed: run the statement from the newer release',
   );
 }
 
 function namesLost(cause: QuorateError | undefined): QuorateError {
   const reason = cause === undefined ? '' : ` (${cause.message})`;
   return renamed(
-    `this release uses names that a newer one has renamed, and the schema was changed since${reason}: run the statement in a transaction that does not change the schema, or deploy the newer release`,
+    `this release of the application uses table or column names that a newer release has renamed, and the old names do not work here because the schema was changed since${reason}: run the statement in a transaction that does not change the schema, or deploy the newer release`,
   );
 }
 
 function cannotRewrite(): QuorateError {
   return renamed(
-    'this statement depends on a name that a migration has renamed, and cannot be rewritten safely: write the new name, qualify each column with its table, or open the database with its migrations (option schema)',
+    'this statement depends on a table or column that a migration has renamed, and cannot be rewritten safely: use the new name, qualify each column with its table, or pass your migrations in the "schema" option when you open the database',
   );
 }

@@ -124,9 +124,7 @@ describe('a statement that a rename has given a second meaning (E10)', () => {
     rows(either, 'create temp table wanted (owner unique, name)');
     const upsert = (query: string): string =>
       `insert into wanted ${query} on conflict (owner) do update set name = 1`;
-    expect(answer(either, upsert(`select * from pet where ${OWNS_REX}`))).toMatch(
-      /cannot be checked/,
-    );
+    expect(answer(either, upsert(`select * from pet where ${OWNS_REX}`))).toMatch(/cannot verify/);
     expect(answer(either, upsert('select * from pet where true'))).toEqual([]);
   });
 });

@@ -78,7 +78,7 @@ function readingOf(
   if (!(translation instanceof QuorateError)) return { translator, translation };
   if (asStored !== undefined && isCompared(asStored) && translator.isBlindTo(asStored, quotes)) {
     throw renamed(
-      'this statement uses a renamed column together with a temporary table or an uncommitted definition, and cannot be checked: split it, or open the database with its migrations (option schema)',
+      'this statement uses a renamed column together with a temporary table or an uncommitted schema change, so Quorate cannot verify that the rename leaves its meaning unchanged: split the statement, or pass your migrations in the "schema" option when you open the database',
     );
   }
   return undefined;
@@ -159,7 +159,7 @@ function areSame(
 function severalMeanings(readings: readonly Reading[], sql: string): QuorateError {
   const renames = new Set(readings.flatMap(({ translator }) => translator.words.renamesIn(sql)));
   return renamed(
-    `this statement does not mean the same before and after the rename of ${[...renames].join(', ')}: qualify each column with its table, put strings in single quotes and join with ON, or open the database with its migrations (option schema)`,
+    `this statement does not mean the same before and after the rename of ${[...renames].join(', ')}: qualify each column with its table, put strings in single quotes and join with ON, or pass your migrations in the "schema" option when you open the database`,
   );
 }
 
