@@ -36,7 +36,7 @@ const REFERENCE = new RegExp(`\\breferences\\b[^]*${RESERVED_PREFIX}`, 'i');
 const RAW_MODULES = new Set(['sqlite_dbpage', 'dbstat']);
 
 /** The arguments of one authorizer call while SQLite compiles a statement. undefined = null pointer. */
-export interface AuthorizerQuestion {
+export interface AuthorizerRequest {
   readonly action: number;
   readonly first: string | undefined;
   readonly second: string | undefined;
@@ -83,7 +83,7 @@ function isDefinition(action: number): boolean {
 
 /** Returns why a statement is refused (fsm.md §7, M17, S20); undefined = this action is allowed (E6). */
 export function refusalOf(
-  request: AuthorizerQuestion,
+  request: AuthorizerRequest,
   context: AuthorizerContext,
 ): Refusal | undefined {
   const message = forbidden(request);
@@ -94,7 +94,7 @@ export function refusalOf(
   return reserved === undefined ? undefined : { code: 'RESERVED_TABLE', message: reserved };
 }
 
-function forbidden({ action, first, second }: AuthorizerQuestion): string | undefined {
+function forbidden({ action, first, second }: AuthorizerRequest): string | undefined {
   if (action === ACTION.PRAGMA) return pragmaRefusal((first ?? '').toLowerCase(), second);
   if (action === ACTION.ATTACH) {
     return first === ''
@@ -111,7 +111,7 @@ function forbidden({ action, first, second }: AuthorizerQuestion): string | unde
 }
 
 function reservedRefusal(
-  request: AuthorizerQuestion,
+  request: AuthorizerRequest,
   context: AuthorizerContext,
 ): string | undefined {
   const { action, first, second, schema, source } = request;
@@ -135,19 +135,19 @@ function reservedRefusal(
 }
 
 /** Whether a statement creates, alters or drops anything in the main database, even Quorate's lock and job tables. */
-export function changesObjects({ action, first, schema }: AuthorizerQuestion): boolean {
+export function changesObjects({ action, first, schema }: AuthorizerRequest): boolean {
   if (action === ACTION.ALTER_TABLE) return first === 'main';
   // Creating a table named `sqlite_…` is not treated as a schema change, because ANALYZE creates such tables.
   return isDefinition(action) && schema === 'main' && first?.startsWith('sqlite_') !== true;
 }
 
 /** Whether a statement changes the application's schema, not just temporary objects or Quorate's own tables. */
-export function definesSchema(request: AuthorizerQuestion): boolean {
+export function definesSchema(request: AuthorizerRequest): boolean {
   return changesObjects(request) && !COORDINATION.test(request.first ?? '');
 }
 
 /** Whether a statement leaves session state in its connection, such as a temporary table or a setting (M11). */
-export function makesSessionState(request: AuthorizerQuestion): boolean {
+export function makesSessionState(request: AuthorizerRequest): boolean {
   const { action, first, second, schema } = request;
   if (action === ACTION.PRAGMA) {
     // `PRAGMA temp.user_version = 1` writes to the temporary database, which belongs to the connection.

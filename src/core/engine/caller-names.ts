@@ -1,6 +1,6 @@
 import { must, QuorateError, utf8 } from '../../common/base/index.ts';
 import { createsFromQuery, findOutside, firstKeyword, wordsOf } from '../../common/sql/index.ts';
-import { ACTION, type AuthorizerQuestion } from './authorizer.ts';
+import { ACTION, type AuthorizerRequest } from './authorizer.ts';
 import { changesSchema } from './bytecode.ts';
 import { EARLIER_ROW_QUERY, rowQueryWithOldNames } from './earlier-row-reader.ts';
 import type { DoubleQuotes } from './exact-names.ts';
@@ -45,7 +45,7 @@ export class CallerNames {
   }
 
   /** Whether the authorizer is asked about one of the caller's `nullColumns`. */
-  readsAsNull({ action, first, second }: AuthorizerQuestion): boolean {
+  readsAsNull({ action, first, second }: AuthorizerRequest): boolean {
     const { nullColumns } = this.#naming;
     return (
       action === ACTION.READ && nullColumns.length > 0 && nullColumns.includes(`${first}.${second}`)

@@ -4,7 +4,7 @@ import { ACTION } from './authorizer.ts';
 import { bytecodeOf } from './bytecode.ts';
 import type { DoubleQuotes } from './exact-names.ts';
 import { type Compile, orSqlError, type PlainConnection } from './plain-connection.ts';
-import { withBackquotes } from './respellings.ts';
+import { withBackquotes } from './renamed-identifiers.ts';
 import type { Statement } from './statement.ts';
 import type { Translation, Translator } from './translator.ts';
 

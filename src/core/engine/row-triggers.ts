@@ -1,5 +1,5 @@
 import { NOW_MS, quoteIdentifier, quoteText, ROW_LOG } from '../../common/sql/index.ts';
-import { ACTION, type AuthorizerQuestion } from './authorizer.ts';
+import { ACTION, type AuthorizerRequest } from './authorizer.ts';
 import { NestedQuery, type RawConnection } from './nested-query.ts';
 import { VALUE_BYTES } from './row-encoding.ts';
 import { ENTRY_BYTES, LOG_BYTES } from './row-entries.ts';
@@ -33,7 +33,7 @@ const KEYS = `
  * the trigger's INSERTs, reads NULL for `offset` so that no old entry is deleted, and writes no page to empty the table
  * of replaced rows.
  */
-export function isTriggerWork({ action, first, second, source }: AuthorizerQuestion): boolean {
+export function isTriggerWork({ action, first, second, source }: AuthorizerRequest): boolean {
   if (source?.startsWith(`${ROW_LOG}_`) !== true) return false;
   if (first !== ROW_LOG && first !== `${ROW_LOG}_replaced`) return false;
   if (action === ACTION.READ) return second === 'offset';

@@ -12,12 +12,12 @@ import {
   type PlainConnection,
 } from './plain-connection.ts';
 import { hasUncommittedSchema, privateTablesSql } from './private-tables.ts';
-import { RenamedWords } from './respellings.ts';
+import { RenamedIdentifiers } from './renamed-identifiers.ts';
 import type { Statement, WrittenAs } from './statement.ts';
 
 /** Maximum number of translations that are remembered, and the length of the longest statement among them. */
-const REMEMBERED_MAX = 256;
-const REMEMBERED_CHARACTERS_MAX = 16 * 1024;
+const CACHED_MAX = 256;
+const CACHED_CHARACTERS_MAX = 16 * 1024;
 
 /** The statistics of ANALYZE go by the names of tables. With them, the two helpers could choose other query plans. */
 const WITHOUT_STATISTICS = [
@@ -51,18 +51,18 @@ interface Helpers {
  * it to the same program as it does the original with the old names. Two helper connections do the compiling.
  */
 export class Translator {
-  readonly words: RenamedWords;
+  readonly words: RenamedIdentifiers;
   readonly #connection: PlainConnection;
   readonly #undone: readonly Rename[];
   #helpers: Helpers | undefined;
   /** Translated texts by their original, for the schema with the cookie `#schema`. */
-  readonly #remembered = new Map<string, string | undefined>();
+  readonly #cache = new Map<string, string | undefined>();
   #schema: number | undefined;
   /** The statements that have given the helpers the private tables of the connection. */
   #privateTables = '';
 
   constructor(connection: PlainConnection, undone: readonly Rename[]) {
-    this.words = new RenamedWords(undone);
+    this.words = new RenamedIdentifiers(undone);
     this.#connection = connection;
     this.#undone = undone;
   }
@@ -101,7 +101,7 @@ export class Translator {
       this.close();
       helpers = this.#loaded(pin);
     }
-    this.#remembered.clear();
+    this.#cache.clear();
     try {
       for (const helper of [helpers.old, helpers.stored]) executeUnchecked(helper, privateTables);
     } catch (error) {
@@ -127,7 +127,7 @@ export class Translator {
     fork.begin(pin.version, pin);
     const helpers = this.#helpers ?? this.#open(fork);
     if (this.#schema !== pin.version.schema) {
-      this.#remembered.clear();
+      this.#cache.clear();
       this.#schema = pin.version.schema;
     }
     for (const schema of helpers.schemas) if (!schema.isLoaded()) schema.load();
@@ -152,14 +152,14 @@ export class Translator {
 
   #translate(helpers: Helpers, compile: Compile, allowed: DoubleQuotes): Translation | undefined {
     const exact = orSqlError(() => compile(helpers.old, 'names'));
-    if (!(exact instanceof QuorateError)) return exact && this.#respell(helpers, exact, 'names');
+    if (!(exact instanceof QuorateError)) return exact && this.#rewrite(helpers, exact, 'names');
     if (allowed === 'names') throw exact;
     const lenient = compile(helpers.old, allowed);
-    return lenient && this.#respell(helpers, lenient, allowed);
+    return lenient && this.#rewrite(helpers, lenient, allowed);
   }
 
   /** Releases the statement, which was compiled with the old names, and returns its translation. */
-  #respell(helpers: Helpers, statement: Statement, quotes: DoubleQuotes): Translation {
+  #rewrite(helpers: Helpers, statement: Statement, quotes: DoubleQuotes): Translation {
     const { sql, tail } = statement;
     const written = { sql, tail, columnNames: statement.columns.names };
     const isDefinition = statement.changesObjects && !statement.isExplain;
@@ -168,18 +168,18 @@ export class Translator {
       const isNeeded = changesSchema(helpers.old, sql, quotes);
       return { written, quotes, isDefinition, sql: isNeeded ? undefined : NO_DEFINITION };
     }
-    if (this.#remembered.has(sql)) {
-      return { written, quotes, isDefinition, sql: this.#remembered.get(sql) };
+    if (this.#cache.has(sql)) {
+      return { written, quotes, isDefinition, sql: this.#cache.get(sql) };
     }
     const found = this.#search(helpers, sql, quotes);
-    if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.clear();
-    if (sql.length <= REMEMBERED_CHARACTERS_MAX) this.#remembered.set(sql, found);
+    if (this.#cache.size >= CACHED_MAX) this.#cache.clear();
+    if (sql.length <= CACHED_CHARACTERS_MAX) this.#cache.set(sql, found);
     return { written, quotes, isDefinition, sql: found };
   }
 
   #search({ old, stored }: Helpers, sql: string, quotes: DoubleQuotes): string | undefined {
     const meant = bytecodeOf(old, sql, quotes).join('\n');
-    for (const guess of this.words.respellings(sql)) {
+    for (const guess of this.words.candidates(sql)) {
       if (orSqlError(() => bytecodeOf(stored, guess, quotes).join('\n')) === meant) return guess;
     }
     return undefined;

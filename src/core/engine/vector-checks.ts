@@ -1,5 +1,5 @@
 import { isVectorDefinition, quoteIdentifier } from '../../common/sql/index.ts';
-import type { AuthorizerQuestion } from './authorizer.ts';
+import type { AuthorizerRequest } from './authorizer.ts';
 import { NestedQuery, type RawConnection, SqlError } from './nested-query.ts';
 import { InvalidVectorIndex } from './vector-definition.ts';
 import { type VectorIndex, vectorDefinitions, vectorIndex } from './vector-index.ts';
@@ -37,7 +37,7 @@ function createsIndex({ sql, definesSchema }: WritingStatement): boolean {
 }
 
 /** Whether an action drops a trigger of `VectorChecks`, as DROP TABLE does. It is neither forbidden nor session state. */
-export function dropsVectorCheck({ action, first }: AuthorizerQuestion): boolean {
+export function dropsVectorCheck({ action, first }: AuthorizerRequest): boolean {
   return action === DROP_TEMP_TRIGGER && first?.startsWith(PREFIX) === true;
 }
 

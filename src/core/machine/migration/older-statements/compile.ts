@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { isInternalName } from '../../../../common/migration-rules/index.ts';
-import { ACTION, type AuthorizerQuestion, type Connection } from '../../../engine/index.ts';
+import { ACTION, type AuthorizerRequest, type Connection } from '../../../engine/index.ts';
 import type { SchemaSql } from '../sql.ts';
 
 /**
@@ -27,7 +27,7 @@ export function compile(connection: Connection, statement: string): Compiled | s
   const deletes = new Set<string>();
   const updates = new Map<string, Set<string>>();
   const sources = new Set<string>();
-  connection.onAccess = ({ action, first = '', second = '', source }: AuthorizerQuestion): void => {
+  connection.onAccess = ({ action, first = '', second = '', source }: AuthorizerRequest): void => {
     // Quorate's own triggers, which log changed rows, follow every change of the schema.
     if (source !== undefined && isInternalName(source)) return;
     if (source !== undefined) sources.add(source.toLowerCase());

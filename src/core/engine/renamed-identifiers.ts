@@ -1,16 +1,16 @@
 import { find, type Rename, type Word, wordsOf } from '../../common/sql/index.ts';
 
-/** Maximum number of texts that are proposed in each of the two rounds of `respellings`. */
+/** Maximum number of texts that are proposed in each of the two rounds of `candidates`. */
 const PROPOSALS_MAX = 128;
 
 /** Tokens that may stand for a name. SQLite also accepts a string where it expects one. */
 const NAMING_TOKENS: ReadonlySet<Word['kind']> = new Set(['word', 'quoted', 'text']);
 
 /** The old and the new names of a list of renames, in lower case. */
-export class RenamedWords {
+export class RenamedIdentifiers {
   /** For each old name, the stored names that it may stand for. */
   readonly #successors = new Map<string, string[]>();
-  readonly #fresh = new Set<string>();
+  readonly #newNames = new Set<string>();
   /** Tables in which a column was renamed, also under the names that they got later. */
   readonly #tables = new Set<string>();
   readonly #oldTables = new Set<string>();
@@ -24,7 +24,7 @@ export class RenamedWords {
       const later = this.#successors.get(fresh) ?? [];
       const known = this.#successors.get(old) ?? [];
       this.#successors.set(old, [...new Set([...known, ...later, to])]);
-      this.#fresh.add(fresh);
+      this.#newNames.add(fresh);
       if (table === undefined) this.#oldTables.add(old);
       else {
         const names = [table, ...(this.#successors.get(table.toLowerCase()) ?? [])];
@@ -45,11 +45,11 @@ export class RenamedWords {
   }
 
   hasNewName(sql: string): boolean {
-    return namesIn(sql).some((name) => this.#fresh.has(name));
+    return namesIn(sql).some((name) => this.#newNames.has(name));
   }
 
   isNewName(name: string): boolean {
-    return this.#fresh.has(name.toLowerCase());
+    return this.#newNames.has(name.toLowerCase());
   }
 
   isOldTable(name: string): boolean {
@@ -76,49 +76,49 @@ export class RenamedWords {
    * text. An old name may also be that of another table's column, an alias or a function, so only SQLite can tell which
    * guess is right. The first round treats alike all tokens that look alike, and the second varies each on its own.
    */
-  *respellings(sql: string): Generator<string> {
+  *candidates(sql: string): Generator<string> {
     const words = wordsOf(sql);
-    const places = words.flatMap((word, at) => {
+    const occurrences = words.flatMap((word, at) => {
       const names =
         NAMING_TOKENS.has(word.kind) && this.#successors.get(word.written.toLowerCase());
       if (!names) return [];
       const qualifier = words[at - 1]?.text === '.' ? words[at - 2]?.text : '';
-      const look = [qualifier, sql.slice(word.start, word.end), words[at + 1]?.text === '('];
-      return { word, names, look: JSON.stringify(look) };
+      const context = [qualifier, sql.slice(word.start, word.end), words[at + 1]?.text === '('];
+      return { word, names, context: JSON.stringify(context) };
     });
     yield sql;
-    yield* variations(sql, places);
-    if (new Set(places.map(({ look }) => look)).size === places.length) return;
+    yield* variations(sql, occurrences);
+    if (new Set(occurrences.map(({ context }) => context)).size === occurrences.length) return;
     yield* variations(
       sql,
-      places.map((place, i) => ({ ...place, look: String(i) })),
+      occurrences.map((occurrence, i) => ({ ...occurrence, context: String(i) })),
     );
   }
 }
 
 /** A token that spells an old name, and the stored names that it may stand for. */
-interface Place {
+interface Occurrence {
   readonly word: Word;
   readonly names: readonly string[];
-  /** Places with the same look get the same replacement. */
-  readonly look: string;
+  /** Occurrences with the same context get the same replacement. */
+  readonly context: string;
 }
 
-/** Yields the text with each combination of replacements, beginning with the one that replaces every place. */
-function* variations(sql: string, places: readonly Place[]): Generator<string> {
-  const groups = new Map(places.map(({ look, names }) => [look, names]));
+/** Yields the text with each combination of replacements, beginning with the one that replaces every occurrence. */
+function* variations(sql: string, occurrences: readonly Occurrence[]): Generator<string> {
+  const groups = new Map(occurrences.map(({ context, names }) => [context, names]));
   for (let number = 0; number < PROPOSALS_MAX; number++) {
     // Each group is one digit of `number`. Its highest value, which has no name, keeps the token as it is.
     const chosen = new Map<string, string | undefined>();
     let rest = number;
-    for (const [look, names] of groups) {
-      chosen.set(look, names[rest % (names.length + 1)]);
+    for (const [context, names] of groups) {
+      chosen.set(context, names[rest % (names.length + 1)]);
       rest = Math.floor(rest / (names.length + 1));
     }
     if (rest > 0) return;
-    yield respelled(
+    yield withReplacedTokens(
       sql,
-      places.map(({ word, look }) => [word, chosen.get(look)]),
+      occurrences.map(({ word, context }) => [word, chosen.get(context)]),
     );
   }
 }
@@ -126,14 +126,17 @@ function* variations(sql: string, places: readonly Place[]): Generator<string> {
 /** Returns a statement in which SQLite cannot take the chosen words in double quotes for strings. */
 export function withBackquotes(sql: string, isChosen: (name: string) => boolean): string {
   const chosen = wordsOf(sql).filter((word) => word.doubleQuoted && isChosen(word.written));
-  return respelled(
+  return withReplacedTokens(
     sql,
     chosen.map((word) => [word, word.written]),
   );
 }
 
 /** Replaces tokens with names. A token without a name stays as it is. */
-function respelled(sql: string, names: readonly (readonly [Word, string | undefined])[]): string {
+function withReplacedTokens(
+  sql: string,
+  names: readonly (readonly [Word, string | undefined])[],
+): string {
   let text = '';
   let copied = 0;
   for (const [word, name] of names) {
