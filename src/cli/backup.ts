@@ -14,17 +14,19 @@ export const backupCommand: Command = {
   summary: 'save a database as a SQLite file',
   usage: "quorate backup -s HOST:PORT,…|--from HOST:PORT DATABASE|'PATTERN' FILE|DIRECTORY/",
   description:
-    'Writes the database, as it is at one moment, into a new file, while reads and writes go on. The file is there whole or not\n' +
-    'at all; one that exists is not replaced. In a directory it gets a name with the time, so that a job can run as often as it likes.\n' +
-    "A pattern means all databases that it matches: '*', or 'customer-*'. Exit code 1 when one of them failed.\n" +
-    'quorate restore begins a new cluster with it, and any SQLite can read it. To have all databases saved regularly and checked, start nodes\n' +
-    'with --backup-every and --backup-to.\n' +
-    'sqlite3 checks a file with vector indexes only with pragma quick_check; docs/backups.md has the full check.\n' +
-    'A process that is killed meanwhile leaves FILE.….partial, which can be removed.',
+    'Writes a consistent snapshot of the database to a new SQLite file, while reads and writes continue. The file ' +
+    'appears either complete or not at all, and an existing file is never replaced. If you name a directory, the ' +
+    "file's name includes the time, so a scheduled job can repeat the same command.\n\n" +
+    "A pattern, such as '*' or 'customer-*', backs up every database that matches. The exit code is 1 if any of " +
+    'these backups fails.\n\n' +
+    'You can restore the file with quorate restore, or open it with any SQLite. If it has vector indexes, sqlite3 ' +
+    'can check it only with pragma quick_check; docs/backups.md describes a full check. If the command is killed, ' +
+    'it leaves a file named FILE.….partial, which you can delete.\n\n' +
+    'For scheduled, verified backups of all databases, start the nodes with --backup-every and --backup-to.',
   options: {
     ...CONNECTION_OPTIONS,
     '--from HOST:PORT':
-      'use the data of this node, even without a leader; default: that of the leader',
+      "back up this node's replica, which also works without a leader; default: the leader's replica",
     '--json': 'print JSON',
   },
   examples: [

@@ -31,14 +31,17 @@ export const clusterCommand: Command = {
   name: 'cluster',
   summary: 'show and change the members of a cluster',
   usage: 'quorate cluster list|add|remove|assign|transfer|describe -s HOST:PORT,… [arguments]',
-  description: [
-    'list                  members with their roles, the leader, and who does not answer',
-    'add ID HOST:PORT      add a member as spare',
-    'remove ID|HOST:PORT   remove a member',
-    'assign ID|HOST:PORT voter|stand-by|spare',
-    'transfer [ID|HOST:PORT]  move leadership, to the best voter by default',
-    'describe [HOST:PORT]  role, term, indexes, lag, counters and sizes of one node or all; exit code 1 when one does not answer',
-  ].join('\n'),
+  actions: [
+    ['list', 'show the members, their roles, the leader, and which members do not answer'],
+    ['add ID HOST:PORT', 'add a member as a spare'],
+    ['remove ID|HOST:PORT', 'remove a member'],
+    ['assign ID|HOST:PORT ROLE', "change a member's role to voter, stand-by or spare"],
+    ['transfer [ID|HOST:PORT]', 'transfer leadership; by default to the most suitable voter'],
+    [
+      'describe [HOST:PORT]',
+      'show the role, term, log indexes, replication lag, counters and sizes of one node or of all; exits with 1 if a node does not answer',
+    ],
+  ],
   options: { ...CONNECTION_OPTIONS, '--json': 'print JSON' },
   examples: [
     'quorate cluster list -s 127.0.0.1:9001',

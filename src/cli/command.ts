@@ -1,22 +1,47 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { isError, parseAddress, QuorateError } from '../common/base/index.ts';
+import { assert, isError, parseAddress, QuorateError } from '../common/base/index.ts';
 import { nearest } from './nearest.ts';
+import { invalidQuantity, parseQuantity, type Quantity } from './quantity.ts';
+import type { Row } from './wrap.ts';
 
 /**
  * Maps each option, as the help shows it (`-s, --servers HOST:PORT,…`), to its explanation. An option without a value
  * is a switch. If a user repeats an option, the last value wins, unless its help form ends in ` …`: then all are kept.
  * An option with an empty explanation is hidden from the help, and is mentioned only in messages that call for it.
+ * A duration or size is declared with a `Quantity` in place of its explanation.
  */
-export type Options = Readonly<Record<string, string>>;
+export type Options = Readonly<Record<string, string | Quantity>>;
+
+/** Options that the help lists under one heading. */
+export interface OptionGroup {
+  readonly heading: string;
+  readonly options: Options;
+  /** If set, only --help-all lists the group. */
+  readonly isAdvanced?: boolean;
+}
+
+/** Returns the `options` and `groups` of a command whose help lists its options under headings. */
+export function groupedOptions(
+  groups: readonly OptionGroup[],
+): Pick<Command, 'options' | 'groups'> {
+  const options = Object.fromEntries(groups.flatMap((group) => Object.entries(group.options)));
+  return { options, groups };
+}
 
 const OPTION = /^(?:-(?<short>\w), )?--(?<name>[\w-]+)(?<value> .+)?$/;
 
 export interface Command {
   readonly name: string;
   readonly summary: string;
+  /** One line for each form of the command. */
   readonly usage: string;
+  /** The help wraps this text. An empty line separates paragraphs, and any other line break counts as a space. */
   readonly description?: string;
+  /** The actions of a command that handles them itself instead of having `subcommands`. */
+  readonly actions?: readonly Row[];
   readonly options: Options;
+  /** Set by `groupedOptions`. */
+  readonly groups?: readonly OptionGroup[];
   /** Maximum number of positional arguments. If unset, the command checks its arguments itself. */
   readonly words?: number;
   readonly examples?: readonly string[];
@@ -34,9 +59,12 @@ export class UsageError extends QuorateError {
   }
 }
 
-/** Converts the options, plus --help, to the configuration for Node's `parseArgs`. */
+/** Converts the options, plus --help and --help-all, to the configuration for Node's `parseArgs`. */
 export function parseConfig(options: Options): NonNullable<ParseArgsConfig['options']> {
-  const config: ReturnType<typeof parseConfig> = { help: { type: 'boolean', short: 'h' } };
+  const config: ReturnType<typeof parseConfig> = {
+    help: { type: 'boolean', short: 'h' },
+    'help-all': { type: 'boolean' },
+  };
   for (const option of Object.keys(options)) {
     const { name = '', short, value } = OPTION.exec(option)?.groups ?? {};
     const type = value === undefined ? 'boolean' : 'string';
@@ -51,7 +79,7 @@ export function parseCommand(command: Command, args: readonly string[]): Command
   const options = parseConfig(command.options);
   try {
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    return new CommandInput(values, positionals);
+    return new CommandInput(values, positionals, command.options);
   } catch (error) {
     throw new UsageError(parseFailure(error, Object.keys(options)));
   }
@@ -72,24 +100,24 @@ function parseFailure(error: unknown, names: readonly string[]): string {
 
 type Values = Readonly<Record<string, unknown>>;
 
-const UNITS = ['', 'K', 'M', 'G', 'T'];
-
 /**
  * The options and positional arguments of a command line. Methods return undefined for an option that was not given,
  * and throw UsageError for a wrong value.
  */
 export class CommandInput {
   readonly #values: Values;
+  readonly #options: Options;
   readonly positionals: readonly string[];
 
-  constructor(values: Values, positionals: readonly string[] = []) {
+  constructor(values: Values, positionals: readonly string[] = [], options: Options = {}) {
     this.#values = values;
+    this.#options = options;
     this.positionals = positionals;
   }
 
   /** Returns a copy of this parsed command line in which the options in `values` are replaced. */
   with(values: Values): CommandInput {
-    return new CommandInput({ ...this.#values, ...values }, this.positionals);
+    return new CommandInput({ ...this.#values, ...values }, this.positionals, this.#options);
   }
 
   has(name: string): boolean {
@@ -142,14 +170,16 @@ export class CommandInput {
     });
   }
 
-  /** Parses an option such as `512MiB` into a number of bytes. Units are powers of 1024. */
-  size(name: string, lowest: number): number | undefined {
-    return this.parsed(name, (text) => {
-      const [, count, unit = ''] = /^([0-9]+(?:\.[0-9]+)?) ?([KMGT]?)(?:i?B)?$/i.exec(text) ?? [];
-      const bytes = Math.floor(Number(count) * 1024 ** UNITS.indexOf(unit.toUpperCase()));
-      if (count !== undefined && bytes >= lowest) return bytes;
-      const wanted = `a size of ${lowest / 2 ** 20}MiB or more, as 512MiB`;
-      throw new UsageError(`--${name} must be ${wanted}, not "${text}"`);
+  /** Returns an option that is declared as a `Quantity`: a duration in milliseconds, or a size in bytes. */
+  quantity(name: string): number | undefined {
+    return this.parsed(name, (text, option) => {
+      const [, declared] =
+        Object.entries(this.#options).find(([key]) => OPTION.exec(key)?.groups?.name === name) ??
+        [];
+      assert(typeof declared === 'object', `${option} must be declared as a duration or size`);
+      const value = parseQuantity(declared, text);
+      if (value === undefined) throw new UsageError(invalidQuantity(declared, option, text));
+      return value;
     });
   }
 

@@ -7,16 +7,16 @@ import { addressList, type CommandInput, UsageError } from './command.ts';
 
 /** The TLS certificate options, shared by every command that listens or connects. */
 export const TLS_OPTIONS = {
-  '-c, --cert FILE': 'certificate (PEM) of a cluster that uses TLS; with --key',
-  '-k, --key FILE': 'its key (PEM)',
-  '--ca FILE': 'certificates and authorities (PEM) that are trusted; default: --cert',
+  '-c, --cert FILE': 'TLS certificate (PEM); needs --key',
+  '-k, --key FILE': 'private key of the certificate (PEM)',
+  '--ca FILE': 'trusted certificates and CAs (PEM); default: --cert',
 };
 
 /** Address of `quorate start` without options, and of commands without --servers. */
 export const DEFAULT_ADDRESS = '127.0.0.1:9001';
 
 export const CONNECTION_OPTIONS = {
-  '-s, --servers HOST:PORT,…': 'some members of the cluster',
+  '-s, --servers HOST:PORT,…': 'addresses of one or more cluster members',
   ...TLS_OPTIONS,
 };
 
@@ -74,12 +74,12 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
 
 export const KEY_FILE_OPTION = {
   '--key-file FILE':
-    'key of an encrypted data directory, in 64 hexadecimal digits; older ones below it',
+    'file with the key of an encrypted data directory (64 hexadecimal digits), and any older keys on the following lines',
 };
 
 export const BACKUP_KEY_OPTION = {
   '--backup-key-file FILE':
-    'key that encrypts the backups of nodes, as in --key-file; better another one',
+    'file with the key of encrypted backups, in the format of --key-file; preferably not the same key',
 };
 
 type KeyOption = 'key-file' | 'backup-key-file';

@@ -9,8 +9,9 @@ export const copyCommand: Command = {
   summary: 'copy a database to a new name in the same cluster',
   usage: 'quorate copy -s HOST:PORT,… FROM TO',
   description:
-    'Copies a database as it is at one moment, page for page, with its user_version and its history of migrations.\n' +
-    'Reads and writes continue. The copy appears whole or not at all. Locks that are held in FROM are free in TO.',
+    'Copies the database FROM page by page, as it is at one moment, including its user_version and its migration ' +
+    'history. Reads and writes continue meanwhile. The new database TO appears either complete or not at all. ' +
+    'Application locks that are held in FROM are free in TO.',
   options: {
     ...CONNECTION_OPTIONS,
     '--replace': 'replace TO if it exists',

@@ -18,13 +18,15 @@ export const dashboardCommand: Command = {
   usage:
     'quorate dashboard [URL|HOST:PORT] [--http-token-file FILE] [--cert FILE --key FILE] [--print]',
   description:
-    'Opens the dashboard that a node serves at its HTTP port (quorate start --http), and prints its address. With tokens, the\n' +
-    'address has a ticket that works once, within a minute: the token itself appears neither in it nor in the list of processes.\n' +
-    `Without an address: http://${DEFAULT_PORT}.`,
+    'Opens the dashboard that a node serves on its HTTP port (quorate start --http), and prints the URL. The ' +
+    `default address is http://${DEFAULT_PORT}.\n\n` +
+    'If the port requires a token, the URL contains a one-time login ticket that is valid for a minute. The token ' +
+    'itself appears neither in the URL nor in the process list.',
   options: {
-    '--http-token-file FILE': 'tokens of the port, as for quorate start; the first one is used',
+    '--http-token-file FILE':
+      "file with the HTTP port's tokens, as for quorate start; the first token is used",
     ...TLS_OPTIONS,
-    '--print': 'only print the address',
+    '--print': 'print the URL without opening a browser',
   },
   examples: [
     'quorate dashboard',

@@ -1,19 +1,24 @@
 import { createInterface } from 'node:readline/promises';
 import { printable } from '../common/base/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
-import { type Command, type CommandInput, UsageError } from './command.ts';
+import { type Command, type CommandInput, type Options, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, type Connection, connectionOf, withDatabase } from './connection.ts';
 import { stoppable } from './interrupt.ts';
 import { waitingFor } from './patience.ts';
 import { runPurge } from './purge.ts';
 
-const PURGE_OPTIONS = {
-  '--timeout SECONDS': 'with --purge: give up after this time; default: wait for all members',
+const PURGE_OPTIONS: Options = {
+  '--timeout DURATION': {
+    kind: 'duration',
+    help: 'with --purge: give up after this time; default: wait for all members',
+    bareUnit: 'seconds',
+    min: 1,
+    max: 7 * 86_400_000,
+  },
   '--backups DIR|s3://BUCKET/PREFIX':
-    'with --purge: where to look for backups; default: where the members write them',
+    "with --purge: where to look for backups; default: the members' backup destination",
   ...S3_OPTIONS,
 };
-const TIMEOUT_SECONDS_MAX = 7 * 86_400;
 const UNFINISHED = 'the purge is NOT complete. Run the same command again to continue it';
 
 export const deleteCommand: Command = {
@@ -21,14 +26,16 @@ export const deleteCommand: Command = {
   summary: 'delete a database with all its data',
   usage: 'quorate delete -s HOST:PORT,… DATABASE [--purge] [--yes]',
   description:
-    'Deletes the database on all members, after a question. A client that goes on using the name finds an empty database.\n' +
-    'Its data stays in the logs, snapshots and page files of the members until they are overwritten, and in earlier backups.\n' +
-    "--purge also revokes the database's tokens, returns only when no member's directory holds the data, and lists the backups\n" +
-    'that still do. It can be repeated, also for a database that was deleted earlier.',
+    'Asks for confirmation, and then deletes the database on all members. A client that keeps using the name sees ' +
+    'an empty database.\n\n' +
+    "The deleted data stays in the members' logs, snapshots and page files until they are overwritten, and in " +
+    "earlier backups. With --purge, the command also revokes the database's tokens, waits until no member's data " +
+    'directory contains the data, and lists the backups that still do. You can repeat a purge, or purge a ' +
+    'database that was deleted earlier.',
   options: {
     ...CONNECTION_OPTIONS,
-    '--yes': 'do not ask',
-    '--purge': "also remove the data from every member's files, and revoke its tokens",
+    '--yes': 'do not ask for confirmation',
+    '--purge': "also remove the data from every member's files, and revoke the database's tokens",
     ...PURGE_OPTIONS,
   },
   examples: [
@@ -42,12 +49,12 @@ async function runDelete(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
   const [name] = input.words(1, 'name the database to delete');
   if (!input.has('purge')) input.refuse(PURGE_OPTIONS, '--purge');
-  const seconds = input.number('timeout', 1, TIMEOUT_SECONDS_MAX);
+  const timeoutMs = input.quantity('timeout');
   if (!input.has('yes') && !(await isConfirmed(name))) {
     console.error('nothing was deleted');
     return 1;
   }
-  if (input.has('purge')) return await purge(input, connection, name, seconds);
+  if (input.has('purge')) return await purge(input, connection, name, timeoutMs);
   await withDatabase({ ...connection, database: name }, (database) =>
     waitingFor(connection.servers, () => database.deleteDatabase()),
   );
@@ -62,14 +69,14 @@ function purge(
   input: CommandInput,
   connection: Connection,
   name: string,
-  seconds: number | undefined,
+  timeoutMs: number | undefined,
 ): Promise<number> {
   let reasons: readonly string[] = [];
   const onWaiting = (newest: readonly string[]): void => {
     reasons = newest;
   };
   const run = async (interrupt: AbortSignal): Promise<number> => {
-    const late = seconds === undefined ? undefined : AbortSignal.timeout(seconds * 1_000);
+    const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     const signal = late === undefined ? interrupt : AbortSignal.any([interrupt, late]);
     const settings = { backups: input.text('backups'), s3: s3Of(input), signal, onWaiting };
     try {
@@ -80,7 +87,7 @@ function purge(
     } catch (error) {
       if (late?.aborted !== true) throw error;
       for (const reason of reasons) console.error(printable(`quorate: ${reason}`));
-      console.error(`quorate: after ${seconds} s ${UNFINISHED}`);
+      console.error(`quorate: --timeout has expired, and ${UNFINISHED}`);
       return 1;
     }
   };

@@ -6,18 +6,19 @@ import { copyPages, megabytes } from './page-progress.ts';
 
 export const dumpCommand: Command = {
   name: 'dump',
-  summary: 'save a database from a data directory as a SQLite file, without a node',
+  summary: 'save a database from a data directory as a SQLite file, without a running node',
   usage: 'quorate dump DIR DATABASE FILE [--committed-only] [--until-damage]',
   description:
-    'Reads the data directory of a node of Quorate or of C dqlite, also while a node runs there; it is neither changed nor locked. FILE is there\n' +
-    'whole or not at all, is checked with integrity_check, and one that exists is not replaced.\n' +
-    'It has all that the log of this node holds. A directory alone cannot prove of its newest entries that a majority had them, and after a lost\n' +
-    'majority they are what one wants to save: writes that were acknowledged are among them. How many there are is said; --committed-only leaves them out.',
+    'Reads the data directory of a Quorate or C dqlite node without changing or locking it, so the node may be ' +
+    'running. FILE appears either complete or not at all, and is verified with integrity_check. An existing file ' +
+    'is never replaced.\n\n' +
+    "The dump includes everything in this node's log. A single data directory cannot prove that its newest log " +
+    'entries were committed, but after the loss of a majority you usually want them, because they can include ' +
+    'acknowledged writes. The command reports such entries, and --committed-only leaves them out.',
   options: {
     ...KEY_FILE_OPTION,
-    '--committed-only': 'leave out entries that this directory cannot prove to be committed',
-    '--until-damage':
-      'take everything before the damage of a log; without this, a damaged log is refused',
+    '--committed-only': 'leave out log entries that may be uncommitted',
+    '--until-damage': 'if the log is damaged, save everything before the damage instead of failing',
     '--json': 'print JSON',
   },
   examples: ['quorate dump data/1 app saved.sqlite'],

@@ -3,14 +3,14 @@ import { type CommandInput, checkAddress, type Options, UsageError } from './com
 import { contentOf } from './connection.ts';
 
 export const HTTP_OPTIONS: Options = {
-  '--http HOST:PORT': 'serve clients of libSQL at this address, over HTTP and WebSocket',
-  '--http-token-file FILE':
-    'with --http: require one of the tokens in this file, which has one a line',
+  '--http HOST:PORT':
+    'serve libSQL clients (over HTTP and WebSocket), health checks, metrics and the dashboard at this address',
+  '--http-token-file FILE': 'require one of the tokens in this file, which has one token per line',
   '--http-dashboard read|write|off':
-    'with --http: what the dashboard may do; quorate dashboard opens it; default read',
-  '--http-consistency LEVEL': 'with --http: consistency of reads: linearizable (default) or lease',
-  '--http-database NAME': 'with --http: the database of a URL without a path; default app',
-  '--http-url URL': 'with --http: address of this node alone, for clients behind a load balancer',
+    'whether the dashboard is read-only (the default), can also write, or is off; open it with quorate dashboard',
+  '--http-consistency LEVEL': 'consistency of reads over HTTP: linearizable (default) or lease',
+  '--http-database NAME': 'database for URLs that have no path; default: app',
+  '--http-url URL': 'URL that reaches this particular node, for clients behind a load balancer',
 };
 
 /** Reads the --http options of `quorate start`. Throws UsageError, for example if the token file is unreadable. */

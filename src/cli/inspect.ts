@@ -14,10 +14,13 @@ export const inspectCommand: Command = {
   summary: 'show what a data directory contains, and what is wrong with it',
   usage: 'quorate inspect DIR [--key-file FILE] [--json]',
   description:
-    'Reads the data directory of a node of Quorate or of C dqlite and checks all checksums, also while a node runs there, after a crash, or where\n' +
-    'nothing may be written: nothing is changed or locked. Exit code 0: sound; 1: something is wrong, and it says what to do.\n' +
-    '"Surely committed" is what this directory alone can prove; what is behind it is mostly committed, too.',
-  options: { ...KEY_FILE_OPTION, '--json': 'print JSON; ids are texts' },
+    'Reads the data directory of a Quorate or C dqlite node, and verifies all checksums. It changes and locks ' +
+    'nothing, so it also works while the node is running, after a crash, and on a read-only file system.\n\n' +
+    'The report says up to which entry the log is known to be committed, judging from this directory alone. Later ' +
+    'entries are usually committed too.\n\n' +
+    'The exit code is 0 if the directory is intact. It is 1 if there is a problem, and the report then says what ' +
+    'to do.',
+  options: { ...KEY_FILE_OPTION, '--json': 'print JSON; node ids are strings' },
   examples: ['quorate inspect data/1', 'quorate inspect data/1 --json'],
   run: runInspect,
 };

@@ -1,60 +1,95 @@
-import { type AdjustableLimit, LIMITS, type Limits, limitFlag } from '../common/base/index.ts';
+import {
+  type AdjustableLimit,
+  LIMITS,
+  type Limits,
+  limitFlag,
+  PAGE_SIZE_BYTES,
+} from '../common/base/index.ts';
 import type { CommandInput, Options } from './command.ts';
+import { formatQuantity, KINDS, type Quantity } from './quantity.ts';
 
 /** Help text for each adjustable limit, as in docs/limits.md. */
 const HELP = {
-  databasePages: 'quota of each database, in pages of 4 KiB',
-  databaseNameBytes: 'the name of a new database',
-  transactionBytes: 'pages that one transaction may change',
+  databasePages: 'maximum size of each database; lower it to set a quota',
+  databaseNameBytes: "maximum length of a new database's name",
+  transactionBytes: 'maximum total size of the pages that one transaction changes',
   singleEntryBytes:
-    'the same while a member runs an older release or C dqlite, unless the former is set',
-  clientMessageBytes: 'one message of a client: statement and parameters',
-  bufferedResultBytes: 'rows of RETURNING, or of a query in a write transaction',
-  transactionIdleMs: 'an open transaction in which nothing happens',
-  transactionTotalMs: 'a transaction in all',
-  writeQueueMs: 'waiting for the turn to write',
-  writeQueue: 'writes that wait for their turn, per database',
-  connections: 'connections to this node',
-  connectionsPerAddress: 'connections from one address',
-  statementsPerConnection: 'prepared statements of a connection (dqlite protocol)',
-  streamsPerConnection: 'transactions open on a connection',
-  requestsInFlightPerConnection: 'unanswered requests of a connection',
-  handshakeMs: 'a handshake',
-  messageMs: 'the arrival of a message that has begun',
-  rehearsalBytes: 'what a dry run of migrations may write',
-  schemaClients: 'clients that are registered for migrations',
-  gateBytes: 'answers that wait for their commitment',
-  unsealedPages: 'changed pages of 4 KiB that are in no log entry yet',
-  entryPages: 'pages of a transaction in one log entry; a larger one takes several',
-  sealBytes: 'changes that become a log entry without waiting for more',
-  sealWindow: 'log entries on their way at a time',
-  engineBytes: 'memory of an instance of SQLite, which is replaced above it',
-  logMemoryBytes: 'committed log kept in memory, 4 MiB with less --memory than 128MiB',
+    'maximum size of a transaction while any member runs an older release or C dqlite; ignored if --transaction-bytes is set',
+  clientMessageBytes: 'maximum size of a statement together with its parameters',
+  bufferedResultBytes:
+    'maximum size of the result of a RETURNING clause, or of a query in a write transaction',
+  transactionIdleMs: 'how long a transaction can be idle while others are waiting to write',
+  transactionTotalMs: 'maximum duration of a transaction',
+  writeQueueMs: "how long a write waits for a database's write lock",
+  writeQueue: 'maximum number of writes that wait for the write lock of one database',
+  connections: 'maximum number of client connections to this node',
+  connectionsPerAddress: 'maximum number of client connections from one IP address',
+  statementsPerConnection:
+    'maximum number of prepared statements on one dqlite protocol connection',
+  streamsPerConnection:
+    'maximum number of open transactions and dedicated connections on one network connection',
+  requestsInFlightPerConnection: 'maximum number of unanswered requests on one connection',
+  handshakeMs: 'time limit for the handshake of a new connection',
+  messageMs: 'time limit for receiving the rest of a message once it has begun',
+  rehearsalBytes: 'maximum amount of data that a dry run of migrations can write',
+  schemaClients: 'maximum number of clients that have registered their migrations',
+  gateBytes:
+    'new transactions wait while the responses to uncommitted writes take more memory than this',
+  unsealedPages:
+    'new transactions wait while the changed pages that are not yet in a log entry exceed this size',
+  entryPages:
+    'maximum size of the pages in one log entry; a larger transaction is split into several entries',
+  sealBytes:
+    'size of changed pages at which the leader writes a log entry instead of batching more changes',
+  sealWindow: 'maximum number of uncommitted log entries with page changes',
+  engineBytes: 'a SQLite instance whose memory exceeds this size is replaced once it is idle',
+  logMemoryBytes:
+    'how much of the committed log is kept in memory (4MiB if --memory is below 128MiB)',
   logTailBytes:
-    'log kept behind a snapshot for members that lag, at most --snapshot-trailing entries',
-  snapshotLogBytes: 'log after which a snapshot is taken, unless the last one was larger',
-  snapshotLogEntries: 'the same in entries, unless --snapshot-threshold is set',
+    'how much of the log is kept after a snapshot so that lagging members can catch up, up to --snapshot-trailing entries',
+  snapshotLogBytes:
+    'take a snapshot when the log has grown by this much, or by the size of the last snapshot if that is larger',
+  snapshotLogEntries:
+    'take a snapshot when the log has grown by this many entries; ignored if --snapshot-threshold is set',
 } as const satisfies Record<AdjustableLimit, string>;
 
 const NAMES = Object.keys(HELP) as (keyof typeof HELP)[];
 
+interface LimitUnit extends Pick<Quantity, 'kind' | 'bareUnit'> {
+  /** Milliseconds or bytes per unit of the limit. */
+  readonly factor: number;
+}
+
+/** Returns the unit of a limit, which is the last word of its name; undefined for a count. */
+function unitOf(name: string): LimitUnit | undefined {
+  if (name.endsWith('Ms')) return { kind: 'duration', bareUnit: 'milliseconds', factor: 1 };
+  if (name.endsWith('Bytes')) return { kind: 'size', bareUnit: 'bytes', factor: 1 };
+  if (name.endsWith('Pages')) return { kind: 'size', bareUnit: 'pages', factor: PAGE_SIZE_BYTES };
+  return undefined;
+}
+
 /** The flags of `quorate start` for the `limits` option, such as `--transaction-bytes` for `transactionBytes`. */
-export const LIMIT_OPTIONS: Options = Object.fromEntries(
-  NAMES.map((name) => {
-    return [`${limitFlag(name)} ${unitOf(name)}`, `limit: ${HELP[name]}; default ${LIMITS[name]}`];
-  }),
-);
+export const LIMIT_OPTIONS: Options = Object.fromEntries(NAMES.map(declareLimit));
+
+function declareLimit(name: AdjustableLimit): [option: string, help: string | Quantity] {
+  const unit = unitOf(name);
+  if (unit === undefined)
+    return [`${limitFlag(name)} N`, `${HELP[name]}; default: ${LIMITS[name]}`];
+  const { kind, bareUnit, factor } = unit;
+  const help = `${HELP[name]}; default: ${formatQuantity(kind, LIMITS[name] * factor)}`;
+  return [`${limitFlag(name)} ${KINDS[kind].placeholder}`, { kind, help, bareUnit, min: factor }];
+}
 
 export function limitsOf(input: CommandInput): Partial<Limits> {
   const limits: { -readonly [K in keyof Limits]?: number } = {};
   for (const name of NAMES) {
-    const value = input.number(limitFlag(name).slice(2), 1, Number.MAX_SAFE_INTEGER);
-    if (value !== undefined) limits[name] = value;
+    const option = limitFlag(name).slice(2);
+    const unit = unitOf(name);
+    const value =
+      unit === undefined
+        ? input.number(option, 1, Number.MAX_SAFE_INTEGER)
+        : input.quantity(option);
+    if (value !== undefined) limits[name] = Math.floor(value / (unit?.factor ?? 1));
   }
   return limits;
-}
-
-function unitOf(name: string): string {
-  if (name.endsWith('Ms')) return 'MS';
-  return name.endsWith('Bytes') ? 'BYTES' : 'N';
 }

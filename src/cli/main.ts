@@ -4,9 +4,10 @@ import { printable, printableLines, QuorateError } from '../common/base/index.ts
 import { type Command, parseCommand, UsageError } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
 import { chosen } from './subcommand.ts';
+import { wrapUsage } from './wrap.ts';
 
 /** Commands are imported on first use, so that a long-running `quorate start` does not keep the others in memory. */
-const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
+export const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['start', async () => (await import('./start.ts')).startCommand],
   ['shell', async () => (await import('./shell/shell.ts')).shellCommand],
   ['status', async () => (await import('./status/status.ts')).statusCommand],
@@ -31,9 +32,10 @@ export async function main(args: readonly string[]): Promise<number> {
     console.log(version());
     return 0;
   }
-  if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
+  if (name === undefined || ['--help', '--help-all', '-h', 'help'].includes(name)) {
     const words = rest.filter((word) => !word.startsWith('-'));
-    if (words.length > 0) return await main([...words, '--help']);
+    const flag = args.includes('--help-all') ? '--help-all' : '--help';
+    if (words.length > 0) return await main([...words, flag]);
     const help = programHelp(await Promise.all([...COMMANDS.values()].map((load) => load())));
     if (name === undefined) console.error(help);
     else console.log(help);
@@ -48,8 +50,8 @@ export async function main(args: readonly string[]): Promise<number> {
     const [found, own] = chosen(command, rest);
     command = found;
     const input = parseCommand(command, own);
-    if (input.has('help')) {
-      console.log(commandHelp(command));
+    if (input.has('help') || input.has('help-all')) {
+      console.log(commandHelp(command, input.has('help-all')));
       return 0;
     }
     if (command.words !== undefined) input.atMostWords(command.words);
@@ -69,7 +71,7 @@ function reportFailure(error: unknown, command: Command | undefined): number {
   }
   if (WRONG_USE.has(error.code)) {
     console.error(printableLines(`quorate: ${error.message}`));
-    if (command !== undefined) console.error(`usage: ${command.usage}`);
+    if (command !== undefined) console.error(wrapUsage(command.usage).join('\n'));
     return 2;
   }
   const hint = error.leader ? ` (leader: ${error.leader})` : '';

@@ -8,18 +8,22 @@ import { withProgress } from './progress-line.ts';
 
 export const recoverCommand: Command = {
   name: 'recover',
-  summary: 'continue with the rest after a majority of the voters is lost for good',
+  summary:
+    'rebuild a cluster from a surviving node after a majority of the voters is permanently lost',
   usage: 'quorate recover SURVIVOR … [--dry-run] [--offline]',
   description:
-    'Makes the newest surviving directory that of a new cluster with its node alone; others join it afterwards. Name all that is left, with its\n' +
-    'nodes stopped: data directories on this computer, and of each on another computer a file with what "quorate inspect DIR --json" prints there,\n' +
-    'or the end of its log from there, as NAME=TERM:ENTRY. When another computer has the newest log, it says so and changes nothing.\n' +
-    'Interrupted, it can be run again: the directory is the old one or the new one. Never start a member on its old directory afterwards.',
+    'Turns the surviving data directory that has the newest log into a new single-node cluster, which the other ' +
+    'nodes then join. Stop all surviving nodes first, and name every one of them as a SURVIVOR.\n\n' +
+    'For a node on this host, name its data directory. For a node on another host, name a file with the output of ' +
+    '"quorate inspect DIR --json" from that host, or give the end of its log as NAME=TERM:ENTRY. If another host ' +
+    'has the newest log, the command says so and changes nothing.\n\n' +
+    'If the command is interrupted, you can run it again: the directory is either unchanged or fully recovered. ' +
+    'Afterwards, never start a member with its old data directory.',
   options: {
     ...KEY_FILE_OPTION,
-    '--dry-run': 'say what would be done, and change nothing',
+    '--dry-run': 'show what would be done, but change nothing',
     '--offline':
-      'do not check whether the other members run, since their addresses belong to others now',
+      'do not check whether the other members are still running; use this if other servers now have their addresses',
   },
   examples: [
     'quorate recover data --dry-run',

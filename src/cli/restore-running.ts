@@ -11,10 +11,10 @@ import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts
 
 /** The options of `quorate restore` that only a running cluster has. */
 export const RUNNING_OPTIONS = {
-  '--as NEW-NAME': 'with -s: restore into a new database, and leave the original as it is',
+  '--as NEW-NAME': 'restore into a new database, and leave the original unchanged',
   '--replace': 'with --as: replace that database if it exists',
   '--table TABLE …':
-    'with -s: restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
+    'restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
 };
 
 /** What the command line asks to restore. */

@@ -8,7 +8,14 @@ import {
 import { namesText, PAGE_SIZE_BYTES, printable } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
-import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
+import {
+  type Command,
+  type CommandInput,
+  checkAddress,
+  groupedOptions,
+  parseId,
+  UsageError,
+} from './command.ts';
 import { BACKUP_KEY_OPTION, CONNECTION_OPTIONS, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { isPattern } from './each.ts';
 import { printResult } from './output.ts';
@@ -20,43 +27,52 @@ const LISTED_MAX = 50;
 const AT_NEEDS_BACKUPS = '--at chooses among the backups of a directory or s3://BUCKET/PREFIX';
 
 const NEW_CLUSTER_OPTIONS = {
-  '--dir D': 'data directory of the new cluster, empty or missing',
-  '--address HOST:PORT': 'with --dir: address of the node',
-  '--id N': 'with --dir: id of the node; default: random',
+  '--dir D': 'data directory for the first node; it must be empty or missing',
+  '--address HOST:PORT': 'address of that node',
+  '--id N': 'id of that node; default: random',
   "--except DATABASE|'PATTERN' …":
-    'with --dir: leave these databases of a backup out, such as one whose file is lost',
+    'leave out these databases of the backup, for example one whose file is lost; may be repeated',
   ...KEY_FILE_OPTION,
+};
+
+const SOURCE_OPTIONS = {
+  '--list': 'list the backups instead of restoring one',
+  '--at TIME':
+    'restore the state at this point in time, such as 2026-12-20T14:00:05Z; default: the latest state',
+  "--only DATABASE|'PATTERN' …":
+    "databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
+  ...BACKUP_KEY_OPTION,
+  ...S3_OPTIONS,
+  '--allow-unusable':
+    'accept databases that fail integrity_check, or whose schema needs a feature that this build of SQLite lacks',
+  '--json': 'print JSON',
 };
 
 export const restoreCommand: Command = {
   name: 'restore',
-  summary: 'restore a database or table in a running cluster, or begin a new cluster from backups',
+  summary:
+    'restore a database or table into a running cluster, or create a new cluster from backups',
   usage:
     'quorate restore -s HOST:PORT,… --only DATABASE [--table TABLE] [--as NEW-NAME] [--at TIME] SOURCE\n' +
-    '       quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
+    'quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
   description:
-    'The source is the directory or s3://BUCKET/PREFIX of --backup-to: the newest backup and the log since, or with --at the state at\n' +
-    'that moment. --list shows what is there. The path of one backup means that backup without its log, or with --at its cluster as it\n' +
-    'was then. The source can also be any SQLite file with pages of 4096 bytes and UTF-8; for others the error says how to convert them.\n\n' +
-    'With -s, the cluster keeps running. Each database is replaced in one transaction, so a restore that fails or is killed before its\n' +
-    'commit changes nothing. Writes made after the restored moment are gone afterwards; --as keeps them. Other databases are not affected.\n\n' +
-    'With --dir, an empty directory becomes that of the first node of a new cluster. Start the node afterwards with the same --dir and\n' +
-    "--address, and let others join it. Files are not checked for damage then: sqlite3 FILE 'pragma integrity_check' does that.",
-  options: {
-    ...CONNECTION_OPTIONS,
-    ...RUNNING_OPTIONS,
-    ...NEW_CLUSTER_OPTIONS,
-    '--list': 'only list the backups',
-    '--at TIME':
-      'restore the state at this moment, such as 2026-12-20T14:00:05Z; default: the newest',
-    ...BACKUP_KEY_OPTION,
-    "--only DATABASE|'PATTERN' …":
-      "the databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
-    ...S3_OPTIONS,
-    '--allow-unusable':
-      'accept databases that fail integrity_check, or whose schema cannot work in this build of SQLite',
-    '--json': 'print JSON',
-  },
+    'The source is usually a backup destination: the directory or s3://BUCKET/PREFIX that --backup-to names. By ' +
+    'default, the newest backup and its archived log are restored. For point-in-time recovery, add --at. --list ' +
+    'shows the available backups.\n\n' +
+    'If the source is the path of a single backup, that backup is restored without its log; with --at, the ' +
+    'cluster that took it is restored as it was at that time. The source can also be any SQLite file in UTF-8 ' +
+    'with a page size of 4096 bytes. For other files, the error message explains how to convert them.\n\n' +
+    'With -s, the cluster keeps running. Each database is replaced in one transaction, so a restore that fails or ' +
+    'is killed before its commit changes nothing. Writes made after the restored point in time are lost, unless ' +
+    'you restore under a new name with --as. Other databases are not affected.\n\n' +
+    'With --dir, an empty directory becomes the data directory of the first node of a new cluster. Afterwards, ' +
+    'start that node with the same --dir and --address, and let the other nodes join it. In this mode, SQLite ' +
+    "files are not checked for corruption; check them with sqlite3 FILE 'pragma integrity_check'.",
+  ...groupedOptions([
+    { heading: 'options', options: SOURCE_OPTIONS },
+    { heading: 'into a running cluster', options: { ...CONNECTION_OPTIONS, ...RUNNING_OPTIONS } },
+    { heading: 'as a new cluster', options: NEW_CLUSTER_OPTIONS },
+  ]),
   examples: [
     'quorate restore --list backups',
     'quorate restore -s 127.0.0.1:9001 --only app --at 2026-12-20T14:00:05Z backups',

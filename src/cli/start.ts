@@ -18,6 +18,8 @@ import {
   type Command,
   type CommandInput,
   checkAddress,
+  groupedOptions,
+  type Options,
   parseId,
   UsageError,
 } from './command.ts';
@@ -43,52 +45,101 @@ const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 type Place = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
 
+const NODE_OPTIONS: Options = {
+  '--dir D': `data directory, which is created if it is missing; default for a single node: ${DIRECTORY}`,
+  '--address HOST:PORT': `address at which other nodes and clients reach this node; default for a single node: the address stored in its data directory, or ${DEFAULT_ADDRESS}`,
+  '--bind HOST:PORT': 'address to listen on; default: --address',
+  '--moved': 'confirm that the --address of a single node has changed',
+  '--memory SIZE': {
+    kind: 'size',
+    help: "memory for database pages; default: a quarter of the container's or host's memory",
+    bareUnit: 'bytes',
+    min: PAGE_MEMORY_MIN,
+  },
+};
+
+const CLUSTER_OPTIONS: Options = {
+  '--peers HOST:PORT,…': 'all nodes of the cluster, including this one',
+  '--join HOST:PORT,…': 'instead of --peers: members of an existing cluster to join',
+  '--voters N':
+    'number of members that vote; default: 3. With 5, the cluster survives the loss of two. Use the same value on all nodes',
+  '--standbys N': 'number of members that have all the data but do not vote; default: 3',
+  '--failure-domain N':
+    "number of this node's rack or zone; voters are spread across failure domains",
+};
+
+const MANUAL_MEMBERSHIP_OPTIONS: Options = {
+  '--start MODE':
+    'instead of --peers: what a node with an empty data directory does. auto (default) joins if --join is given, and otherwise creates a cluster. wait waits until a client adds the node, and needs --id. bootstrap creates a cluster; use it for the first start only, because a node that has lost its disk can create a second cluster',
+  '--id N': 'id of a new node; default: random',
+  '--roles auto|manual':
+    'whether the leader assigns roles (auto, the default), or you do with quorate cluster assign',
+};
+
+const SECURITY_OPTIONS: Options = {
+  ...TLS_OPTIONS,
+  '--insecure':
+    'allow listening on a non-loopback address without TLS; anyone who can reach the port can then read and write all data',
+  ...KEY_FILE_OPTION,
+  '--encrypt': 'with --key-file: encrypt the data directory first, if it is not encrypted yet',
+};
+
+const LOG_OPTIONS: Options = {
+  '--log-format text|json': 'format of log lines; default: text',
+  '--log-level LEVEL': 'debug, info (default), warn or error',
+};
+
+const HOUR_MS = 3_600_000;
+
+const TUNING_OPTIONS: Options = {
+  '--election-timeout DURATION': {
+    kind: 'duration',
+    help: 'how long a voter waits without hearing from the leader before it starts an election; default: 800ms',
+    bareUnit: 'milliseconds',
+    min: LIMITS.electionTimeoutMinMs,
+    max: HOUR_MS,
+  },
+  '--heartbeat DURATION': {
+    kind: 'duration',
+    help: "interval of the leader's heartbeats; default: 150ms, or a quarter of the election timeout if that is less",
+    bareUnit: 'milliseconds',
+    min: 5,
+    max: HOUR_MS,
+  },
+  '--snapshot-threshold N':
+    'number of log entries between snapshots; default: depends on the size of the log',
+  '--snapshot-trailing N':
+    'number of log entries that are kept after a snapshot, so that lagging members can catch up',
+  '--threads on|off': 'off runs everything on one thread; default: on',
+  '--readers N': 'number of reader threads; default: 2, or 1 if --memory is below 128MiB',
+  '--dqlite-reads LEVEL':
+    'read consistency for clients of the dqlite protocol: linearizable (default) or lease',
+};
+
 export const startCommand: Command = {
   name: 'start',
   summary: 'run a node in the foreground',
   usage: 'quorate start [--dir D] [--address HOST:PORT] [options]',
   description:
-    'Runs a node until SIGTERM or SIGINT. Prints one line on standard output when it serves as a member of its\n' +
-    'cluster; logs, and what it waits for, go to standard error. A directory with data is always resumed. Without\n' +
-    'options it is a single node for this host.\n\n' +
-    'For a cluster, give every node the same --peers list, at every start. The cluster is created when all of them\n' +
-    'answer and none has ever been a member. Later, a node with an empty directory can only join it.\n\n' +
-    'The files of --cert, --key, --ca and --http-token-file are reloaded when they change.',
-  options: {
-    '--dir D': `data directory; created if missing; default of a single node: ${DIRECTORY}`,
-    '--address HOST:PORT': `address that other nodes and clients use; default of a single node: that of the directory, or ${DEFAULT_ADDRESS}`,
-    '--moved': 'the --address of this single node has changed',
-    '--bind HOST:PORT': 'address to listen on, if different',
-    '--peers HOST:PORT,…': 'all nodes of the cluster, this one included (see above)',
-    '--start MODE':
-      'instead of --peers: auto (default), wait (to be added by a client; needs --id), or bootstrap (for the first start only: after a wipe it can create a second cluster)',
-    '--id N': 'id of a new node; default: random',
-    '--join HOST:PORT,…': 'instead of --peers: members of an existing cluster to join',
-    '--roles auto|manual': 'who assigns roles; default auto',
-    '--voters N':
-      'members that vote; default 3. Of 5, two may be lost at once. The same on all nodes',
-    '--standbys N': 'further members with all data; default 3',
-    '--failure-domain N': 'number of the rack or zone of this node; voters are spread over them',
-    '--election-timeout MS': 'default 800',
-    '--heartbeat MS': 'default 150, or a quarter of a shorter election timeout',
-    '--snapshot-threshold N': 'log entries between snapshots; default by size',
-    '--snapshot-trailing N': 'log entries kept behind a snapshot',
-    '--threads on|off': 'default on; off runs everything on one thread',
-    '--readers N': 'reader threads; default 2, or 1 with less --memory than 128MiB',
-    '--memory SIZE':
-      'memory for pages of databases, such as 512MiB; default: a quarter of that of the computer',
-    '--dqlite-reads LEVEL':
-      'consistency for clients of the dqlite protocol: linearizable (default) or lease',
-    ...KEY_FILE_OPTION,
-    '--encrypt': 'with --key-file: encrypt the data directory first, if it is not encrypted yet',
-    ...HTTP_OPTIONS,
-    ...BACKUP_OPTIONS,
-    ...TLS_OPTIONS,
-    '--insecure': 'permit listening off loopback without certificates',
-    '--log-format text|json': 'default text',
-    '--log-level LEVEL': 'debug, info (default), warn or error',
-    ...LIMIT_OPTIONS,
-  },
+    'Runs a node until it receives SIGTERM or SIGINT. Without options, it runs a single node that only this host ' +
+    'can reach. If the data directory already contains data, the node always resumes from it.\n\n' +
+    'To create a cluster, give every node the same --peers list, at every start. The cluster is created when all ' +
+    'of these nodes answer and none has ever been a member. After that, a node with an empty data directory can ' +
+    'only join it.\n\n' +
+    'The node prints one line to standard output when it serves as a member of its cluster. It logs to standard ' +
+    'error, including what it is waiting for. It reloads the files of --cert, --key, --ca and --http-token-file ' +
+    'when they change.',
+  ...groupedOptions([
+    { heading: 'node', options: NODE_OPTIONS },
+    { heading: 'cluster', options: CLUSTER_OPTIONS },
+    { heading: 'TLS and encryption', options: SECURITY_OPTIONS },
+    { heading: 'HTTP and dashboard', options: HTTP_OPTIONS },
+    { heading: 'backups', options: BACKUP_OPTIONS },
+    { heading: 'logging', options: LOG_OPTIONS },
+    { heading: 'manual membership', options: MANUAL_MEMBERSHIP_OPTIONS, isAdvanced: true },
+    { heading: 'tuning', options: TUNING_OPTIONS, isAdvanced: true },
+    { heading: 'limits', options: LIMIT_OPTIONS, isAdvanced: true },
+  ]),
   examples: [
     'quorate start',
     'quorate start --dir data/1 --address 127.0.0.1:9001',
@@ -244,15 +295,15 @@ function nodeOptions(input: CommandInput, place: Place): NodeOptions {
     join: input.parsed('join', addressList),
     roles: wantedRoles(input, roles),
     failureDomain: input.number('failure-domain', 0, Number.MAX_SAFE_INTEGER),
-    electionTimeoutMs: input.number('election-timeout', LIMITS.electionTimeoutMinMs, 3_600_000),
-    heartbeatMs: input.number('heartbeat', 5, 3_600_000),
+    electionTimeoutMs: input.quantity('election-timeout'),
+    heartbeatMs: input.quantity('heartbeat'),
     snapshot: {
       threshold: input.number('snapshot-threshold', 1, 2 ** 31),
       trailing: input.number('snapshot-trailing', 0, 2 ** 31),
     },
     threads: input.choice('threads', ['on', 'off']) !== 'off',
     readers: input.number('readers', 1, 16),
-    memoryBytes: input.size('memory', PAGE_MEMORY_MIN),
+    memoryBytes: input.quantity('memory'),
     dqliteReads: input.choice('dqlite-reads', ['linearizable', 'lease']),
     limits: limitsOf(input),
     http: httpOf(input),

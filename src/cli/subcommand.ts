@@ -15,7 +15,9 @@ export function chosen(command: Command, args: readonly string[]): [Command, rea
   const { tokens } = parseArgs({ args: [...args], options, strict: false, tokens: true });
   const word = tokens.find((token) => token.kind === 'positional');
   if (word === undefined) {
-    const help = tokens.some((token) => token.kind === 'option' && token.name === 'help');
+    const help = tokens.some(
+      (token) => token.kind === 'option' && ['help', 'help-all'].includes(token.name),
+    );
     return [command, help ? ['--help'] : []];
   }
   const found = subcommands.find(({ name }) => name === word.value);

@@ -9,12 +9,14 @@ import { commandGroup } from './subcommand.ts';
 
 const addCommand: Command = {
   name: 'add',
-  summary: 'make a token and print it, once',
+  summary: 'create a token and print it',
   usage: "quorate token add -s HOST:PORT,… NAME DATABASE|'PATTERN' [--read-only]",
   description:
-    'Prints a token for the HTTP ports of all members that ask for one (quorate start --http-token-file). The cluster keeps only its\n' +
-    "checksum: it cannot be shown again. In a pattern * stands for any characters. '*' opens all databases, metrics and the dashboard.",
-  options: { ...CONNECTION_OPTIONS, '--read-only': 'whoever shows it can change nothing' },
+    'Creates a token and prints it. The token is valid on the HTTP port of every member that requires tokens ' +
+    '(quorate start --http-token-file). The cluster stores only a hash of the token, so it cannot be shown again.\n\n' +
+    "In a pattern, * matches any characters. The pattern '*' gives access to all databases, the metrics and the " +
+    'dashboard.',
+  options: { ...CONNECTION_OPTIONS, '--read-only': 'allow only reads with this token' },
   examples: [
     'quorate token add -s 127.0.0.1:9001 shop shop',
     "quorate token add -s 127.0.0.1:9001 reports 'customer-*' --read-only",
@@ -28,7 +30,7 @@ const addCommand: Command = {
 
 const listCommand: Command = {
   name: 'list',
-  summary: 'show what each token opens',
+  summary: 'list the tokens and the databases that they can access',
   usage: 'quorate token list -s HOST:PORT,… [--json]',
   options: { ...CONNECTION_OPTIONS, '--json': 'print JSON' },
   run: (input) =>
@@ -49,7 +51,7 @@ const listCommand: Command = {
 
 const removeCommand: Command = {
   name: 'remove',
-  summary: 'take a token back: the next request with it is refused',
+  summary: 'revoke a token, so that further requests with it are refused',
   usage: 'quorate token remove -s HOST:PORT,… NAME',
   options: CONNECTION_OPTIONS,
   run: (input) =>
@@ -61,7 +63,7 @@ const removeCommand: Command = {
 
 export const tokenCommand = commandGroup({
   name: 'token',
-  summary: 'make, list and take back tokens for single databases over HTTP',
+  summary: 'create, list and revoke HTTP access tokens for individual databases',
   examples: addCommand.examples ?? [],
   subcommands: [addCommand, listCommand, removeCommand],
 });

@@ -18,8 +18,8 @@ import {
   COMMON_OPTIONS,
   type Reporter,
   reportOnEach,
-  TIMEOUT_OPTION,
   timeoutOf,
+  timeoutOption,
   whereOf,
   withOwnDatabase,
 } from './common.ts';
@@ -55,7 +55,7 @@ export const checkCommand: Command = {
       'without a server: report only migrations after this one, or changed since this git reference',
     '--dry-run': 'try it on a copy of the live data',
     '--on HOST:PORT': 'the node for --dry-run; default: a follower',
-    ...TIMEOUT_OPTION,
+    ...timeoutOption('10m'),
   },
   examples: [
     'quorate migrate check -m migrations --since main',

@@ -2,7 +2,7 @@ import { userInfo } from 'node:os';
 import process from 'node:process';
 import { namesText, printable } from '../../common/base/index.ts';
 import { asOperator, type ClusterDatabase, type Where } from '../../migrations/index.ts';
-import type { CommandInput } from '../command.ts';
+import type { CommandInput, Options } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts';
 import { runEach } from '../each.ts';
 
@@ -11,18 +11,27 @@ export const DATABASE_OPTIONS = { ...CONNECTION_OPTIONS, '-d, --database NAME': 
 
 export const NAMESPACE_OPTION = { '-n, --namespace NAME': '' };
 export const REASON_OPTION = { '--reason TEXT': 'the reason, which is stored with your name' };
-export const TIMEOUT_OPTION = {
-  '--timeout S': 'greatest time to wait, in seconds; default: no limit',
-};
+
+/** Declares --timeout. `fallback` tells the user what applies without it. */
+export function timeoutOption(fallback: string): Options {
+  return {
+    '--timeout DURATION': {
+      kind: 'duration',
+      help: `how long to wait at most; default: ${fallback}`,
+      bareUnit: 'seconds',
+      min: 1,
+      max: 7 * 86_400_000,
+    },
+  };
+}
+
+export const TIMEOUT_OPTION = timeoutOption('no limit');
 
 export const COMMON_OPTIONS = { ...DATABASE_OPTIONS, ...NAMESPACE_OPTION, '--json': 'print JSON' };
 
-const SECONDS_MAX = 7 * 24 * 3600;
-
-/** Returns --timeout in milliseconds; undefined = no limit. */
+/** Returns --timeout in milliseconds; undefined if it was not given. */
 export function timeoutOf(input: CommandInput): number | undefined {
-  const seconds = input.number('timeout', 1, SECONDS_MAX);
-  return seconds === undefined ? undefined : seconds * 1000;
+  return input.quantity('timeout');
 }
 
 /** Returns the connection options that the user gave, to append them to the commands that the output suggests. */

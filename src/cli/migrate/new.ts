@@ -35,7 +35,7 @@ export const newCommand: Command = {
     'quorate migrate new add_email -m migrations',
     "quorate migrate new add_email -m migrations --sql 'alter table user add email text'",
     "quorate migrate new name -m migrations --sql 'alter table user rename column full_name to name'",
-    "quorate migrate new cents -m migrations --change 'item.price to cents integer set cents = round(price * 100), price = cents / 100.0'",
+    "quorate migrate new cents -m migrations --change 'item.usd to cents int set cents = round(usd * 100), usd = cents / 100.0'",
   ],
   words: 1,
   run: runNew,

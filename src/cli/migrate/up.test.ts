@@ -10,7 +10,7 @@ const MODULES = fileURLToPath(
 test('up refuses a folder of modules before it connects, and says where to run it', async () => {
   // No server listens here, so connecting first would cause another error.
   const values = { migrations: MODULES, servers: '127.0.0.1:1', database: 'app', timeout: '1' };
-  const input = new CommandInput(values);
+  const input = new CommandInput(values, [], upCommand.options);
   await expect(async () => upCommand.run(input)).rejects.toThrow(
     /2026_01_01_user is a module that wants a handle .* migrationsFromFolder\(directory, \{ handle \}\)/,
   );

@@ -12,8 +12,8 @@ import { isPattern } from '../each.ts';
 import { printResult } from '../output.ts';
 import {
   COMMON_OPTIONS,
-  TIMEOUT_OPTION,
   timeoutOf,
+  timeoutOption,
   whereOf,
   withEachDatabase,
   withOwnDatabase,
@@ -32,7 +32,7 @@ export const verifyCommand: Command = {
     'all of them, on the leader), tasks, and how far each node is. Changes nothing.',
     'Exit codes: 0 all is well, 4 something is wrong.',
   ].join('\n'),
-  options: { ...COMMON_OPTIONS, ...SOURCE_OPTIONS, ...TIMEOUT_OPTION },
+  options: { ...COMMON_OPTIONS, ...SOURCE_OPTIONS, ...timeoutOption(`${TIMEOUT_MS / 60_000}m`) },
   examples: ['quorate migrate verify -m migrations -s 127.0.0.1:9001 -d app'],
   words: 0,
   run: runVerify,

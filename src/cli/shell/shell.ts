@@ -3,7 +3,7 @@ import { connect } from '../../app/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, type StatementKind, TABLE_MODES } from '../../common/sql/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
-import { CONNECTION_OPTIONS, connectionOrLocal } from '../connection.ts';
+import { CONNECTION_OPTIONS, connectionOrLocal, DEFAULT_ADDRESS } from '../connection.ts';
 import { silence, tellDatabase } from '../databases.ts';
 import { interruptible } from '../interrupt.ts';
 import { writeData } from '../output.ts';
@@ -40,19 +40,28 @@ function looksLikeSql(name: string): boolean {
 
 export const shellCommand: Command = {
   name: 'shell',
-  summary: 'run SQL on a cluster, interactively or once',
+  summary: 'run SQL on a cluster, interactively or from a script',
   usage: 'quorate shell [-s HOST:PORT,… DATABASE [SQL]]',
   description:
-    'Connects to the leader, whichever of the servers it is, and follows it. With SQL: runs it, prints the rows and ends;\n' +
-    'without: reads statements from the terminal or standard input. .help inside lists the commands.\n' +
-    'Without -s: the node of `quorate start` on this computer, and there the database app unless one is named.',
+    "Connects to the cluster's leader, and reconnects when the leader changes. If you pass SQL as an argument, " +
+    'the shell runs it, prints the rows and exits. Otherwise it reads statements from the terminal or from ' +
+    'standard input. Type .help in the shell to list its commands.\n\n' +
+    `Without -s, the shell connects to ${DEFAULT_ADDRESS}, the default address of quorate start, and DATABASE ` +
+    'defaults to app.',
   options: {
     ...CONNECTION_OPTIONS,
-    '-m, --mode MODE': `table (default), ${TABLE_MODES.slice(1).join(', ')}`,
-    '--spreadsheet': 'print CSV for a spreadsheet: with a byte-order mark, and without formulas',
-    '--timeout MS': 'limit of one statement; default 30000',
+    '-m, --mode MODE': `output format: table (default), ${TABLE_MODES.slice(1).join(', ')}`,
+    '--spreadsheet':
+      'print CSV for a spreadsheet: add a byte-order mark, and escape values that look like formulas',
+    '--timeout DURATION': {
+      kind: 'duration',
+      help: 'time limit for each statement; default: 30s',
+      bareUnit: 'milliseconds',
+      min: 1,
+      max: 2 ** 31 - 1,
+    },
     '--encoding NAME':
-      'encoding of files and standard input, if they are not UTF-8: windows-1252, …',
+      'encoding of files and standard input, if they are not UTF-8, such as windows-1252',
   },
   examples: [
     'quorate shell -s 127.0.0.1:9001 app',
@@ -72,7 +81,7 @@ async function runShell(input: CommandInput): Promise<number> {
   if (rest.length === 0 && looksLikeSql(name)) {
     throw new UsageError(`the database comes before the SQL: quorate shell app "${name}"`);
   }
-  const timeout = input.number('timeout', 1, 2 ** 31 - 1) ?? 30_000;
+  const timeout = input.quantity('timeout') ?? 30_000;
   const mode = shellMode(input.text('mode') ?? 'table');
   const encoding = input.parsed('encoding', encodingOf);
   const database = connect({ ...connection, database: name, timeoutMs: timeout });

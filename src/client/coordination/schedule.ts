@@ -2,8 +2,8 @@ import { durationMs } from '../../common/base/index.ts';
 import { invalidArgument } from '../errors.ts';
 import type { JobOptions } from '../types.ts';
 
-/** Maximum number of characters of the option `every`, as in `999999d`. */
-const EVERY_MAX = 7;
+/** The durations that the option `every` accepts: up to six digits, and no unit below a second. */
+const EVERY = /^[1-9]\d{0,5}[smhd]$/;
 const DAY_MS = 86_400_000;
 const AT = /^([01]\d|2[0-3]):([0-5]\d)$/;
 
@@ -20,7 +20,7 @@ export interface Schedule {
 /** Builds a job's schedule from its options `every`, `at` and `timeZone`. Throws INVALID_ARGUMENT. */
 export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   const everyMs = durationMs(every);
-  if (everyMs === undefined || every.length > EVERY_MAX) {
+  if (everyMs === undefined || !EVERY.test(every)) {
     throw invalidArgument(
       `every must be a number followed by s, m, h or d, such as '90s' or '1h', not '${every}'`,
     );

@@ -1,14 +1,18 @@
 const UNITS_MS: Readonly<Record<string, number>> = {
+  ms: 1,
   s: 1_000,
   m: 60_000,
   h: 3_600_000,
   d: 86_400_000,
 };
 
-/** Returns the milliseconds of a duration such as `90s`, `30m`, `1h` or `7d`; undefined for other texts. */
+/** Parses a duration such as `500ms`, `1.5s`, `30m` or `7d`; undefined unless it is a whole number of milliseconds. */
 export function durationMs(text: string): number | undefined {
-  const [, count, unit] = /^([1-9]\d*)([smhd])$/.exec(text) ?? [];
-  return unit === undefined ? undefined : Number(count) * UNITS_MS[unit];
+  const [, whole, fraction = '', unit] = /^(\d+)(?:\.(\d+))?(ms|[smhd])$/.exec(text) ?? [];
+  if (unit === undefined) return undefined;
+  // Divide last, because 1.1 * 1000 is not exactly 1100 in floating point.
+  const ms = (Number(whole + fraction) * UNITS_MS[unit]) / 10 ** fraction.length;
+  return Number.isInteger(ms) ? ms : undefined;
 }
 
 const UNITS = [
