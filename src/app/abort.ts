@@ -19,7 +19,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | unde
 export function timeLimit(ms: number): AbortSignal {
   const controller = new AbortController();
   const abort = (): void =>
-    controller.abort(new Error(`no answer within ${Math.round(ms / 1000)} s`));
+    controller.abort(new Error(`no response within ${Math.round(ms / 1000)} s`));
   setTimeout(abort, ms).unref();
   return controller.signal;
 }

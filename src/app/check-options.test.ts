@@ -54,8 +54,8 @@ describe('options from JavaScript', () => {
     [{ join: [9002] }, 'join must be an array of addresses'],
     [{ id: 5 }, 'id must be a bigint from 1n to 2n ** 64n - 1n, not 5'],
     [{ id: 0n }, 'id must be a bigint'],
-    [{ address: undefined }, "address must be a text 'HOST:PORT', not undefined"],
-    [{ dir: '' }, 'dir must be a text that is not empty'],
+    [{ address: undefined }, "address must be a string of the form 'HOST:PORT', not undefined"],
+    [{ dir: '' }, 'dir must be a non-empty string'],
     [{ start: 'Bootstrap' }, "start must be 'auto' or 'bootstrap' or 'wait'"],
     [
       { electionTimeoutMs: '800' },
@@ -64,18 +64,21 @@ describe('options from JavaScript', () => {
     [{ heartbeatMs: Number.NaN }, 'heartbeatMs must be a whole number'],
     [{ weight: 1.5 }, 'weight must be a whole number'],
     [{ roles: 'automatic' }, "roles must be 'manual' or { voters, standbys }"],
-    [{ roles: { standBys: 3 } }, 'there is no option roles.standBys; there are voters, standbys'],
+    [
+      { roles: { standBys: 3 } },
+      'there is no option roles.standBys; the valid options are voters, standbys',
+    ],
     [{ limits: { transactionBytes: -5 } }, 'limits.transactionBytes must be a whole number'],
     [{ limits: { transactionByte: 5 } }, 'there is no option limits.transactionByte'],
     [{ limits: { gateBytes: undefined } }, 'limits.gateBytes must be a whole number'],
     [{ snapshot: 100 }, 'snapshot must be { threshold, trailing }, not 100'],
     [{ tls: true }, 'tls must be { cert, key, ca }, not of type boolean'],
-    [{ tls: 'SECRET' }, 'tls must be { cert, key, ca }, not a text'],
-    [{ tls: { cert: 'c', key: ['SECRET'] } }, 'as the bytes of a file, not an array'],
-    [{ tls: { cert: 'c' } }, 'the option tls.key is missing: PEM, as a text'],
+    [{ tls: 'SECRET' }, 'tls must be { cert, key, ca }, not a string'],
+    [{ tls: { cert: 'c', key: ['SECRET'] } }, 'as a string or a Buffer, not an array'],
+    [{ tls: { cert: 'c' } }, 'the option tls.key is missing: it must be PEM data'],
     [{ tls: { cert: 'c', key: '' } }, 'tls.key must be PEM'],
     [{ tls: { cert: 'c', key: 'k', pfx: 'p' } }, 'there is no option tls.pfx'],
-    [{ thread: false }, 'there is no option thread; there are dir, address'],
+    [{ thread: false }, 'there is no option thread; the valid options are dir, address'],
     [{ toString: 1 }, 'there is no option toString'],
     [{ signal: {} }, 'signal must be an AbortSignal'],
     [{ log: console }, 'log must be a function'],
@@ -92,7 +95,7 @@ describe('options from JavaScript', () => {
   });
 
   test('a temporary node has other options, and the error says so', () => {
-    const message = 'has no option dir; it has temporary, address';
+    const message = 'does not support the option dir; its options are temporary, address';
     expect(() => check({ ...PLACE, temporary: true })).toThrow(message);
     expect(() => check({ temporary: 'yes' })).toThrow('the option dir is missing');
     expect(() => check({ ...PLACE, temporary: 'yes' })).toThrow('temporary must be true or false');

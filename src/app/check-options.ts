@@ -26,8 +26,8 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
   if (!isLoopback(host) && options.tls === undefined && options.insecure !== true) {
     throw new QuorateError(
       'INSECURE',
-      `${host} is not loopback: without certificates anyone who reaches the port can read and write everything. ` +
-        'Pass tls (--cert, --key), or insecure (--insecure) in a network that you trust',
+      `${host} is not a loopback address, and without TLS anyone who can reach the port could read and write all data. ` +
+        'Pass tls (--cert, --key), or insecure (--insecure) on a network that you trust',
     );
   }
   for (const key of [options.encryptionKey, options.backup?.encryptionKey]) {
@@ -48,7 +48,7 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
   if (election < LIMITS.electionTimeoutMinMs) {
     throw new QuorateError(
       'OPTIONS',
-      `the election timeout must be ${LIMITS.electionTimeoutMinMs} ms or more, not ${election}: leases of leaders are nearly as long`,
+      `the election timeout must be ${LIMITS.electionTimeoutMinMs} ms or more, not ${election}: it must be longer than the lease of a leader`,
     );
   }
   const { readers = 2 } = options;
@@ -68,7 +68,7 @@ function withPeers(options: NodeOptions): NodeOptions {
   const refuse = (why: string): QuorateError =>
     new QuorateError('OPTIONS', `peers (--peers) ${why}`);
   if (join !== undefined || start !== 'auto') {
-    throw refuse('replaces join (--join) and start (--start): remove those');
+    throw refuse('replaces join (--join) and start (--start): remove those options');
   }
   if (id !== undefined) {
     throw refuse(
@@ -91,8 +91,8 @@ function checkHttp(http: HttpOptions, { tls, insecure }: StartOptions): void {
   }
   throw new QuorateError(
     'INSECURE',
-    `http: ${host} is not loopback, and anyone who reaches the port can read and write everything. Pass http.tokens ` +
-      '(--http-token-file) or tls (--cert, --key), or insecure (--insecure) in a network that you trust',
+    `the HTTP host ${host} is not a loopback address, so anyone who can reach the port could read and write all data. Pass http.tokens ` +
+      '(--http-token-file) or tls (--cert, --key), or insecure (--insecure) on a network that you trust',
   );
 }
 
@@ -102,7 +102,7 @@ function checkBackup({ to }: BackupSchedule, dir: string): void {
   if (/^s3:/i.test(to) || path.startsWith('..') || isAbsolute(path)) return;
   throw new QuorateError(
     'OPTIONS',
-    `backups cannot be in the data directory ${dir}: whatever happens to that happens to them. Name a directory on another disk`,
+    `backups cannot be stored inside the data directory ${dir}, because they would be lost together with the data. Choose a directory on another disk`,
   );
 }
 
@@ -112,7 +112,7 @@ export function refuseClear({ protocol, hostname }: URL, insecure = false): void
   if (protocol === 'https:' || isLoopback(host) || insecure) return;
   throw new QuorateError(
     'INSECURE',
-    `backups would cross the network to ${host} in the clear: use https, or pass insecure (--insecure) in a network that you trust`,
+    `backups would be sent to ${host} over unencrypted HTTP: use an https endpoint, or pass insecure (--insecure) on a network that you trust`,
   );
 }
 
@@ -123,7 +123,7 @@ export function checkReachable(address: string, option: string): void {
   if (port > 0 && !isWildcard) return;
   throw new QuorateError(
     'BAD_ADDRESS',
-    `${option}: nobody can connect to ${address}; name the host and port where the node is found. Only bind (--bind) may be a wildcard`,
+    `${option}: other nodes cannot connect to ${address}; use a specific host and a port other than 0. Only bind (--bind) may be a wildcard address`,
   );
 }
 

@@ -204,7 +204,7 @@ describe('closing a node', () => {
     await node.close({ graceMs: 20 });
     expect(await answer).toEqual({
       code: 'NODE_STOPPED',
-      message: 'the node is stopping: use another one (nothing of it is in effect)',
+      message: 'the node is stopping: use another node (no changes were committed)',
     });
     expect(await code).toBe(1001);
   });

@@ -24,7 +24,7 @@ test('a node must be a member, know the leader and catch up once', () => {
     const log = { commit: logIndex(commit), applied: logIndex(applied) };
     return readiness.of({ ...member, ...log, ...more } as object as NodeStatus).reason;
   };
-  expect(judged(0, 0, { memberRole: undefined })).toContain('no member');
+  expect(judged(0, 0, { memberRole: undefined })).toContain('not a member');
   expect(judged(9, 2, { leader: undefined })).toContain('no leader');
   expect(judged(0, 0)).toContain('applied 0 of 0');
   expect(judged(9, 2)).toContain('applied 2 of 9');

@@ -51,8 +51,8 @@ export class CopyReadiness {
   ofNode({ memberRole, leader, quarantined, commit, applied }: NodeStatus): Readiness {
     // A spare has no data to catch up on: it forwards all requests to other members.
     if (memberRole === 'spare') return SERVING;
-    if (quarantined) return notReady('the node may have lost data, and waits to be replaced');
-    if (memberRole === undefined) return notReady('the node is no member of a cluster yet');
+    if (quarantined) return notReady('the node is quarantined, because it may have lost data');
+    if (memberRole === undefined) return notReady('the node is not a member of a cluster yet');
     if (leader === undefined) {
       const nowMs = this.#clock.now();
       this.#leaderlessSince ??= nowMs;
@@ -63,7 +63,9 @@ export class CopyReadiness {
     this.#goal ||= commit;
     this.#hasCaughtUp ||= this.#goal > 0 && applied >= this.#goal;
     if (this.#hasCaughtUp) return SERVING;
-    return notReady(`the node has applied ${applied} of ${this.#goal} entries`);
+    return notReady(
+      `the node is catching up: it has applied ${applied} of ${this.#goal} log entries`,
+    );
   }
 
   get program(): Readiness {

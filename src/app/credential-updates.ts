@@ -80,6 +80,6 @@ export class CredentialUpdates {
 function needsRestart(option: string): QuorateError {
   return new QuorateError(
     'OPTIONS',
-    `the node was started without ${option}, and only a restart can turn that on`,
+    `the node was started without the option ${option}, so there is nothing to update: restart the node to enable that option`,
   );
 }

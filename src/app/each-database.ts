@@ -9,11 +9,11 @@ const PARALLEL = 8;
 export interface EachDatabaseOptions extends Omit<ConnectOptions, 'database'> {
   /** A pattern in which `*` stands for any characters, such as `'customer-*'`. Default `'*'`: all databases. */
   readonly databases?: string | undefined;
-  /** How many databases are worked on at the same time. Default 8. */
+  /** Number of databases that are processed concurrently. Default 8. */
   readonly parallel?: number | undefined;
   /** Once this signal is aborted, no further database is started. */
   readonly signal?: AbortSignal | undefined;
-  /** Called with each database that is done or has failed. */
+  /** Called each time `run` has finished or failed for a database. */
   readonly progress?: ((progress: EachDatabaseProgress) => void) | undefined;
 }
 

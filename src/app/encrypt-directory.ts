@@ -28,7 +28,10 @@ export async function encryptDirectory(
   try {
     await encryptInPlace(disk, encryptionKey, progress);
   } catch (error) {
-    throw diskFailure(error, 'encrypt the data directory, which needs its own size in free space');
+    throw diskFailure(
+      error,
+      'encrypt the data directory (this needs as much free space as the directory uses)',
+    );
   } finally {
     await disk.release();
   }

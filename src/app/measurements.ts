@@ -70,7 +70,7 @@ export class Measurements {
       this.#events.add({ level, message, fields, time: Date.now() });
     if (event.kind === 'snapshot') {
       const { index, bytes, ms } = event;
-      const message = event.installed ? 'received a snapshot of the leader' : 'took a snapshot';
+      const message = event.installed ? 'received a snapshot from the leader' : 'took a snapshot';
       add('info', message, { index, bytes, ms: Math.round(ms) });
     } else if (event.kind === 'work') this.#work = event.work;
     else if (event.kind === 'stopped') {

@@ -30,8 +30,8 @@ const isToken = (value: unknown): boolean => typeof value === 'string' && /^[!-~
 const isHttpUrl = (value: unknown): boolean =>
   typeof value === 'string' && /^https?:\/\/[^/?#]+[^?#]*$/i.test(value) && URL.canParse(value);
 
-const TEXT: OptionRule = ['a text that is not empty', isText];
-const ADDRESS: OptionRule = ["a text 'HOST:PORT'", isText];
+const TEXT: OptionRule = ['a non-empty string', isText];
+const ADDRESS: OptionRule = ["a string of the form 'HOST:PORT'", isText];
 const ADDRESSES: OptionRule = [
   "an array of addresses: ['HOST:PORT']",
   (value) => Array.isArray(value) && value.every(isText),
@@ -39,7 +39,10 @@ const ADDRESSES: OptionRule = [
 const COUNT: OptionRule = atLeast(0, 'a whole number, 0 or more');
 const POSITIVE: OptionRule = atLeast(1, 'a whole number, 1 or more');
 const SWITCH: OptionRule = ['true or false', (value) => typeof value === 'boolean'];
-const KEY: OptionRule = ['the text of a key file', (value) => typeof value === 'string'];
+const KEY: OptionRule = [
+  'the contents of a key file, as a string',
+  (value) => typeof value === 'string',
+];
 
 /** Options of every node, temporary or not. */
 const COMMON = {
@@ -52,7 +55,7 @@ const COMMON = {
   snapshot: ['{ threshold, trailing }', isObject],
   dqliteReads: oneWord('linearizable', 'lease'),
   rows: oneWord('indexed', 'plain'),
-  limits: ['an object with names of docs/limits.md', isObject],
+  limits: ['an object whose keys are limits listed in docs/limits.md', isObject],
   signal: ['an AbortSignal', (value) => typeof Object(value).throwIfAborted === 'function'],
   log: A_FUNCTION,
 } satisfies Record<string, OptionRule>;
@@ -85,7 +88,7 @@ const RESTORE: OptionRules<RestoreOptions> = {
   address: ADDRESS,
   id: COMMON.id,
   databases: [
-    'an object with a file for each name of a database: { app: FILE }',
+    'an object that maps database names to files, such as { app: FILE }',
     (value) =>
       isObject(value) && Object.keys(value).length > 0 && Object.values(value).every(isText),
   ],
@@ -96,14 +99,14 @@ const RESTORE: OptionRules<RestoreOptions> = {
 };
 
 const PEM: OptionRule = [
-  'PEM, as a text or as the bytes of a file',
+  'PEM data, as a string or a Buffer',
   (value) => isText(value) || isBytes(value),
 ];
 const TLS: OptionRules<TlsOptions> = { cert: PEM, key: PEM, ca: PEM };
 const HTTP: OptionRules<HttpOptions> = {
   address: ADDRESS,
   tokens: [
-    'an array of texts without blanks, one or more',
+    'a non-empty array of tokens, each a string of printable ASCII characters without spaces',
     (value) => Array.isArray(value) && value.length > 0 && value.every(isToken),
   ],
   dashboard: oneWord('read', 'write', 'off'),
@@ -157,7 +160,7 @@ function checkTemporary(options: TemporaryNodeOptions): void {
   if (other !== undefined) {
     const known = Object.keys(TEMPORARY).join(', ');
     throw invalid(
-      `a temporary node keeps its data in memory and has no option ${other[0]}; it has ${known}`,
+      `a temporary node keeps its data in memory and does not support the option ${other[0]}; its options are ${known}`,
     );
   }
   checkObject('', Object.fromEntries(given), TEMPORARY);
@@ -193,13 +196,13 @@ function checkObject(
   }
   for (const name of required) {
     if (!(name in values))
-      throw invalid(`the option ${prefix}${name} is missing: ${rules[name]?.[0]}`);
+      throw invalid(`the option ${prefix}${name} is missing: it must be ${rules[name]?.[0]}`);
   }
   for (const [name, value] of Object.entries(values)) {
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
     if (rule === undefined) {
       const known = Object.keys(rules).join(', ');
-      throw invalid(`there is no option ${prefix}${name}; there are ${known}`);
+      throw invalid(`there is no option ${prefix}${name}; the valid options are ${known}`);
     }
     if (value === undefined && !required.includes(name)) continue;
     const isSecret = secret || ['tls', 'encryptionKey'].includes(name);
@@ -217,7 +220,7 @@ function isObject(value: unknown): value is object {
 
 function kindOf(value: unknown): string {
   if (Array.isArray(value)) return 'an array';
-  return typeof value === 'string' ? 'a text' : `of type ${typeof value}`;
+  return typeof value === 'string' ? 'a string' : `of type ${typeof value}`;
 }
 
 function invalid(message: string): QuorateError {

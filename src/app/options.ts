@@ -47,8 +47,9 @@ export interface BackupSchedule {
    * since the oldest backup, and losing all members loses only the last few seconds. Default true.
    */
   readonly log?: boolean | undefined;
-  /** Contents of the key file that encrypts the backups. The key should differ from the node's own. */
+  /** Contents of the key file that encrypts the backups. Use a different key than for the data directory. */
   readonly encryptionKey?: string | undefined;
+  /** Endpoint, region and credentials for an S3 destination. Default: the usual AWS environment variables. */
   readonly s3?: S3Options | undefined;
 }
 
@@ -96,11 +97,11 @@ export interface NodeOptions {
   readonly failureDomain?: number | undefined;
   /** Nodes with a lower weight become voters first. */
   readonly weight?: number | undefined;
-  /** Time without a message from the leader after which a node starts an election. Default 800. */
+  /** Time without a message from the leader after which a node starts an election. Default 800 ms. */
   readonly electionTimeoutMs?: number | undefined;
   /**
    * Interval of the leader's heartbeats. Reads with consistency `local` lag by at most this plus the network delay.
-   * Default 150, or a quarter of the election timeout if that is less.
+   * Default 150 ms, or a quarter of the election timeout if that is less.
    */
   readonly heartbeatMs?: number | undefined;
   /**
@@ -117,7 +118,7 @@ export interface NodeOptions {
   readonly threads?: boolean | undefined;
   /**
    * Encrypts all of the node's files at rest. Pass the contents of a key file: 32 random bytes in hexadecimal digits or
-   * base64 (docs/security.md). Further lines hold older keys, until all files use the first one. Default: no
+   * base64 (docs/security.md). While you rotate the key, list the older keys on the following lines. Default: no
    * encryption.
    */
   readonly encryptionKey?: string | undefined;
@@ -135,7 +136,7 @@ export interface NodeOptions {
   readonly dqliteReads?: 'linearizable' | 'lease' | undefined;
   /**
    * Size of the cache for database pages, in bytes. Other pages are read from the disk when needed. At least 32 MiB.
-   * Default: a quarter of what this process may use.
+   * Default: a quarter of the memory available to this process.
    */
   readonly memoryBytes?: number | undefined;
   /** Changes the limits that docs/limits.md marks as options. Any other limit is ignored, with a warning in the log. */

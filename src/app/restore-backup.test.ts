@@ -40,7 +40,7 @@ test('if a backup is removed while it is being restored, that is reported, and n
   const restoring = restoreBackup({ from: root, dir, address: '127.0.0.1:9001', signal });
   await expect(restoring).rejects.toMatchObject({
     code: 'BACKUP_NOT_FOUND',
-    message: expect.stringMatching(/was removed while it was being restored/),
+    message: expect.stringMatching(/was deleted during the restore/),
   });
   expect(existsSync(dir)).toBe(false);
 });

@@ -61,7 +61,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       if (first !== undefined && isHopeless && options.allowUnusable !== true)
         throw damageRefusal(first);
       for (const finding of damaged.values())
-        warnings.push(`${finding}, and was restored as it is`);
+        warnings.push(`${finding}, and was restored unchanged, with the damage`);
       // A warning and not a refusal, since scripts for earlier releases restore in this way, perhaps on purpose.
       if (isEncrypted && options.encryptionKey === undefined) {
         warnings.push(
@@ -70,7 +70,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       }
       return restoreDatabases(directory, { ...options, databases }, (name) =>
         warnings.push(
-          `the schema of ${name} has objects that this build of SQLite cannot run. It was restored as it is`,
+          `the schema of ${name} has objects that this build of SQLite cannot run. The database was restored anyway, and those objects fail when they are used`,
         ),
       );
     });
@@ -81,7 +81,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
 /** Returns the error for a database that is not restored because of `finding`, a value of `BackupDatabases.damaged`. */
 export function damageRefusal(finding: string): QuorateError {
   const remedy =
-    'Choose an earlier moment with --at, or restore it as it is (allowUnusable, --allow-unusable)';
+    'Choose an earlier time with --at, or restore the damaged database anyway (allowUnusable, --allow-unusable)';
   return new QuorateError('BACKUP_DAMAGED', `${finding}. ${remedy}`);
 }
 
@@ -92,7 +92,7 @@ function checkApart(dir: string, place: string): void {
   if (path !== '' && parseBackupName(first) === undefined) return;
   throw new QuorateError(
     'OPTIONS',
-    `${dir} is where the backups are: name a new directory for the data of the node`,
+    `${dir} holds the backups, so it cannot be the data directory: choose a new directory for the node`,
   );
 }
 
@@ -146,7 +146,7 @@ export async function withBackupDatabases<T extends object>(
     if (!(await isGone(point.backup))) throw error;
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
-      `${point.backup.folder.name} was removed while it was being restored, as old backups are. Nothing was restored; choose a newer one`,
+      `${point.backup.folder.name} was deleted during the restore, probably because the cluster removes its oldest backups. Nothing was restored; choose a newer backup`,
     );
   }
 }
@@ -159,7 +159,7 @@ function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
   const [last, wanted] = [end, at].map((time) => new Date(time).toISOString());
   throw new QuorateError(
     'BACKUP_NOT_FOUND',
-    `the last change in the backups is from ${last}, so writes between that and ${wanted} may be missing. Check the time and its zone. The log is copied every 5 seconds unless quorate status reports a problem, so try again, or restore what is there with --at ${last}`,
+    `the last change in the backups is from ${last}, so writes between then and ${wanted} may be missing. Check the time and its time zone. The log is archived every 5 seconds unless quorate status reports a problem, so try again, or restore the latest archived state with --at ${last}`,
   );
 }
 
@@ -202,7 +202,10 @@ async function damagedAmong(
 function matching(databases: Files, only: RestoreBackupOptions['only'], backup: string): Files {
   if (only === undefined) {
     if (Object.keys(databases).length > 0) return databases;
-    throw new QuorateError('DATABASE_NOT_FOUND', `${backup} has no database left to restore`);
+    throw new QuorateError(
+      'DATABASE_NOT_FOUND',
+      `the backup ${backup} has no databases to restore, apart from any that were deleted or excluded`,
+    );
   }
   const found = [only].flat().flatMap((pattern) => {
     const some = Object.entries(databases).filter(([name]) => matchesDatabase(pattern, name));
@@ -222,7 +225,7 @@ function isGone({ place, folder }: LoggedBackup): Promise<boolean> {
 async function wrongFile(backup: LoggedBackup, files: string[]): Promise<string | undefined> {
   const checked = await checkFiles({ integrity: false, files }, backup.signal);
   const wrong = backup.manifest.databases.find(({ sha256 }, i) => sha256 !== checked[i].sha256);
-  return wrong && `is damaged: ${wrong.file} is not what was written`;
+  return wrong && `is damaged: ${wrong.file} does not match its checksum`;
 }
 
 /** Fetches a backup's database files and returns local paths. Throws OPTIONS if the key cannot decrypt one. */

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { isNewNameAllowed, QuorateError } from '../common/base/index.ts';
+import { isNewNameAllowed, LIMITS, QuorateError } from '../common/base/index.ts';
 import { fillNewDirectory } from './new-directory.ts';
 import { checkRestoreForms } from './option-rules.ts';
 import type { RestoreOptions, RestoreResult } from './options.ts';
@@ -20,7 +20,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   if (wrong !== undefined) {
     throw new QuorateError(
       'DATABASE_NAME',
-      `'${wrong}' cannot name a database: letters, digits and . _ - only, not beginning with a point`,
+      `'${wrong}' is not a valid database name: use only letters, digits, '.', '_' and '-', do not begin with '.', and do not end in -wal or -journal. The limit is ${LIMITS.databaseNameBytes} characters`,
     );
   }
   // Paths are resolved now, since the program may change its working directory before all files are open.

@@ -74,6 +74,6 @@ async function refuseDamage(path: string, signal: AbortSignal): Promise<void> {
   if (problem === undefined) return;
   throw new QuorateError(
     'NOT_A_DATABASE',
-    `${path} fails SQLite's integrity check: ${problem}. Restore another file, or its intact tables one by one, or skip the check (allowUnusable, --allow-unusable)`,
+    `${path} fails SQLite's integrity check: ${problem}. Restore another file, restore only the intact tables (tables, --table), or skip the check (allowUnusable, --allow-unusable)`,
   );
 }

@@ -43,7 +43,7 @@ export async function withRestoreSource<T>(
   const { only, signal } = options;
   if (isFileSource(from)) {
     if (options.at !== undefined) {
-      const why = `${from} is a SQLite file, which holds one moment only: omit at, or name the directory of the backups`;
+      const why = `${from} is a SQLite file, so it cannot be restored to a point in time: omit the option at (--at), or pass the backup destination instead`;
       throw new QuorateError('INVALID_ARGUMENT', why);
     }
     const databases = { [only[0]]: from };

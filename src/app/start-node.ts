@@ -263,7 +263,9 @@ class RunningNode implements QuorateNode {
       // Migrations may take as long as they need, unless the caller sets a limit.
       const limitMs = options.timeoutMs ?? (isMember ? Number.POSITIVE_INFINITY : READY_MS);
       if (systemClock.now() - startedAt > limitMs) {
-        throw new QuorateError('TIMEOUT', `this copy is not ready: ${reason}`, { retryable: true });
+        throw new QuorateError('TIMEOUT', `this instance is not ready: ${reason}`, {
+          retryable: true,
+        });
       }
       await new Promise<void>((resolve) => systemClock.after(READY_POLL_MS, resolve));
     }

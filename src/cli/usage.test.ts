@@ -88,7 +88,7 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [[...START, 'foo'], '--address must be HOST:PORT'],
     [[...START, '127.0.0.1'], '--address must be HOST:PORT'],
     [[...START, '127.0.0.1:0'], '--address must be HOST:PORT'],
-    [[...START, '0.0.0.0:9001', '--insecure'], 'nobody can connect to 0.0.0.0:9001'],
+    [[...START, '0.0.0.0:9001', '--insecure'], 'other nodes cannot connect to 0.0.0.0:9001'],
     [[...START, '127.0.0.1:65536'], '--address must be HOST:PORT'],
     [[...START, '127.0.0.1:1e3'], '--address must be HOST:PORT'],
     [[...START, ':9001'], '--address must be HOST:PORT'],

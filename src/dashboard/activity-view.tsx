@@ -11,21 +11,21 @@ const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] 
   [
     'Statement',
     ({ database, sql }) => (
-      <a class="sql" title="See its plan" {...sqlLink({ database, sql, plan: 'yes' })}>
+      <a class="sql" title="Show the query plan" {...sqlLink({ database, sql, plan: 'yes' })}>
         {sql}
       </a>
     ),
   ],
-  ['Times', ({ count }) => numberText(count), 'number'],
+  ['Count', ({ count }) => numberText(count), 'number'],
   ['Mean', ({ count, totalMs }) => durationText(totalMs / count), 'number'],
   ['Longest', ({ maxMs }) => durationText(maxMs), 'number'],
-  ['In all', ({ totalMs }) => durationText(totalMs), 'number wide-only'],
-  ['Last', ({ lastAt }) => timeText(lastAt), 'number wide-only'],
+  ['Total', ({ totalMs }) => durationText(totalMs), 'number wide-only'],
+  ['Last run', ({ lastAt }) => timeText(lastAt), 'number wide-only'],
 ];
 
 export function ActivityView({ cluster: { address } }: ViewProps) {
   const { value, failure } = useAnswer<ActivityReport>('activity', {}, useTicks(LOOK_MS));
-  if (value === undefined) return <p class="quiet">{failure ?? 'Reading the log …'}</p>;
+  if (value === undefined) return <p class="quiet">{failure ?? 'Loading …'}</p>;
   const { slowStatements: slow, events } = value;
   return (
     <>
@@ -38,7 +38,7 @@ export function ActivityView({ cluster: { address } }: ViewProps) {
         )}
       </section>
       <section class="panel scrolls">
-        <h2>Events of {address}</h2>
+        <h2>Recent events on {address}</h2>
         <Events events={events} />
       </section>
     </>

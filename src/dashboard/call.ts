@@ -32,10 +32,11 @@ export async function call<T>(name: string, question: object, signal?: AbortSign
     if (response.ok) return await response.json();
   } catch (error) {
     if (signal?.aborted === true) throw error;
-    throw new CallError('no answer');
+    throw new CallError('the node did not respond');
   }
   const refusal: Partial<CallError> | null = await response.json().catch(() => null);
-  if (refusal === null) throw new CallError(`the port answers with status ${response.status}`);
+  if (refusal === null)
+    throw new CallError(`the node responded with HTTP status ${response.status}`);
   throw new CallError(String(refusal.message), refusal.code);
 }
 

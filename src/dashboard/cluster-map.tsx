@@ -1,4 +1,4 @@
-import { numberText } from './format.ts';
+import { countText, numberText } from './format.ts';
 import type { MemberReport } from './public.ts';
 
 /** Maximum number of members drawn on the cluster map. The table below the map lists every member. */
@@ -91,13 +91,17 @@ export function stateOf(member: MemberReport): string {
 
 export function roleText({ role, leader, answers }: MemberReport): string {
   if (leader && answers) return 'Leader';
-  return role === '' ? 'No member' : `${role.charAt(0).toUpperCase()}${role.slice(1)}`;
+  return role === '' ? 'Not a member' : `${role.charAt(0).toUpperCase()}${role.slice(1)}`;
 }
 
 function stateText({ answers, lag, leader, role, problem }: MemberReport): string {
   if (!answers) return 'does not answer';
-  if (leader) return 'takes all writes';
+  if (leader) return 'handles all writes';
   if (problem !== undefined) return 'needs attention';
   if (role === 'spare') return 'has no data';
-  return lag === undefined ? 'answers' : lag === 0 ? 'up to date' : `${numberText(lag)} behind`;
+  return lag === undefined
+    ? 'reachable'
+    : lag === 0
+      ? 'up to date'
+      : `${countText(lag, 'entry', 'entries')} behind`;
 }

@@ -24,10 +24,8 @@ export function ClusterView({ live, cluster }: ViewProps) {
           {isOld ? '?' : ok ? '✓' : '!'}
         </span>
         <div>
-          <h1>{isOld ? 'Not known now' : ok ? 'All is well' : 'Needs attention'}</h1>
-          <p>
-            {isOld ? `What this page knows is of ${timeText(cluster.at)}: ${summary}` : summary}
-          </p>
+          <h1>{isOld ? 'Status unknown' : ok ? 'Healthy' : 'Needs attention'}</h1>
+          <p>{isOld ? `Last known status, from ${timeText(cluster.at)}: ${summary}` : summary}</p>
           {backup !== undefined && <p class="quiet">{backupText(backup)}</p>}
         </div>
       </section>
@@ -69,8 +67,8 @@ export function ClusterView({ live, cluster }: ViewProps) {
 }
 
 function backupText({ last, loggedTo }: NonNullable<ClusterReport['backup']>): string {
-  if (last === '') return 'No backup is known yet';
-  const log = loggedTo === undefined ? '' : `, and its log until ${timeText(loggedTo)}`;
+  if (last === '') return 'No backup has been reported yet';
+  const log = loggedTo === undefined ? '' : `, with the log archived up to ${timeText(loggedTo)}`;
   return `Newest backup: ${last}${log}`;
 }
 
@@ -117,7 +115,7 @@ function Charts({ live, cluster: { members } }: Omit<ViewProps, 'hash'>) {
   const counts = { x, text: numberText };
   const bytes = { x, text: bytesText, isBytes: true };
   return (
-    <section class="charts" aria-label="The last minutes">
+    <section class="charts" aria-label="The last 15 minutes">
       <Chart
         title="Commits per second"
         lines={[line('', 'accent', ({ commitsPerSecond }) => commitsPerSecond)]}
@@ -125,7 +123,7 @@ function Charts({ live, cluster: { members } }: Omit<ViewProps, 'hash'>) {
       />
       <Chart
         title="Latency"
-        hint="99 of 100 calls were as fast: writes on the leader, which runs them, reads on this node"
+        hint="99th percentile. Writes are measured on the leader, and reads on this node"
         x={x}
         text={latencyText}
         lines={[
@@ -134,20 +132,20 @@ function Charts({ live, cluster: { members } }: Omit<ViewProps, 'hash'>) {
         ]}
       />
       <Chart
-        title="Behind"
-        hint="Log entries that the leader has and a member has not"
+        title="Replication lag"
+        hint="Number of log entries by which each member is behind the leader"
         lines={ofEach(({ lag }) => lag)}
         {...counts}
       />
       <Chart
         title="Memory"
-        hint="Of the process of each member"
+        hint="Resident memory of each member's process"
         lines={ofEach(({ residentBytes }) => residentBytes)}
         {...bytes}
       />
       <Chart
-        title="Log"
-        hint="Log and snapshots on the disk of each member"
+        title="Log size"
+        hint="Disk space used by each member's Raft log and snapshots"
         lines={ofEach(({ logBytes }) => logBytes)}
         {...bytes}
       />
@@ -172,7 +170,7 @@ function memberColumns(own: string): readonly Column<MemberReport>[] {
   return [
     ['Member', name],
     ['Role', roleText],
-    ['Behind', ({ answers, lag }) => (answers ? numberText(lag) : 'silent'), 'number'],
+    ['Lag', ({ answers, lag }) => (answers ? numberText(lag) : 'unreachable'), 'number'],
     ['Term', ({ term }) => numberText(term), 'number'],
     ['Applied', ({ applied }) => numberText(applied), 'number'],
     ['Log', ({ logBytes }) => bytesText(logBytes), 'number'],
@@ -201,10 +199,10 @@ function certificateText({ certificateEndsAt }: ProfileReport): string {
     : new Date(certificateEndsAt).toLocaleDateString();
 }
 
-/** A member's clock is shown as "same" if it is this close to the serving node's, since latency may explain that. */
+/** A member's clock is shown as "in sync" if it is this close to the serving node's, since latency may explain that. */
 const CLOCK_MS = 2_000;
 
 function clockText(aheadMs = 0): string {
-  if (Math.abs(aheadMs) < CLOCK_MS) return 'same';
+  if (Math.abs(aheadMs) < CLOCK_MS) return 'in sync';
   return `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead' : 'behind'}`;
 }

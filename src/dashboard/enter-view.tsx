@@ -17,7 +17,7 @@ export function EnterView({ reason }: { readonly reason: string }) {
       <h1>Quorate</h1>
       <p class="quiet">{reason}</p>
       <label>
-        Token, from the file of <code>--http-token-file</code>
+        Access token, from the node's <code>--http-token-file</code>
         <input
           type="password"
           autocomplete="current-password"
@@ -29,7 +29,7 @@ export function EnterView({ reason }: { readonly reason: string }) {
         Open
       </button>
       <p class="quiet">
-        Or in a terminal: <code>quorate dashboard --http-token-file FILE</code>
+        Or open the dashboard from a terminal: <code>quorate dashboard --http-token-file FILE</code>
       </p>
     </form>
   );

@@ -22,8 +22,8 @@ export function numberText(value: number | undefined): string {
 }
 
 /** Formats a count with its noun in the singular or plural, such as '1 table' or '2 tables'. */
-export function countText(count: number, what: string): string {
-  return `${numberText(count)} ${what}${count === 1 ? '' : 's'}`;
+export function countText(count: number, singular: string, plural = `${singular}s`): string {
+  return `${numberText(count)} ${count === 1 ? singular : plural}`;
 }
 
 export function durationText(ms: number): string {

@@ -27,7 +27,7 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
   if (!canWrite) {
     return (
       <p class="actions quiet">
-        Roles are changed with <code>quorate cluster</code>, or here where nodes are started with{' '}
+        To change roles, use <code>quorate cluster</code>. To change them here, start the node with{' '}
         <code>--http-dashboard write</code>.
       </p>
     );
@@ -38,7 +38,7 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
       <button
         type="button"
         disabled={isBusy || leader || role !== 'voter' || !answers}
-        onClick={() => change('transfer', { id }, `${address} leads.`)}
+        onClick={() => change('transfer', { id }, `${address} is now the leader.`)}
       >
         Make leader
       </button>
@@ -48,7 +48,7 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
           disabled={isBusy || role === ''}
           value={role}
           onChange={({ currentTarget: { value } }) =>
-            change('assign', { id, role: value }, `${address} is ${value} now.`)
+            change('assign', { id, role: value }, `${address} is now a ${value}.`)
           }
         >
           {ROLES.map((each) => (
@@ -56,7 +56,7 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
           ))}
         </select>
       </label>
-      <span role="status">{isBusy ? 'One moment …' : said}</span>
+      <span role="status">{isBusy ? 'Applying the change …' : said}</span>
     </div>
   );
 }

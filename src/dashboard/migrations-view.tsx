@@ -8,10 +8,10 @@ import { chosenDatabase, type ViewProps } from './view.ts';
 const LOOK_MS = 5_000;
 
 const PARTICIPANT_COLUMNS: readonly Column<ParticipantReport>[] = [
-  ['Takes part', ({ name }) => <code>{name}</code>],
+  ['Instance', ({ name }) => <code>{name}</code>],
   ['Release', ({ release, state }) => release || state],
-  ['Knows', ({ knows }) => knows, 'number'],
-  ['Heard', ({ silentMs }) => (silentMs === undefined ? '' : `${durationText(silentMs)} ago`)],
+  ['Knows up to', ({ knows }) => knows, 'number'],
+  ['Last seen', ({ silentMs }) => (silentMs === undefined ? '' : `${durationText(silentMs)} ago`)],
 ];
 
 const APPLIED_COLUMNS: readonly Column<MigrationsReport['applied'][number]>[] = [
@@ -32,8 +32,8 @@ export function MigrationsView({ cluster: { databases }, hash }: ViewProps) {
       {failure !== undefined && <p class="notice bad">{failure}</p>}
       {value?.lines.length === 0 && (
         <p class="panel quiet empty">
-          No program has registered migrations for {database}. They begin with the option{' '}
-          <code>schema</code>, or with <code>quorate migrate new</code>.
+          No application has registered migrations for {database}. To use migrations, pass the
+          option <code>schema</code>, or run <code>quorate migrate new</code>.
         </p>
       )}
       {value?.lines.map((line) => (
@@ -52,7 +52,9 @@ function Line({ line }: { readonly line: MigrationsReport }) {
         <dl>
           <dt>Version</dt>
           <dd>{version}</dd>
-          <dt title="Code that knows less may not use this database">Floor</dt>
+          <dt title="An application must know the migrations up to this version to use the database">
+            Minimum version
+          </dt>
           <dd>{floor}</dd>
           <dt>Phase</dt>
           <dd>{phase}</dd>
@@ -61,9 +63,9 @@ function Line({ line }: { readonly line: MigrationsReport }) {
       {waits.map(({ migration, why, who, commands }) => (
         <div key={`${migration} ${why}`} class="notice">
           <p>
-            <b>{migration}</b> waits: {why}
+            <b>{migration}</b> is waiting: {why}
           </p>
-          {who.length > 0 && <p>Waited for: {who.join(', ')}</p>}
+          {who.length > 0 && <p>Waiting for: {who.join(', ')}</p>}
           {commands.map((command) => (
             <pre key={command}>{command}</pre>
           ))}

@@ -7,7 +7,7 @@ export function PageLink({ member: { address, profile } }: { readonly member: Me
   if (!/^https?:\/\//.test(url)) return null;
   return (
     <a href={url} title={`The dashboard of ${address}`}>
-      its page
+      dashboard
     </a>
   );
 }

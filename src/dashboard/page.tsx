@@ -55,14 +55,14 @@ function Page({ refused }: { readonly refused: string | undefined }) {
         <p class="notice bad" role="alert">
           <b>
             {failure.code === undefined
-              ? `${cluster?.address ?? 'The node of this page'} does not answer`
+              ? `${cluster?.address ?? 'The node that serves this page'} does not answer`
               : failure.message}
             .
           </b>{' '}
-          It is asked again every 2 s{cluster === undefined ? '' : ', and what you see is older'}.{' '}
+          Retrying every 2 s{cluster === undefined ? '' : '; the data below is out of date'}.{' '}
           {others.length === 0
-            ? 'Every other node with an HTTP port has this page, too.'
-            : 'Other nodes have this page, too:'}{' '}
+            ? 'Every other node with an HTTP port also serves this dashboard.'
+            : 'These nodes also serve the dashboard:'}{' '}
           {others.map((member) => (
             <span key={member.address}>
               <code>{member.address}</code> <PageLink member={member} />{' '}
@@ -72,7 +72,7 @@ function Page({ refused }: { readonly refused: string | undefined }) {
       )}
       <main class={failure === undefined ? '' : 'stale'}>
         {cluster === undefined ? (
-          <p class="quiet">{failure === undefined ? 'Asking the cluster …' : ''}</p>
+          <p class="quiet">{failure === undefined ? 'Loading the cluster status …' : ''}</p>
         ) : (
           <View live={live} cluster={cluster} hash={hash} />
         )}

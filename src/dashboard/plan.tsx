@@ -12,11 +12,11 @@ function hintOf(detail: string): readonly [kind: string, text: string] | undefin
   if (/^SCAN .* USING .*INDEX/.test(detail)) return ['', 'reads a whole index'];
   if (/^SCAN (?!CONSTANT)/.test(detail)) return ['slow', 'reads every row: an index may help'];
   if (/^SEARCH .* USING AUTOMATIC/.test(detail)) {
-    return ['slow', 'builds an index for this query: a lasting one may help'];
+    return ['slow', 'builds a temporary index for this query: a permanent index may help'];
   }
-  if (/^SEARCH /.test(detail)) return ['good', 'finds rows by an index'];
+  if (/^SEARCH /.test(detail)) return ['good', 'looks rows up in an index'];
   if (/^USE TEMP B-TREE/.test(detail))
-    return ['slow', 'sorts: an index in this order would save it'];
+    return ['slow', 'sorts the rows: an index in this order would avoid the sort'];
   return undefined;
 }
 
@@ -30,7 +30,7 @@ export function Plan({ statement: { rows, sql } }: { readonly statement: Stateme
         <code class="sql">{sql}</code>
       </header>
       {steps.length === 0 ? (
-        <p class="quiet">SQLite needs no plan for it: it looks at no table.</p>
+        <p class="quiet">This statement has no query plan, because it reads no table.</p>
       ) : (
         <Steps steps={steps} parent="0" />
       )}

@@ -63,7 +63,7 @@ export function ResultChart({ statement }: { readonly statement: StatementReport
           <span class="number">{numberText(value)}</span>
         </div>
       ))}
-      {rows.length > BARS_MAX && <p class="quiet">The first {BARS_MAX} rows.</p>}
+      {rows.length > BARS_MAX && <p class="quiet">Only the first {BARS_MAX} rows are shown.</p>}
     </div>
   );
 }

@@ -121,22 +121,26 @@ export function SqlView({ cluster, hash }: ViewProps) {
                 <option key={name}>{name}</option>
               ))}
               {databases.length > OFFERED_MAX && (
-                <option disabled>others: choose under Data</option>
+                <option disabled>for more databases, see the Data tab</option>
               )}
             </select>
           </label>
-          <label title="Also without a leader; it may be a little behind">
+          <label title="Read the replica on this node. This works without a leader, but the data may be slightly stale">
             <input
               type="checkbox"
               checked={isLocal}
               onChange={({ currentTarget }) => setLocal(currentTarget.checked)}
             />{' '}
-            this node's copy
+            local replica
           </label>
-          <span class="quiet end">{canWrite ? 'Statements may write' : 'Read only'}</span>
+          <span class="quiet end">{canWrite ? 'Writes are allowed' : 'Read only'}</span>
         </div>
       </section>
-      {isBrought && <p class="quiet">A link has brought this text: press Run if you want it.</p>}
+      {isBrought && (
+        <p class="quiet">
+          This SQL came from a link and has not been run. Check it, then press Run.
+        </p>
+      )}
       {isRunning && <Running since={startedAt} />}
       {!isRunning && answer !== undefined && <Results answer={answer} />}
     </>

@@ -25,7 +25,7 @@ export function StatementResult({ statement }: { readonly statement: StatementRe
           </button>
         )}
       </header>
-      {cut !== undefined && <p class="notice">Cut: {cut}.</p>}
+      {cut !== undefined && <p class="notice">Result truncated: {cut}.</p>}
       {isChart && <ResultChart statement={statement} />}
       {!isChart && columns.length > 0 && <ResultTable statement={statement} />}
     </section>
@@ -87,7 +87,7 @@ function CellView({ cell, open }: CellProps) {
   if (text.length <= SHORT && !text.includes('\n') && note === '') return <td>{text}</td>;
   return (
     <td>
-      <button type="button" class="plain long" onClick={() => open(cell)} title="Show all of it">
+      <button type="button" class="plain long" onClick={() => open(cell)} title="Expand this value">
         {text.slice(0, SHORT)}… {note !== '' && <small>{note}</small>}
       </button>
     </td>
@@ -98,5 +98,5 @@ function CellView({ cell, open }: CellProps) {
 function noteOf(cell: Cell): string {
   if (cell === null || typeof cell !== 'object' || cell.length === undefined) return '';
   if (cell.kind === 'blob') return `blob of ${bytesText(cell.length)}`;
-  return `cut: ${numberText(cell.length)} characters in all`;
+  return `truncated; the full value has ${numberText(cell.length)} characters`;
 }

@@ -11,7 +11,7 @@ const COLUMNS_SHOWN = 12;
 const LOCK_COLUMNS: readonly Column<LockReport>[] = [
   ['Lock', ({ name }) => name],
   ['Held by', ({ holder }) => holder],
-  ['For', ({ heldMs }) => durationText(heldMs), 'number'],
+  ['Held for', ({ heldMs }) => durationText(heldMs), 'number'],
   ['Waiting', ({ waiting }) => numberText(waiting), 'number'],
 ];
 
@@ -22,7 +22,7 @@ export function TablesView({ cluster: { databases }, hash }: ViewProps) {
   if (chosen === undefined) {
     return (
       <p class="panel quiet empty">
-        There is no database yet. The first <code>CREATE TABLE</code> makes one.
+        There is no database yet. The first <code>CREATE TABLE</code> creates one.
       </p>
     );
   }
@@ -63,7 +63,9 @@ function Tables({ database }: { readonly database: string }) {
           Refresh
         </button>
       </header>
-      {measured.failure !== undefined && <p class="notice">No sizes: {measured.failure}</p>}
+      {measured.failure !== undefined && (
+        <p class="notice">Table sizes are not available: {measured.failure}</p>
+      )}
       <div class="scrolls">
         <Table columns={columns} rows={shown} keyOf={({ name }) => name} />
       </div>
@@ -89,7 +91,7 @@ function tableColumns(database: string, all: readonly TableSize[]): Column<Table
     ['Table', (table) => tableLink(database, table)],
     ['Rows', ({ name }) => numberText(sizes.get(name)?.rows), 'number'],
     ['Size', ({ name }) => sizeCell(sizes.get(name)), 'number'],
-    ['Share', share, 'wide-only'],
+    ['Relative size', share, 'wide-only'],
     ['Columns', columnNames, 'wide-only columns'],
   ];
 }
@@ -109,7 +111,7 @@ function tableLink(database: string, { name, kind }: TableReport) {
 }
 
 function sizeCell(size: TableSize | undefined) {
-  const indexes = `${bytesText(size?.indexBytes)} of it are indexes`;
+  const indexes = `Includes ${bytesText(size?.indexBytes)} of indexes`;
   return size && <span title={indexes}>{bytesText(totalBytes(size))}</span>;
 }
 

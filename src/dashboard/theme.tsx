@@ -22,8 +22,8 @@ export function ThemeButton() {
       type="button"
       class="plain"
       onClick={() => setTheme(next)}
-      title={`Colours: ${theme}`}
-      aria-label={`Colours: ${theme}. Change to ${next}`}
+      title={`Theme: ${theme}`}
+      aria-label={`Theme: ${theme}. Change to ${next}`}
     >
       {SIGNS[theme]}
     </button>

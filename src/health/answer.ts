@@ -72,7 +72,10 @@ export function answerOf(
   { id, address }: Member,
   answers: ReadonlyMap<string, Answer>,
 ): MemberAnswer {
-  const answer = answers.get(address) ?? { kind: 'none', reason: 'it was not asked' };
+  const answer = answers.get(address) ?? {
+    kind: 'none',
+    reason: 'no status request was sent to it',
+  };
   if (answer.kind !== 'state' || answer.state.id === id) return answer;
   const state = statesOf(answers.values()).find((other) => other.id === id);
   return state === undefined ? { kind: 'other', id: answer.state.id } : { kind: 'state', state };

@@ -26,11 +26,11 @@ export function lacksNewestKey(states: States, newest: string): boolean {
 export function backupWarnings(states: States, newest: string): readonly string[] {
   const warnings = [...withoutKey(states)].map(([keyId, names]) => {
     const which = names.has(newest) ? 'the NEWEST backup' : 'older backups';
-    return `no member that answers has the key ${keyId} of ${which}: ${namesText([...names].sort().reverse())}. They can be restored only with that key. Add it to --backup-key-file below the current one, or delete them`;
+    return `no reachable member has the encryption key ${keyId}, which is needed to restore ${which}: ${namesText([...names].sort().reverse())}. Add that key to the --backup-key-file, below the current key, or delete those backups`;
   });
   const current = states.filter(({ backup }) => backup?.last === newest);
   const damaged = [...new Set(current.flatMap(({ backup }) => backup?.damaged ?? []))].sort();
   if (damaged.length === 0) return warnings;
-  const text = `in the newest backup, pragma integrity_check fails for ${namesText(damaged)}. The copies are kept, and other databases are not affected. Run that pragma in the cluster; then fix what it finds, or restore an earlier state with quorate restore --only`;
+  const text = `in the newest backup, pragma integrity_check fails for ${namesText(damaged)}. The backup keeps the damaged data, and other databases are not affected. Run the same pragma on the live database; then fix the problems that it reports, or restore an earlier state with quorate restore --only`;
   return [...warnings, text];
 }

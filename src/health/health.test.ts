@@ -51,7 +51,7 @@ describe('a cluster of three', () => {
       return judge(MEMBERS, new Map([answering(1n, { backup: failed }), ...others])).members[0]
         ?.problem;
     };
-    expect(problemBeside(failed.last)).toBe('says that the disk is away');
+    expect(problemBeside(failed.last)).toBe('reports a backup problem: the disk is away');
     expect(problemBeside('2026-12-20T140000Z-2-a')).toBeUndefined();
   });
 
@@ -65,7 +65,9 @@ describe('a cluster of three', () => {
     expect(health.members.map(({ problem }) => problem)).toEqual([
       undefined,
       undefined,
-      expect.stringContaining('a clock that is 3600 s ahead of that of the leader: set both right'),
+      expect.stringContaining(
+        "a clock that is 3600 s ahead of the leader's: synchronize the clocks",
+      ),
     ]);
     expect(withClocks(100_000, 40_000, 100_000).members[1]?.problem).toContain('60 s behind');
   });
@@ -75,7 +77,7 @@ describe('a cluster of three', () => {
       judge(MEMBERS, new Map([answering(1n, { readiness }), answering(2n), answering(3n)]));
     const waiting = problemOf({ state: 'waiting', reason: 'app: 2 waits for n2' });
     expect(waiting).toMatchObject({ ok: false, writes: true });
-    expect(waiting.members[0]?.problem).toBe('does not serve yet: app: 2 waits for n2');
+    expect(waiting.members[0]?.problem).toBe('is not serving requests yet: app: 2 waits for n2');
     const failed = problemOf({ state: 'not-ready', reason: 'app: 2 failed' });
     expect(failed.members[0]?.problem).toBe('is not ready: app: 2 failed');
     expect(problemOf({ state: 'serving', reason: '' }).ok).toBe(true);
@@ -91,7 +93,7 @@ describe('a cluster of three', () => {
     expect(health.members[2]).toMatchObject({
       answers: false,
       problem: expect.stringMatching(
-        /ECONNREFUSED.*start it again.*: quorate start --dir NEW-DIRECTORY --address 127.0.0.1:9003 --join 127.0.0.1:9001,127.0.0.1:9002$/,
+        /ECONNREFUSED.*restart the node.*: quorate start --dir NEW-DIRECTORY --address 127.0.0.1:9003 --join 127.0.0.1:9001,127.0.0.1:9002$/,
       ),
     });
   });
@@ -101,15 +103,15 @@ describe('a cluster of three', () => {
     const health = judge(MEMBERS, new Map([silent(1n), lonely, silent(3n)]));
     expect(health.ok).toBe(false);
     expect(health.summary).toMatch(
-      /^NO MAJORITY: 1 of 3 voters answer, 2 are needed.*quorate recover/,
+      /^NO MAJORITY: 1 of 3 voters are reachable, but a majority is 2.*quorate recover/,
     );
-    expect(health.members[0]?.problem).toContain('cannot replace it until');
+    expect(health.members[0]?.problem).toContain('cannot replace this member until');
   });
 
   test('does not suggest a recovery while other members start', () => {
     const starting = ['127.0.0.1:9001', { kind: 'starting', work: [] }] as const;
     const health = judge(MEMBERS, new Map([starting, answering(2n), silent(3n)]));
-    expect(health.summary).toMatch(/^nodes are STARTING.*: 1 of 3 voters answer$/);
+    expect(health.summary).toMatch(/^nodes are still STARTING.*: 1 of 3 voters are reachable$/);
   });
 
   test('is not well with a node that may have lost data, or that is getting all data', () => {
@@ -122,7 +124,7 @@ describe('a cluster of three', () => {
     expect(health.ok).toBe(false);
     expect(health.members.map(({ problem }) => problem?.split(':')[0])).toEqual([
       undefined,
-      'may have lost data, so it has no vote',
+      'is quarantined, because it may have lost data, and cannot vote',
       'is receiving a snapshot from the leader',
     ]);
   });
@@ -130,7 +132,9 @@ describe('a cluster of three', () => {
   test('does not suggest joining again if there is no leader to join', () => {
     const alone = answering(1n, { role: 'follower', leader: undefined, quarantined: true });
     const health = judge(MEMBERS.slice(0, 1), new Map([alone]));
-    expect(health.members[0]?.problem).toMatch(/^may have lost data.*quorate recover DIRECTORY$/);
+    expect(health.members[0]?.problem).toMatch(
+      /^is quarantined, because it may have lost data.*quorate recover DIRECTORY$/,
+    );
   });
 
   test('is not well with a full disk, although all members answer', () => {
@@ -144,7 +148,9 @@ describe('a cluster of three', () => {
     const full = [answering(2n, { diskFull: true }), answering(3n, { diskFull: true })];
     const health = judge(MEMBERS, new Map([answering(1n), ...full]));
     expect(health).toMatchObject({ ok: false, reads: true, writes: false });
-    expect(health.summary).toMatch(/^NOTHING CAN BE WRITTEN: 1 of 3 voters .*, 2 are needed/);
+    expect(health.summary).toMatch(
+      /^NOTHING CAN BE WRITTEN: 1 of 3 voters .*, but a majority is 2/,
+    );
   });
 
   test('does not count on a voter that the leader does not hear, or on one without data', () => {
@@ -172,7 +178,7 @@ describe('a cluster of three', () => {
     const refused = ['127.0.0.1:9003', { kind: 'refused', reason: 'self-signed' }] as const;
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), refused]));
     expect(health).toMatchObject({ ok: false, writes: true });
-    expect(health.members[2]?.problem).toMatch(/self-signed.*start it again with the --cert/);
+    expect(health.members[2]?.problem).toMatch(/self-signed.*restart it with the --cert/);
     expect(health.members[2]?.problem).not.toMatch(/recover|NEW-DIRECTORY/);
   });
 
@@ -186,10 +192,10 @@ describe('a cluster of three', () => {
     ] as const) {
       const health = judge(members, new Map([refusing(1n), refusing(2n), ...others]));
       expect(health.summary).toMatch(
-        /^NOT KNOWN: 2 nodes answer only to the --cert and --key of their cluster/,
+        /^STATE UNKNOWN: 2 of the nodes refused the TLS connection. Pass the --cert and --key/,
       );
       expect(JSON.stringify(health.members, (_, value) => `${value}`)).not.toContain('recover');
-      expect(health.members[0]?.problem).toContain('make a new one, and start all nodes with it');
+      expect(health.members[0]?.problem).toContain('create a new one and install it on all nodes');
     }
   });
 
@@ -207,7 +213,7 @@ describe('a cluster of three', () => {
     const health = judge(pair, new Map([['127.0.0.1:9001', wiped], standBy]));
     expect(health).toMatchObject({
       ok: false,
-      summary: expect.stringMatching(/^NO MAJORITY: 0 of 1 voters answer/),
+      summary: expect.stringMatching(/^NO MAJORITY: 0 of 1 voters are reachable/),
     });
     expect(health.members[0]).toMatchObject({ answers: false, leader: false });
     expect(health.members[0]?.problem).toContain('node 77 answers at its address');
@@ -228,7 +234,7 @@ describe('a cluster of three', () => {
     const stranger = answering(4n, { members: [], memberRole: undefined, leader: undefined });
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), answering(3n), stranger]));
     expect(health.ok).toBe(false);
-    expect(health.members[3]?.problem).toMatch(/^is not a member of a cluster yet: its log says/);
+    expect(health.members[3]?.problem).toMatch(/^is not a member of a cluster yet: see its log/);
   });
 
   test('says how members left out of a recovery return', () => {
@@ -237,10 +243,11 @@ describe('a cluster of three', () => {
     const health = judge(only, new Map([silent(1n), recovered, answering(3n)]));
     expect(health).toMatchObject({ ok: false, writes: true });
     expect(health.summary).toMatch(/one voter.*--join 127.0.0.1:9002$/);
-    const cure = 'is not a member of this cluster: to add it, rename its directory, and start it';
+    const cure =
+      'is not a member of this cluster: to add it, rename its data directory, and start it';
     expect(health.members.slice(1).map(({ problem }) => problem)).toEqual([
-      `does not answer (ECONNREFUSED), and ${cure} with --join 127.0.0.1:9002, or with its usual --peers`,
-      `${cure} with --join 127.0.0.1:9002, or with its usual --peers`,
+      `does not answer (ECONNREFUSED), and ${cure} with --join 127.0.0.1:9002 or with its usual --peers`,
+      `${cure} with --join 127.0.0.1:9002 or with its usual --peers`,
     ]);
   });
 
@@ -264,7 +271,7 @@ describe('a cluster of three', () => {
     );
     expect(health).toMatchObject({ ok: false, writes: true });
     expect(health.members[1]?.problem).toMatch(
-      /little room left.*\. It has a certificate that expires/,
+      /low on disk space.*\. It has a certificate that expires/,
     );
   });
 });

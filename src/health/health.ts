@@ -13,7 +13,13 @@ import { encryptionWarnings } from './encryption.ts';
 import { outlookOf } from './outlook.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
-import { joinAnew, type Look, refusal, replicationProblem } from './replication-problem.ts';
+import {
+  joinAnew,
+  type Look,
+  refusal,
+  replicationProblem,
+  STARTING,
+} from './replication-problem.ts';
 import { type MemberHealth, type Verdict, verdictOf } from './verdict.ts';
 
 export interface ClusterHealth extends Verdict {
@@ -128,7 +134,7 @@ function toldBy(answer: MemberAnswer) {
 
 /** Describes problems that do not stop a member from replicating, such as lag or clock skew; undefined = none. */
 function complaintOf(state: NodeStatusReport, lag: number, look: Look): string | undefined {
-  const behind = `is ${lag} entries behind: wait; if that grows, its disk or network is too slow`;
+  const behind = `is ${lag} log entries behind the leader: wait for it to catch up. If the lag keeps growing, its disk or network is too slow`;
   const { last = '', problem = '' } = state.backup ?? {};
   // Ignore this member's backup error if another member has made a newer backup. Its next attempt clears the error.
   const isOver = last < look.lastBackup;
@@ -137,7 +143,7 @@ function complaintOf(state: NodeStatusReport, lag: number, look: Look): string |
     ...outlookOf(state).map(({ text }) => text),
     ...clockComplaint(state, look.leader?.state),
     ...programComplaint(state),
-    ...(problem === '' || isOver ? [] : [`says that ${problem}`]),
+    ...(problem === '' || isOver ? [] : [`reports a backup problem: ${problem}`]),
   ];
   return complaints.length === 0 ? undefined : complaints.join('. It ');
 }
@@ -152,14 +158,14 @@ function clockComplaint(
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
   const side = aheadMs > 0 ? 'ahead of' : 'behind';
   return [
-    `has a clock that is ${seconds} s ${side} that of the leader: set both right, since CURRENT_TIMESTAMP writes the time of the leader`,
+    `has a clock that is ${seconds} s ${side} the leader's: synchronize the clocks of both hosts, because CURRENT_TIMESTAMP uses the clock of whichever node is the leader`,
   ];
 }
 
 function programComplaint({ readiness }: NodeStatusReport): readonly string[] {
   if (readiness === undefined || readiness.state === 'serving') return [];
   const { state, reason } = readiness;
-  return [`${state === 'waiting' ? 'does not serve yet' : 'is not ready'}: ${reason}`];
+  return [`${state === 'waiting' ? 'is not serving requests yet' : 'is not ready'}: ${reason}`];
 }
 
 function strangerAt(address: string, answer: Answer, members: readonly Member[]): MemberHealth {
@@ -170,12 +176,13 @@ function strangerAt(address: string, answer: Answer, members: readonly Member[])
 }
 
 function strangerProblem(answer: Answer, members: readonly Member[]): string {
-  if (answer.kind === 'starting') return 'is starting: wait';
+  if (answer.kind === 'starting') return STARTING;
   if (answer.kind === 'refused') return refusal(answer.reason, false);
   const silent = answer.kind === 'none' ? `does not answer (${answer.reason})` : '';
   if (silent !== '' && members.length === 0) return silent;
   const isNew = answer.kind === 'state' && answer.state.members.length === 0;
-  if (isNew) return 'is not a member of a cluster yet: its log says what it is waiting for';
+  if (isNew)
+    return 'is not a member of a cluster yet: see its log output for what it is waiting for';
   const cure = `to add it, ${joinAnew(members.map(({ address }) => address))}`;
   return `${silent === '' ? 'is' : `${silent}, and is`} not a member of this cluster: ${cure}`;
 }

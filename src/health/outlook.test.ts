@@ -19,7 +19,7 @@ test.each([
   ['no room for a copy', { freeBytes: 8e9, diskBytes: 500 * GIGABYTE }, 9e9, true],
   ['nothing', { freeBytes: 0, diskBytes: GIGABYTE }, 0, true],
 ])('%s is judged by the disk and by what the node needs', (_, profile, logBytes, isShort) => {
-  const expected = isShort ? [expect.stringMatching(/^warn has little room left on its disk/)] : [];
+  const expected = isShort ? [expect.stringMatching(/^warn is low on disk space/)] : [];
   expect(outlook(profile, logBytes)).toEqual(expected);
 });
 
@@ -29,11 +29,15 @@ test.each([
   // A certificate that is valid for a week.
   [-4, 3, undefined],
   [-5, 2, 'warn has a certificate that expires at 1970-01-03T00:00Z'],
-  [-365, 0, 'error has a certificate that expired at 1970-01-01T00:00Z, so no new connection'],
+  [
+    -365,
+    0,
+    'error has a certificate that expired at 1970-01-01T00:00Z, so new TLS connections fail',
+  ],
   [
     1,
     365,
-    'error has a certificate that is valid only from 1970-01-02T00:00Z, and its clock says 1970',
+    'error has a certificate that is not valid before 1970-01-02T00:00Z, but its clock says 1970',
   ],
 ])('a certificate from day %i to %i: %s', (from, to, text) => {
   const said = outlook({ certificateBeginsAt: from * DAY_MS, certificateEndsAt: to * DAY_MS });

@@ -12,7 +12,7 @@ const AHEAD_MS = 30 * DAY_MS;
 const FREE_PART = 0.1;
 const FREE_BYTES = 2 ** 30;
 
-/** A problem that stops a node now or soon. `text` is a sentence without its subject, such as "has little room". */
+/** A problem that stops a node now or soon. `text` is a sentence without its subject, such as "is low on disk space". */
 export interface Prospect {
   readonly level: LogLevel;
   readonly text: string;
@@ -28,7 +28,7 @@ export function outlookOf({
   const isShort = freeBytes < Math.min(diskBytes * FREE_PART, Math.max(FREE_BYTES, logBytes));
   if (!isShort) return certificate;
   const text =
-    'has little room left on its disk: make room outside its data directory, or enlarge its volume, before it can store no writes';
+    'is low on disk space, and cannot store writes once the disk is full: free some space outside its data directory, or enlarge its volume';
   return [{ level: 'warn', text }, ...certificate];
 }
 
@@ -44,13 +44,13 @@ function certificateOutlook({
   certificateEndsAt = Number.POSITIVE_INFINITY,
 }: ProfileReport): readonly Prospect[] {
   const minute = (time: number): string => `${new Date(time).toISOString().slice(0, 16)}Z`;
-  const end = 'so no new connection is accepted';
+  const end = 'so new TLS connections fail';
   if (at < certificateBeginsAt) {
-    const text = `has a certificate that is valid only from ${minute(certificateBeginsAt)}, and its clock says ${minute(at)}, ${end}`;
+    const text = `has a certificate that is not valid before ${minute(certificateBeginsAt)}, but its clock says ${minute(at)}, ${end}: correct the clock, or install a certificate that is valid now`;
     return [{ level: 'error', text }];
   }
   if (at >= certificateEndsAt) {
-    const cure = 'install a new one on all nodes. No data is lost';
+    const cure = 'install a new certificate on all nodes. No data is lost';
     const text = `has a certificate that expired at ${minute(certificateEndsAt)}, ${end}: ${cure}`;
     return [{ level: 'error', text }];
   }

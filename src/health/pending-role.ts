@@ -28,13 +28,13 @@ export function pendingRoleProblem(
   const count = (each: Role): number => members.filter((member) => member.role === each).length;
   const wait = 'Wait before you stop another node';
   if (members.length >= 3 && role !== 'voter' && count('voter') < wanted.voters) {
-    return `is not a voter yet: it gets its vote when it has copied all data. ${wait}`;
+    return `is not a voter yet: it will be promoted once it has copied all the data. ${wait}`;
   }
   if (role === 'spare' && (members.length < 3 || count('stand-by') < wanted.standbys)) {
     return `has no data yet: it is about to become a stand-by. ${wait}`;
   }
   if (members.length === 2 && count('voter') === 2) {
-    return `is one of only two voters, so both must run. Either a third node joins, or one of them becomes a stand-by within seconds. ${wait}`;
+    return `is one of only two voters, so the cluster stops if either of them fails. Unless a third node joins, one of the two becomes a stand-by within seconds. ${wait}`;
   }
   return undefined;
 }

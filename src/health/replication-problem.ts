@@ -20,7 +20,7 @@ export interface Look {
 
 /** Returns the advice for rejoining as a new member. The node's data stays in the old directory. */
 export function joinAnew(others: readonly string[]): string {
-  return `rename its directory, and start it with --join ${others.join(',')}, or with its usual --peers`;
+  return `rename its data directory, and start it with --join ${others.join(',')} or with its usual --peers`;
 }
 
 /** Returns why a member is not storing the leader's log entries, and the remedy; undefined if nothing prevents it. */
@@ -35,24 +35,24 @@ export function replicationProblem(
     case 'none': {
       const command = replacementCommand(member.address, others, options);
       const ifLost = `If its disk or host is lost, start a replacement at the same address: ${command}`;
-      return `does not answer (${answer.reason}): start it again. ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
+      return `does not answer (${answer.reason}): restart the node. ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
     }
     case 'other': {
       const restart =
         "If the member's original data directory still exists, restart the node with it.";
       const replaces = `Otherwise node ${answer.id} replaces the member within seconds, provided it was started with --peers or --join`;
-      return `is missing: node ${answer.id} answers at its address with another data directory. ${restart} ${isServed ? replaces : WAIT_FOR_MAJORITY}`;
+      return `is missing: node ${answer.id} answers at its address with a different data directory. ${restart} ${isServed ? replaces : WAIT_FOR_MAJORITY}`;
     }
     case 'starting':
-      return 'is starting: wait';
+      return STARTING;
     case 'refused':
       return refusal(answer.reason, isServed);
     case 'state':
       if (answer.state.quarantined) {
-        return `may have lost data, so it has no vote: ${leader ? `stop it, ${joinAnew(others)}` : RECOVER}`;
+        return `is quarantined, because it may have lost data, and cannot vote: ${leader ? `stop it, ${joinAnew(others)}` : RECOVER}`;
       }
       if (answer.state.diskFull) {
-        return 'has a full disk and stores no writes: free some space outside its data directory, or enlarge its volume. The node then continues by itself';
+        return 'has a full disk and cannot store writes: free some space outside its data directory, or enlarge its volume. The node then continues by itself';
       }
   }
   // The leader sends no log entries to spares, so it is normal that it gets no responses from them.
@@ -63,9 +63,10 @@ export function replicationProblem(
   }
   if (!hasHeard) return undefined;
   const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
-  if (replication === 'snapshot') return 'is receiving a snapshot from the leader: wait';
+  if (replication === 'snapshot')
+    return 'is receiving a snapshot from the leader: wait until the transfer has finished';
   if (replication !== 'silent') return undefined;
-  return 'answers here, but the leader cannot reach it: check the network between the two';
+  return 'answers status requests, but the leader cannot reach it: check the network between this member and the leader';
 }
 
 /**
@@ -75,18 +76,20 @@ export function replicationProblem(
 export function refusal(
   reason: string,
   isServed: boolean,
-  difference = isServed ? 'has another certificate' : 'cannot be asked',
+  difference = isServed ? 'has a different TLS certificate' : 'refused the TLS connection',
 ): string {
   if (/expired/i.test(reason)) {
-    return `is cut off (${reason}): use the certificate of the others instead; if that has expired, too, make a new one, and start all nodes with it. No data is lost`;
+    return `is cut off by an expired TLS certificate (${reason}): give it the certificate that the other nodes use. If that certificate has expired too, create a new one and install it on all nodes. No data is lost`;
   }
   const cure = isServed
-    ? 'start it again with the --cert and --key of the others. Its data is as it was'
-    : 'nodes, and whoever asks them, need the same --cert and --key';
+    ? 'restart it with the --cert and --key that the other nodes use. Its data is not affected'
+    : 'all nodes and clients, including quorate status, need matching --cert and --key';
   return `${difference} (${reason}): ${cure}`;
 }
 
+export const STARTING = 'is still starting: wait until it has loaded its data';
+
 const WAIT_FOR_MAJORITY =
-  'A node with an empty directory cannot replace it until the cluster has a majority again';
+  'A node with an empty data directory cannot replace this member until the cluster has a majority again';
 const RECOVER =
-  'start all other members. If they elect no leader, or there are none, stop this node and run: quorate recover DIRECTORY';
+  'start all other members. If they cannot elect a leader, or there are no other members, stop this node and run: quorate recover DIRECTORY';

@@ -12,7 +12,9 @@ function said(members: readonly Member[], others: readonly (readonly [string, An
 
 test('a server that this node should have joined has another cluster', () => {
   const text = said(MEMBERS.slice(1));
-  expect(text).toMatch(/^there are two clusters: .*one of 1, and 127.0.0.1:9002 in another/);
+  expect(text).toMatch(
+    /^there are two clusters: .*of size 1, but a different cluster answers at 127.0.0.1:9002/,
+  );
 });
 
 test('servers that are silent, wait to join, or know this node, have no other cluster', () => {

@@ -17,8 +17,8 @@ export function rivalryOf(
   if (rivals.length === 0) return undefined;
   const found = rivals.map(([address]) => address).join(', ');
   return (
-    `there are two clusters: this node is in one of ${members.length}, and ${found} in another. If that is intended, remove those addresses from ` +
-    'the --peers or --join of this node. Otherwise find out which cluster has your data. Stop the nodes of the other one, rename their directories, ' +
-    'which hold everything that was written to it, and start them again without --start bootstrap'
+    `there are two clusters: this node belongs to a cluster of size ${members.length}, but a different cluster answers at ${found}. If that is intended, remove those addresses from ` +
+    'the --peers or --join of this node. Otherwise find out which cluster has your data. Stop the nodes of the other cluster, rename their data directories ' +
+    '(keep them, since they hold everything that was written to that cluster), and start those nodes again without --start bootstrap'
   );
 }

@@ -28,9 +28,9 @@ const silent = (id: bigint): readonly [string, Answer] => [
 test('without a majority it gives the same advice as `quorate status`, and names the missing members', () => {
   const { why, isCertain } = standing(undefined, {}, [silent(1n), silent(2n)]);
   expect(why).toMatch(
-    /^there is no leader, so queries wait: NO MAJORITY: 1 of 3 voters answer, 2 are needed.*quorate recover/,
+    /^there is no leader, so queries have to wait: NO MAJORITY: 1 of 3 voters are reachable, but a majority is 2.*quorate recover/,
   );
-  expect(why).toContain('127.0.0.1:9001 does not answer (ECONNREFUSED): start it again');
+  expect(why).toContain('127.0.0.1:9001 does not answer (ECONNREFUSED): restart the node');
   expect(isCertain).toBe(false);
 });
 
@@ -38,21 +38,23 @@ test('a wrong certificate is reported as the definite cause, and no recovery is 
   const refused = ['127.0.0.1:9001', { kind: 'refused', reason: 'self-signed' }] as const;
   const { why, isCertain } = standing(undefined, {}, [refused, silent(2n)]);
   expect(isCertain).toBe(true);
-  expect(why).toMatch(/another certificate than the others \(self-signed\).*--cert and --key/);
+  expect(why).toMatch(
+    /a different TLS certificate from the other nodes \(self-signed\).*--cert and --key/,
+  );
   expect(why).not.toContain('recover');
 });
 
 test('a removed member is told how to return', () => {
   const { why } = standing(MEMBERS.slice(0, 2));
   expect(why).toMatch(
-    /^this node serves nobody: it was removed from its cluster.*rename its directory.*--join 127/,
+    /^this node cannot serve clients: it was removed from its cluster.*rename its data directory.*--join 127/,
   );
 });
 
 test('if another cluster has the old addresses, nobody is told to empty a directory', () => {
   const others = MEMBERS.slice(0, 2).map((member) => ({ ...member, id: member.id + 6n }));
   const { why } = standing(others);
-  expect(why).toContain('another cluster answers at 127.0.0.1:9001, 127.0.0.1:9002');
+  expect(why).toContain('a different cluster answers at 127.0.0.1:9001, 127.0.0.1:9002');
 });
 
 test('a member learns that it is a spare, even if it missed its demotion or never had a log', () => {
@@ -69,16 +71,16 @@ test('a node that has not joined yet gets no diagnosis', () => {
 
 test('a member that is listed but not reached by the leader says so', () => {
   expect(standing(MEMBERS).why).toBe(
-    'this node serves nobody: the leader that others know does not reach it',
+    'this node cannot serve clients: the cluster has a leader, but the leader cannot reach this node',
   );
 });
 
 test('a member with a changed address is told its listed one, and a clone is not told to remove the original', () => {
   const moved = { address: '127.0.0.1:9009' };
-  const text = /looks for it at 127.0.0.1:9003 and not at 127.0.0.1:9009.*cluster remove 3/;
+  const text = /expects the node at 127.0.0.1:9003, not at 127.0.0.1:9009.*cluster remove 3/;
   expect(standing(MEMBERS, moved).why).toMatch(text);
   const { why } = standing(MEMBERS, moved, [answering(3n)]);
-  expect(why).toContain('that member runs at 127.0.0.1:9003, and this is a copy of it');
+  expect(why).toContain('a copy of the data directory of the member at 127.0.0.1:9003');
   expect(why).not.toContain('cluster remove');
 });
 

@@ -16,7 +16,7 @@ export interface Standing {
 
 const WELL: Standing = { isSpare: undefined, isCertain: false, why: undefined };
 
-const NO_LEADER = 'there is no leader, so queries wait: ';
+const NO_LEADER = 'there is no leader, so queries have to wait: ';
 
 /** Diagnoses a node without leader contact. `own` is its status; `asked` has the answers of the other nodes. */
 export function standingOf(own: NodeStatusReport, asked: Asked): Standing {
@@ -24,7 +24,7 @@ export function standingOf(own: NodeStatusReport, asked: Asked): Standing {
   const others = [...asked.answers].filter(([address]) => !sameAddress(address, own.address));
   const refused = others.flatMap(([, answer]) => (answer.kind === 'refused' ? answer.reason : []));
   if (refused.length > 0 && others.every(([, { kind }]) => kind === 'refused' || kind === 'none')) {
-    const why = refusal(refused[0], true, 'has another certificate than the others');
+    const why = refusal(refused[0], true, 'has a different TLS certificate from the other nodes');
     return { ...WELL, isCertain: true, why: `this node ${why}` };
   }
   const listed = listedMembers(own, asked);
@@ -32,7 +32,11 @@ export function standingOf(own: NodeStatusReport, asked: Asked): Standing {
     return isNew ? WELL : { ...WELL, why: `${NO_LEADER}${lackingLeader(own, asked)}` };
   const isSpare = listed.some(({ id, role }) => id === own.id && role === 'spare');
   if (isSpare || isNew) return { ...WELL, isSpare };
-  return { ...WELL, isSpare, why: `this node serves nobody: ${whyNotReached(own, listed, asked)}` };
+  return {
+    ...WELL,
+    isSpare,
+    why: `this node cannot serve clients: ${whyNotReached(own, listed, asked)}`,
+  };
 }
 
 /** Returns the members according to the leader that other nodes report; undefined if they report none. */
@@ -68,20 +72,20 @@ function whyNotReached(
   const anew = joinAnew(others);
   const me = listed.find((member) => member.id === id);
   if (me !== undefined) {
-    const text = 'the leader that others know does not reach it';
+    const text = 'the cluster has a leader, but the leader cannot reach this node';
     if (sameAddress(me.address, own)) return text;
     const there = answers.get(me.address);
     if (there?.kind === 'state' && there.state.id === id) {
-      return `${text}, since that member runs at ${me.address}, and this is a copy of it: stop it, ${anew}`;
+      return `${text}, because this node was started on a copy of the data directory of the member at ${me.address}. Stop this node, ${anew}`;
     }
     return (
-      `${text}, since it looks for it at ${me.address} and not at ${own}. Start it there again; or to move it, stop it, remove that member (quorate ` +
-      `cluster remove ${id}), ${anew}`
+      `${text}, because it expects the node at ${me.address}, not at ${own}. Restart the node at its old address. Or, to move the node, stop it, ` +
+      `remove it from the cluster (quorate cluster remove ${id}), ${anew}`
     );
   }
   const isSame = listed.some(({ id: one, address }) =>
     members.some((member) => member.id === one && member.address === address),
   );
-  if (!isSame) return `another cluster answers at ${others.join(', ')}`;
-  return `it was removed from its cluster. To bring the computer back, stop it, ${anew}`;
+  if (!isSame) return `a different cluster answers at ${others.join(', ')}`;
+  return `it was removed from its cluster. To add it again, stop it, ${anew}`;
 }

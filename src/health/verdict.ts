@@ -41,35 +41,36 @@ export function verdictOf(members: readonly MemberHealth[], look: Look, refused:
   const majority = Math.floor(voters.length / 2) + 1;
   const answering = voters.filter(({ answers }) => answers).length;
   const storing = voters.filter(({ stores }) => stores).length;
-  const count = `${answering} of ${voters.length} voters answer`;
+  const count = `${answering} of ${voters.length} voters are reachable`;
   if (refused > 0 && (members.length === 0 || answering < majority)) {
     return nothingWorks(
-      `NOT KNOWN: ${refused} nodes answer only to the --cert and --key of their cluster`,
+      `STATE UNKNOWN: ${refused} of the nodes refused the TLS connection. Pass the --cert and --key that the cluster uses`,
     );
   }
   if (members.length === 0) {
-    return nothingWorks('no node that answers is a member of a cluster');
+    return nothingWorks('no cluster was found: no reachable node is a member of one');
   }
   if (answering < majority && look.isServed) {
-    return nothingWorks(`nodes are STARTING, so nothing can be written yet: ${count}`);
+    return nothingWorks(`nodes are still STARTING, so nothing can be written yet: ${count}`);
   }
   if (answering < majority) {
     return nothingWorks(
-      `NO MAJORITY: ${count}, ${majority} are needed. Nothing can be written. Start the others with their directories; if they are lost for good: quorate recover DIRECTORY, on a computer that is left`,
+      `NO MAJORITY: ${count}, but a majority is ${majority}. Nothing can be written. Restart the other voters with their data directories. If they are permanently lost, stop a surviving node and run on its host: quorate recover DIRECTORY`,
     );
   }
   if (look.leader === undefined) {
-    return nothingWorks(`NO LEADER at this moment, so nothing can be written: ${count}`);
+    return nothingWorks(`NO LEADER at the moment, so nothing can be written: ${count}`);
   }
   if (storing < majority) {
-    const needed = `${storing} of ${voters.length} voters store what is new, ${majority} are needed`;
-    return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads work`), reads: true };
+    const needed = `${storing} of ${voters.length} voters can store new writes, but a majority is ${majority}`;
+    return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads still work`), reads: true };
   }
   const works = { reads: true, writes: true, ok: storing === voters.length };
   if (voters.length === 1) {
-    const summary = 'reads and writes work; there is one voter, so no other node can take over';
+    const summary =
+      'reads and writes work; there is only one voter, so no other node can take over if it fails';
     const [only, another] = members;
-    const remedy = `. To add replicas, start nodes with empty directories: quorate start … --join ${only?.address}`;
+    const remedy = `. To add replicas, start nodes with empty data directories: quorate start … --join ${only?.address}`;
     return { ...works, summary: another === undefined ? summary + remedy : summary };
   }
   const healthy = `${storing} of ${voters.length} voters are healthy`;

@@ -75,7 +75,9 @@ export class Access {
       }
     } else if (this.#digests === undefined) return ALL_RIGHTS;
     const message =
-      token === undefined ? 'this port asks for a token' : 'the token is not accepted';
+      token === undefined
+        ? 'an access token is required'
+        : 'the access token is invalid or has been revoked';
     throw new HttpError(401, 'UNAUTHORIZED', message);
   }
 
@@ -131,7 +133,11 @@ export class Access {
     const from = URL.canParse(origin) ? new URL(origin) : undefined;
     const isOwn = from?.host === host.toLowerCase() && this.#isOwnName(from.hostname, socket);
     if (!isOwn)
-      throw new HttpError(403, 'ORIGIN_REFUSED', 'pages of other sites may not use this port');
+      throw new HttpError(
+        403,
+        'ORIGIN_REFUSED',
+        'cross-origin requests from browsers are not allowed',
+      );
   }
 
   /**
@@ -141,7 +147,7 @@ export class Access {
   checkHost({ headers, socket }: IncomingMessage): void {
     const host = hostOf(headers.host ?? '');
     if (this.#isOwnName(host, socket)) return;
-    const message = `"${host}" is not known as a name of this port: use its IP address, name it in --http-url, or ask for a token (--http-token-file)`;
+    const message = `the host name "${host}" is not allowed, as a protection against DNS rebinding: use the IP address of the node, or start the node with this name in --http-url or with --http-token-file`;
     throw new HttpError(403, 'HOST_REFUSED', message);
   }
 
@@ -157,8 +163,10 @@ export class Access {
 export function requireRight(rights: Rights, database: string | undefined): void {
   if (database === undefined ? rights.isWhole : rights.opens(database)) return;
   const what =
-    database === undefined ? "this path, which needs one for '*'" : `the database ${database}`;
-  throw new HttpError(403, 'FORBIDDEN', `the token does not open ${what}`);
+    database === undefined
+      ? "this path, which needs a token for all databases ('*')"
+      : `the database ${database}`;
+  throw new HttpError(403, 'FORBIDDEN', `the token does not give access to ${what}`);
 }
 
 function hostOf(place: string): string {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { type Clock, type Limits, withResolvers } from '../common/base/index.ts';
 import type { Share } from './budget.ts';
-import { HttpError } from './http-error.ts';
+import { BUFFERS_FULL, HttpError } from './http-error.ts';
 
 /** A request body times out unless it ends, or this many more bytes arrive, within each period of `messageMs`. */
 const PROGRESS_BYTES = 1024 * 1024;
@@ -16,14 +16,14 @@ export async function readBody(
   const { 'content-length': announced, 'content-encoding': encoding = 'identity' } =
     request.headers;
   if (encoding !== 'identity') {
-    throw new HttpError(415, 'BAD_REQUEST', 'compressed bodies are not accepted');
+    throw new HttpError(415, 'BAD_REQUEST', 'compressed request bodies are not supported');
   }
   if (Number(announced ?? 0) > limits.clientMessageBytes) throw tooLarge(limits.clientMessageBytes);
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   const late = withResolvers<never>();
   const slow = (): void => {
-    late.reject(new HttpError(408, 'TIMEOUT', 'the request did not arrive in time'));
+    late.reject(new HttpError(408, 'TIMEOUT', 'timed out waiting for the request body'));
   };
   let timer = clock.after(limits.messageMs, slow);
   // Keep the socket open if reading stops early (a body that is too large, say), so that the error can be sent.
@@ -37,7 +37,7 @@ export async function readBody(
       bytes += part.length;
       if (bytes > limits.clientMessageBytes) throw tooLarge(limits.clientMessageBytes);
       if (!share.take(part.length)) {
-        throw new HttpError(503, 'OVERLOADED', 'too many requests and answers are under way');
+        throw new HttpError(503, 'OVERLOADED', BUFFERS_FULL);
       }
       chunks.push(part);
       if (Math.floor(bytes / PROGRESS_BYTES) > Math.floor(before / PROGRESS_BYTES)) {
@@ -54,10 +54,14 @@ export async function readBody(
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks));
   } catch {
-    throw new HttpError(400, 'BAD_REQUEST', 'the body is no UTF-8');
+    throw new HttpError(400, 'BAD_REQUEST', 'the request body is not valid UTF-8');
   }
 }
 
 function tooLarge(bytesMax: number): HttpError {
-  return new HttpError(413, 'MESSAGE_TOO_LARGE', `the request has more than ${bytesMax} bytes`);
+  return new HttpError(
+    413,
+    'MESSAGE_TOO_LARGE',
+    `the request is larger than the limit of ${bytesMax} bytes`,
+  );
 }

@@ -25,7 +25,7 @@ const EVENT_STREAM = 'text/event-stream';
 const UNBUFFERED = { 'x-accel-buffering': 'no' } as const;
 
 const ROWS_WRITE =
-  'the token only reads, and whoever asks for changed rows has the database log them: ask for tables, or with another token';
+  'the token is read-only, but subscribing to row changes writes a change log to the database: subscribe to table changes instead, or use a token that can write';
 
 /** `GET /quorate/changes`: the changes of a database as server-sent events. */
 export function changesService(context: HttpContext): Service {
@@ -150,7 +150,11 @@ function rowJson(row: PlainRow | null): string {
 function indexOf(text: string): number {
   const index = Number(text);
   if (Number.isSafeInteger(index) && index >= 0) return index;
-  throw new HttpError(400, 'BAD_REQUEST', `after: "${text}" is no index of a change or result`);
+  throw new HttpError(
+    400,
+    'BAD_REQUEST',
+    `after (or Last-Event-ID) must be the index of a change or of a query result, not "${text}"`,
+  );
 }
 
 async function withSignsOfLife<T>(

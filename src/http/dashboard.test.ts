@@ -88,7 +88,7 @@ describe('a read-only dashboard', () => {
     "attach 'other' as other",
     'vacuum',
   ])('refuses %s', async (sql) => {
-    expect((await run(sql)).error).toContain('this dashboard only reads');
+    expect((await run(sql)).error).toContain('this dashboard is read-only');
     const { statements } = await run('select count(*), max(name) from t');
     expect(statements[0].rows).toEqual([[2, 'Ada']]);
   });
@@ -129,7 +129,7 @@ describe('values', () => {
     const { statements } = await run(
       `${ENDLESS} replace(hex(zeroblob(8000)), '0', 'x') from c limit 900`,
     );
-    expect(statements[0].cut).toContain('do not fit');
+    expect(statements[0].cut).toContain('fit into the size limit');
     expect(JSON.stringify(statements).length).toBeLessThan(5_000_000);
   });
 });

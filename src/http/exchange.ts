@@ -151,7 +151,7 @@ export class Exchange {
   /** Writes a part of the answer. Waits while the client has not read the earlier ones. */
   async write(text: string): Promise<void> {
     for (const piece of piecesOf(text)) {
-      if (this.aborted) throw new HttpError(499, 'ABORTED', 'the client has gone');
+      if (this.aborted) throw new HttpError(499, 'ABORTED', 'the client has disconnected');
       await this.#give(piece);
     }
   }

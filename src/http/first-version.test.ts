@@ -66,7 +66,7 @@ describe('POST / from before Hrana', () => {
 
   test.each([
     [['insert into item (id) values (50)', 'selec'], 'syntax error'],
-    [['insert into item (id) values (50)', 'COMMIT'], 'leave out BEGIN'],
+    [['insert into item (id) values (50)', 'COMMIT'], 'remove BEGIN'],
     [['insert into item (id) values (50)', { q: 'select ?', params: [2 ** 60] }], 'exactly'],
   ])('%j has no effect, and the answer says why', async (statements, reason) => {
     const { status, json } = await port.post('/', { statements });

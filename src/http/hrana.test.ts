@@ -73,7 +73,7 @@ describe('parameters', () => {
 
   test.each([
     [{ sql: 'select ?, ?', args: [integer(1)] }, 'parameter 2 has no value'],
-    [{ sql: 'select 1', args: [integer(1)] }, '1 values for a statement with 0'],
+    [{ sql: 'select 1', args: [integer(1)] }, '1 values were given, but the statement has only 0'],
     [{ sql: 'select :a', named_args: [{ name: 'b', value: integer(1) }] }, 'no parameter b'],
   ])('%j is refused', async (stmt, reason) => {
     const [error] = await port.run(stmt);
@@ -312,8 +312,8 @@ describe('a batch', () => {
   });
 
   test.each([
-    [steps(['select 1', ok(0)]), 'does not come before'],
-    [steps(['select 1'], ['select 2', { type: 'maybe' }]), 'type of a condition'],
+    [steps(['select 1', ok(0)]), 'only to earlier steps'],
+    [steps(['select 1'], ['select 2', { type: 'maybe' }]), 'type of a batch condition'],
     [{ steps: [{ stmt: {} }] }, 'exactly one of sql and sql_id'],
     [{ steps: 'select 1' }, 'must be an array'],
   ])('%j is refused', async (batch, reason) => {

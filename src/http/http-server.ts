@@ -216,7 +216,8 @@ export class HttpServer {
       const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
       const found = this.#services.map((service) => service(method, path));
       endpoint = found.find((each) => each !== undefined);
-      if (endpoint === undefined) throw new HttpError(404, 'NOT_FOUND', 'nothing is served here');
+      if (endpoint === undefined)
+        throw new HttpError(404, 'NOT_FOUND', 'there is no endpoint for this method and path');
       await this.#serve(endpoint, exchange, method);
     } catch (error) {
       if (exchange.hasBegun) exchange.destroy();
@@ -249,7 +250,7 @@ export class HttpServer {
       return new HttpError(status, error.code, error.message);
     }
     const text = isError(error) ? (error.stack ?? error.message) : String(error);
-    this.#context.logger('error', `a request over HTTP has failed: ${text}`);
+    this.#context.logger('error', `an HTTP request failed with an internal error: ${text}`);
     return new HttpError(500, 'INTERNAL', 'internal error');
   }
 
@@ -325,7 +326,11 @@ function databaseName(encoded: string): string {
   try {
     return decodeURIComponent(encoded);
   } catch {
-    throw new HttpError(400, 'DATABASE_NAME', 'the name of the database in the URL cannot be read');
+    throw new HttpError(
+      400,
+      'DATABASE_NAME',
+      'the database name in the URL has invalid percent-encoding',
+    );
   }
 }
 

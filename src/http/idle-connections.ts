@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 
 const STOPPING = JSON.stringify({
   code: 'NODE_STOPPED',
-  message: 'the node is stopping: use another one',
+  message: 'the node is stopping: use another node',
 });
 const GOODBYE = [
   'HTTP/1.1 503 Service Unavailable',

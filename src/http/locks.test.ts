@@ -62,8 +62,8 @@ test('a client that disconnects while it waits does not block others', async () 
 });
 
 test.each([
-  ['no JSON', 'no JSON'],
-  ['{}', '"name" must be a text'],
+  ['no JSON', 'not valid JSON'],
+  ['{}', '"name" must be a string'],
   ['{"name":"l","timeoutMs":"5s"}', '"timeoutMs" must be a number'],
   ['{"name":""}', '1 to 255 characters'],
 ])('%s is refused', async (body, message) => {

@@ -7,7 +7,8 @@ import type { Service } from './service.ts';
 
 const PATH = /^(?:\/([^/]+))?\/quorate\/locks(?:\/(\d{1,15}))?$/;
 
-const READ_ONLY = 'the token only reads, and locks are rows of the database';
+const READ_ONLY =
+  'the token is read-only, but taking, renewing or releasing a lock writes to the database';
 
 type Answer = (database: Database, token: number, exchange: Exchange) => Promise<object>;
 
@@ -44,7 +45,7 @@ async function take(database: Database, exchange: Exchange): Promise<object> {
   const timeoutMs = question.duration('timeoutMs');
   const who = question.has('holder')
     ? question.text('holder')
-    : `a program at ${exchange.client}, over HTTP`;
+    : `an HTTP client at ${exchange.client}`;
   return await exchange.whileWaiting(async (signal) => {
     const leases = wholeDatabase(database).locks;
     const token = await leases.take(question.text('name'), { timeoutMs, signal, who });
@@ -56,5 +57,9 @@ async function take(database: Database, exchange: Exchange): Promise<object> {
 
 function held(isHeld: boolean): object {
   if (isHeld) return {};
-  throw new HttpError(409, 'LOCK_LOST', 'the lock is not held with this token any more');
+  throw new HttpError(
+    409,
+    'LOCK_LOST',
+    'the lock is no longer held with this lock token: it has expired or was released',
+  );
 }

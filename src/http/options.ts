@@ -4,7 +4,7 @@ export interface HttpOptions {
   readonly address: string;
   /**
    * Accepted tokens; each gives access to all databases. Without this option anyone who can connect has access, or, if
-   * the node has `tls`, anyone with a certificate that its members accept.
+   * the node has `tls`, anyone with a certificate that the cluster trusts.
    */
   readonly tokens?: readonly string[] | undefined;
   /**
@@ -17,8 +17,8 @@ export interface HttpOptions {
   /** Database for URLs without a path. Default 'app'. */
   readonly database?: string | undefined;
   /**
-   * URL under which clients reach this node directly. A stream that began behind a load balancer continues there.
-   * Default: clients keep using their URL.
+   * URL under which clients reach this node directly. A libSQL client that begins a transaction through a load
+   * balancer sends its next requests to this URL. Default: clients keep using the URL that they were given.
    */
   readonly url?: string | undefined;
 }

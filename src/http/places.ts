@@ -54,7 +54,7 @@ export class ShareExceeded extends QuorateError {
   constructor(code: 'TOO_MANY_STREAMS' | 'TOO_MANY_REQUESTS', what: string) {
     super(
       code,
-      `this token has too many ${what}: it must leave as many for others as it uses`,
+      `this token has too many ${what}: one token may use at most half of the capacity that other clients are not using`,
       RETRY,
     );
   }
@@ -65,7 +65,7 @@ export function enterStream(streams: Places, { client, tenant }: Occupant): () =
   const answer = streams.enter({ client, tenant });
   if (answer === 'entered') return () => streams.leave({ client, tenant });
   if (answer === 'share') throw new ShareExceeded('TOO_MANY_STREAMS', 'open streams');
-  const message = `too many streams are open: there are places for ${streams.max}, and one address may have half of them`;
+  const message = `too many streams are open: the limit is ${streams.max} in total, and half of that for one client IP address`;
   throw new QuorateError('TOO_MANY_STREAMS', message, RETRY);
 }
 

@@ -26,7 +26,7 @@ export class Question {
 
   text(name: string): string {
     const value = this.#fields.get(name);
-    if (typeof value !== 'string') throw bad(`"${name}" must be a text`);
+    if (typeof value !== 'string') throw bad(`"${name}" must be a string`);
     if (value.length > TEXT_MAX) throw bad(`"${name}" has more than ${TEXT_MAX} characters`);
     return value;
   }
@@ -60,9 +60,10 @@ export async function parseQuestion(exchange: Exchange): Promise<Question> {
     json = JSON.parse(await exchange.body());
   } catch (error) {
     if (error instanceof HttpError) throw error;
-    throw bad('this is no JSON');
+    throw bad('the request body is not valid JSON');
   }
-  if (typeof json !== 'object' || json === null) throw bad('this is no JSON object');
+  if (typeof json !== 'object' || json === null)
+    throw bad('the request body must be a JSON object');
   return new Question(new Map(Object.entries(json)), exchange.rights, exchange.token);
 }
 

@@ -4,7 +4,8 @@ import { HttpError } from './http-error.ts';
 
 /** Pause between two checks. It leaves most of the promised second for the check and for ending what is open. */
 const CHECK_MS = 250;
-const REVOKED = 'the token was revoked; a write that was in progress may or may not be in effect';
+const REVOKED =
+  'the token was revoked; a write that was in progress may or may not have been committed';
 
 /** Ends whatever a token has open when it is revoked. One query checks all tokens that are in use. */
 export class Revocations {

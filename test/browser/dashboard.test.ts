@@ -66,7 +66,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
 
   test('the cluster is understood at a glance', async () => {
     await page.goto(stage.nodes[0].url);
-    await page.getByText('All is well').waitFor();
+    await page.getByRole('heading', { name: 'Healthy' }).waitFor();
     expect(await page.locator('.member').count()).toBe(3);
     if (pictures !== undefined) await page.waitForTimeout(15_000);
     await keep('dashboard');
@@ -197,20 +197,20 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     frozen?.program.signal('SIGSTOP');
     await page.locator('.member.bad', { hasText: frozen?.address ?? '' }).waitFor();
     frozen?.program.signal('SIGCONT');
-    await page.getByText('All is well').waitFor();
+    await page.getByRole('heading', { name: 'Healthy' }).waitFor();
   });
 
   test('a failover is seen as it happens', async () => {
     const leader = await stage.leader();
     const witness = stage.nodes.find((node) => node !== leader);
     await page.goto(witness?.url ?? '');
-    await page.getByText('All is well').waitFor();
+    await page.getByRole('heading', { name: 'Healthy' }).waitFor();
     await leader.program.stop('SIGKILL');
     await page.getByText('Needs attention').waitFor();
     await page.locator('.member.bad', { hasText: leader.address }).waitFor();
     await page.locator('.member.leader').waitFor();
     expect(await page.locator('.member.leader .address').textContent()).not.toBe(leader.address);
-    await page.getByText('start it again').waitFor();
+    await page.getByText('restart the node').waitFor();
     if (pictures !== undefined) await page.waitForTimeout(6_000);
     await keep('failover');
   });
@@ -222,7 +222,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
   test('the page says when its own node has ended, and keeps the last known state', async () => {
     const own = stage.nodes.find(({ url }) => page.url().startsWith(url));
     await own?.program.stop('SIGKILL');
-    await page.getByText('what you see is older').waitFor();
+    await page.getByText('the data below is out of date').waitFor();
     expect(await page.locator('.member').count()).toBe(3);
     await keep('alone');
   });
@@ -236,8 +236,8 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     for (const token of ['wrong', 'secret']) {
       await page.getByLabel('Token').fill(token);
       await button('Open').click();
-      if (token === 'wrong') await page.getByText('the token is not accepted').waitFor();
+      if (token === 'wrong') await page.getByText('the access token is invalid').waitFor();
     }
-    await page.getByText('All is well').waitFor();
+    await page.getByRole('heading', { name: 'Healthy' }).waitFor();
   });
 });

@@ -72,7 +72,7 @@ test('a damaged database is kept and named, and all others are backed up and res
   // The file of one database is lost.
   rmSync(join(folder, 'damaged.sqlite'));
   await expect(restore(to)).rejects.toThrow(/damaged.sqlite is missing.*--except/);
-  await expect(restore(to, { except: ['*'] })).rejects.toThrow('no database left');
+  await expect(restore(to, { except: ['*'] })).rejects.toThrow('no databases to restore');
   const rest = await answerOf([
     'restore',
     '--dir',
@@ -120,7 +120,7 @@ test('a new key gets a new backup, and the status names the backups whose key is
   const third = await restart(newer);
   await expect
     .poll(() => statusOf(address), PATIENCE)
-    .toEqual(saying(0, `of older backups: ${old}.`));
+    .toEqual(saying(0, `to restore older backups: ${old}.`));
   await third.database('app').execute('insert into t values (1)');
   await third.close();
   expect(backupsIn(to)).toHaveLength(2);
@@ -142,6 +142,8 @@ test('a new key gets a new backup, and the status names the backups whose key is
   expect((await command('sealed', '--key-file', keyFile)).said).not.toContain('warning');
 
   const keyless = await restart(undefined);
-  await expect.poll(() => statusOf(address), PATIENCE).toEqual(saying(1, 'of the NEWEST backup'));
+  await expect
+    .poll(() => statusOf(address), PATIENCE)
+    .toEqual(saying(1, 'to restore the NEWEST backup'));
   await keyless.close();
 }, 200_000);

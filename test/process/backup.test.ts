@@ -200,15 +200,17 @@ test('files that a cluster cannot use as a database are refused, and the directo
     );
   };
   expect(await refused(changed('text', () => Buffer.from('no database at all')))).toMatch(
-    'no SQLite',
+    'not a SQLite',
   );
-  expect(await refused(changed('pages', byte(16, 32)))).toMatch('8192 bytes, not 4096');
+  expect(await refused(changed('pages', byte(16, 32)))).toMatch(
+    '8192 bytes, but Quorate needs 4096',
+  );
   expect(await refused(changed('utf16', byte(59, 2)))).toMatch('UTF-16');
-  expect(await refused(changed('cut', (bytes) => bytes.subarray(0, 4_096)))).toMatch('cut off');
+  expect(await refused(changed('cut', (bytes) => bytes.subarray(0, 4_096)))).toMatch('truncated');
   expect(await refused(file('missing'))).toMatch('cannot be read');
   const journal = changed('open', (bytes) => bytes);
   writeFileSync(`${journal}-wal`, 'something');
-  expect(await refused(journal)).toMatch('a part of it is still in');
+  expect(await refused(journal)).toMatch('part of its data is still in');
   const aborted = restoreCluster({
     dir: file('free'),
     address,

@@ -187,7 +187,9 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
   }
   const dir = join(root, `restored-${kind}`);
   const options = { dir, address: node.address, from: place, s3: s3?.options };
-  await expect(restoreBackup(options)).rejects.toThrow(/needs the key [0-9a-f]{16}: name the file/);
+  await expect(restoreBackup(options)).rejects.toThrow(
+    /is encrypted with the key [0-9a-f]{16}: pass a key file/,
+  );
   const backupKey = readFileSync(OTHER, 'utf8');
   await restoreBackup({ ...options, backupKey, encryptionKey: readFileSync(OLD, 'utf8') });
   expect(readable(dir)).toEqual([]);

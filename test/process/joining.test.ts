@@ -59,7 +59,7 @@ describe('a cluster of three', () => {
     await Promise.all(programs.map((program) => program.stop('SIGKILL')));
     const { program } = await startProgram(join(root, '2'), ['--join', first], second);
     await program.says('there is no leader');
-    expect(program.stderr).toMatch(/1 of 3 voters answer, 2 are needed/);
+    expect(program.stderr).toMatch(/1 of 3 voters are reachable, but a majority is 2/);
     expect(program.stderr).toContain(`${first} does not answer (ECONNREFUSED)`);
     await startInProcess(join(root, '1'), { address: first });
     const shell = await quorateInProcess(['shell', '-s', second, 'app', 'CREATE TABLE t(x)']);
@@ -172,7 +172,7 @@ describe('three nodes with the same list, as in a compose file', () => {
     rmSync(join(root, 'compose-0'), { recursive: true });
     const founder = await again(0, '--start', 'bootstrap');
     await founder.says('serves');
-    expect(founder.stderr).toContain('not founding a cluster');
+    expect(founder.stderr).toContain('not bootstrapping a new cluster');
     expect(await listMembers(list)).toHaveLength(3);
     const first = list.split(',')[0] ?? '';
     const read = await quorateInProcess(['shell', '-s', first, 'app', 'SELECT count(*) FROM kept']);

@@ -112,7 +112,7 @@ test('the only voter lost its disk and waits to join again: the stand-by says wh
   expect(programs.get(standBy)?.stderr).toContain('quorate recover');
   const status = await quorateInProcess(['status', '-s', all]);
   expect(status.code).toBe(1);
-  expect(status.stdout).toMatch(/NO MAJORITY: 0 of 1 voters answer.*quorate recover/);
+  expect(status.stdout).toMatch(/NO MAJORITY: 0 of 1 voters are reachable.*quorate recover/);
 
   await Promise.all([wiped.stop(), programs.get(standBy)?.stop()]);
   expect(await quorateInProcess(['recover', directoryOf(standBy)])).toMatchObject({ code: 0 });

@@ -143,7 +143,9 @@ test('a dump says which entries an idle member cannot prove committed, and how t
   const refused = await quorateInProcess([...dump, '--committed-only']);
   expect(refused).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/holds app, but proves nothing.*leave out --committed-only/),
+    stderr: expect.stringMatching(
+      /database app, but only in log entries that are not known to be committed.*omit --committed-only/,
+    ),
   });
   expect(await quorateInProcess(dump)).toMatchObject({ code: 0, stderr: '' });
 });
@@ -170,16 +172,16 @@ describe('errors say what is wrong and what to do', () => {
     });
     expect(readFileSync(file('taken'), 'utf8')).toBe('mine');
     const inside = await quorateInProcess(['dump', dead, 'app', join(dead, 'app.sqlite')]);
-    expect(inside.stderr).toContain('name a file elsewhere');
+    expect(inside.stderr).toContain('choose an output file outside it');
     const none = await quorateInProcess(['dump', dead, 'App', file('none.sqlite')]);
-    expect(none.stderr).toContain("holds no database 'App'; it has app");
+    expect(none.stderr).toContain("contains no database named 'App'; it contains app");
     expect(existsSync(file('none.sqlite'))).toBe(false);
     const told = async (directory: string) =>
       (await quorateInProcess(['inspect', directory])).stderr;
     expect(await told(file('nowhere'))).toContain('there is no directory');
     expect(existsSync(file('nowhere'))).toBe(false);
     expect(await told(join(dead, 'info.yaml'))).toContain(
-      `name the directory that it is in, ${dead}`,
+      `pass the directory that contains it, ${dead}`,
     );
     mkdirSync(file('empty'));
     const empty = await inspect(file('empty'), quorate);

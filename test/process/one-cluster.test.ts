@@ -86,7 +86,9 @@ describe('a restored node and two empty ones, all started with the same list', (
     const dirs = [await restored(all[0]), newDirectory(), newDirectory()];
     for (const i of order) {
       const program = start(dirs[i] ?? '', all[i] ?? '', all);
-      await program.says(i === 0 ? 'serves' : order[0] === 0 ? 'serves' : 'cannot join yet');
+      await program.says(
+        i === 0 ? 'serves' : order[0] === 0 ? 'serves' : 'cannot join the cluster yet',
+      );
     }
     await threeMembers(all[0]);
     expect(await valueAt(all[2])).toContain('4711');
@@ -108,14 +110,16 @@ describe('a restored node and two empty ones, all started with the same list', (
     for (const extra of [[], ['--start', 'bootstrap']]) {
       const refused = await start(dir, all[0], all, ...extra).finish();
       expect(refused.code).toBe(1);
-      expect(refused.stderr).toContain(`${all[1]} belongs to another one. Nothing was changed`);
+      expect(refused.stderr).toContain(
+        `${all[1]} belongs to a different cluster. Nothing was changed`,
+      );
     }
     expect(readdirSync(dir)).toEqual(before);
     // A busy node is asked again.
     other.signal('SIGSTOP');
     const patient = start(dir, all[0], all).finish();
     setTimeout(() => other.signal('SIGCONT'), 2_000);
-    expect((await patient).stderr).toContain(`${all[1]} belongs to another one`);
+    expect((await patient).stderr).toContain(`${all[1]} belongs to a different cluster`);
     await startInProcess(dir, { address: all[0] });
     expect(await valueAt(all[0])).toContain('4711');
   });
@@ -139,7 +143,7 @@ test('a single node goes on under a new address, and its stand-by and clients le
   await first.program.stop('SIGKILL');
   const refused = await quorate(['start', '--dir', dir, '--address', moved]);
   expect(refused).toMatchObject({ code: 1 });
-  expect(refused.stderr).toMatch(/only voter of its cluster: keep the directory.*--moved/);
+  expect(refused.stderr).toMatch(/only voter of its cluster, so keep the directory.*--moved/);
   await startProgram(dir, ['--moved'], moved);
   await eventually('the new address', async () => {
     const rows = await listMembers(second);

@@ -232,7 +232,7 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   for (const log of logs) rmSync(join(newer, log));
   writeFileSync(join(newer, 'app.sqlite'), readFileSync(join(newer, 'app.sqlite')).fill(1, 100));
   const instead = await restoreTo([later]);
-  expect(instead.stderr).toContain('taken from the one before it and the log since');
+  expect(instead.stderr).toContain('The previous backup and its archived log were used instead');
   expect([instead.code, await instead.rows()]).toEqual([0, 4]);
 
   // A backup of a release that writes no log.
@@ -244,7 +244,7 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   expect(logAfter).toBeGreaterThan(0);
   writeFileSync(manifest, JSON.stringify(rest));
   const plain = await restoreTo(['--at', iso(Date.now()), old], quorate);
-  expect(plain.stderr).toContain('has no log');
+  expect(plain.stderr).toContain('has no archived log');
   expect([plain.code, await plain.rows()]).toEqual([0, 0]);
 });
 

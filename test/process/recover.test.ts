@@ -91,7 +91,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
   await refused([dir(2)], 'is in use by process', quorate);
   await nodes[2].stop();
   // The others live and go on.
-  await refused([dir(2)], 'somebody listens at');
+  await refused([dir(2)], 'a process is listening at');
   await insert(20, addresses.slice(0, 2));
   await nodes[0].stop('SIGKILL');
   await nodes[1].stop('SIGKILL');
@@ -160,5 +160,5 @@ test('two operators who recover at the same time are told that there are two clu
   expect(new Set(files.map((file) => statSync(file).uid))).toEqual(new Set([owner]));
   await startInProcess(dir('kept-0'), { address: addresses[0], join: addresses });
   const second = startProgram(dir('kept-1'), ['--join', addresses.join(',')], addresses[1]);
-  await expect(second).rejects.toThrow(`${addresses[0]} belongs to another one`);
+  await expect(second).rejects.toThrow(`${addresses[0]} belongs to a different cluster`);
 });

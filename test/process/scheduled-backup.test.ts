@@ -140,7 +140,9 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
     const { backup } = await node.status();
     return backup?.problem === '' ? undefined : backup;
   });
-  expect(failing?.problem).toMatch(/AccessDenied.*let this key list, read, write and delete/);
+  expect(failing?.problem).toMatch(
+    /AccessDenied.*allow this access key to list, read, write and delete/,
+  );
   const status = await quorate(['status', '-s', node.address]);
   expect(status).toMatchObject({ code: 1, stdout: expect.stringContaining('AccessDenied') });
   expect(`${logged}${status.stdout}`).not.toContain(s3.secretAccessKey);
@@ -156,7 +158,7 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
     new Program([process.execPath, 'bin/quorate.js', 'restore', ...args], { env: s3.env }).finish();
   const listed = await run(['--list', '--json', to]);
   expect(JSON.parse(listed.stdout)).toContainEqual(
-    expect.objectContaining({ name: 'other', problem: 'is no backup' }),
+    expect.objectContaining({ name: 'other', problem: 'is not a backup' }),
   );
   const address = `127.0.0.1:${await freePort()}`;
   const where = ['--dir', file('b-new'), '--address', address];
@@ -165,7 +167,7 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
   const restored = await run([...where, to]);
   expect(restored).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining('other is no backup'),
+    stderr: expect.stringContaining('other is not a backup'),
   });
   const next = await startInProcess(file('b-new'), { address });
   const shell = await quorateInProcess([
@@ -184,8 +186,8 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
 test('unusable backup places are reported, and the node keeps serving', async () => {
   writeFileSync(file('a-file'), '');
   const cases = [
-    [join(file('not-mounted'), 'backups'), 'mount its disk, or make that if it needs none'],
-    [file('a-file'), 'it is no directory'],
+    [join(file('not-mounted'), 'backups'), 'mount the backup disk, or create the parent directory'],
+    [file('a-file'), 'it is not a directory'],
   ] as const;
   for (const [to, cure] of cases) {
     const node = await start(`c${cure.length}`, { everyMs: 60_000, to });
@@ -288,7 +290,7 @@ test('a program that is stopped during a backup or a restore leaves no partial r
   const damaged = await quorate(['restore', ...where, join(file('stopped'), name)]);
   expect(damaged).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('app.sqlite is not what'),
+    stderr: expect.stringContaining('app.sqlite does not match its checksum'),
   });
   expect(existsSync(file('e-new'))).toBe(false);
 });

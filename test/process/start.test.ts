@@ -279,7 +279,7 @@ test('a signal ends a node that still waits to join', async () => {
   const address = `127.0.0.1:${await freePort()}`;
   const start = ['start', '--dir', newDirectory(), '--address', address, ...join_];
   const program = Program.quorate(start);
-  await program.says('cannot join yet');
+  await program.says('cannot join the cluster yet');
   expect(await program.stop('SIGTERM')).toMatchObject({ code: 0, stdout: '' });
 });
 
@@ -289,14 +289,14 @@ test('a node that is restarted before it has joined finds its cluster again with
   const directory = newDirectory();
   const start = ['start', '--dir', directory, '--address', address];
   const program = Program.quorate([...start, '--join', first]);
-  await program.says(`nobody answers at ${first} (ECONNREFUSED)`);
+  await program.says(`no node answers at ${first} (ECONNREFUSED)`);
   // It does not serve before it is a member, and says the same thing once.
   await new Promise((resolve) => setTimeout(resolve, 6_000));
   const killed = await program.stop('SIGKILL');
   expect(killed.stdout).toBe('');
-  expect(killed.stderr.match(/cannot join yet/g)).toHaveLength(1);
+  expect(killed.stderr.match(/cannot join the cluster yet/g)).toHaveLength(1);
   const again = Program.quorate(start);
-  await again.says('cannot join yet');
+  await again.says('cannot join the cluster yet');
   await startInProcess(newDirectory(), { address: first });
   await again.says(`serves on ${address}`);
   expect(again.stderr).toContain('joined the cluster');

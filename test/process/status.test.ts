@@ -36,13 +36,13 @@ test('exits with 0 while all is well, and names a member that is gone', async ()
   const { code, stdout } = await status();
   expect(code).toBe(1);
   expect(stdout).toMatch(/^NOT OK: /);
-  expect(stdout).toContain(`${second.address} does not answer (ECONNREFUSED): start it again`);
+  expect(stdout).toContain(`${second.address} does not answer (ECONNREFUSED): restart the node`);
 });
 
 test('says that nobody answers', async () => {
   const { code, stdout } = await quorate(['status', '-s', `127.0.0.1:${await freePort()}`]);
   expect(code).toBe(1);
-  expect(stdout).toMatch(/^NOT OK: no node that answers is a member of a cluster/);
+  expect(stdout).toMatch(/^NOT OK: no cluster was found: no reachable node is a member of one/);
 });
 
 test('names who holds a lock, and how many wait for it', async () => {

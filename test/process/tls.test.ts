@@ -74,7 +74,7 @@ test('a client without the certificate is refused, and the log says who tried', 
     await client.close();
   }
   expect(logged.map(({ message }) => message)).toContainEqual(
-    expect.stringMatching(/^turned away 127\.0\.0\.1:\d+, which wanted to connect: /),
+    expect.stringMatching(/^refused a connection from 127\.0\.0\.1:\d+: /),
   );
 });
 

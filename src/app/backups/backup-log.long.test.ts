@@ -119,7 +119,7 @@ test('the backup log ends if the node removes entries before they were read', as
   const nowhere: LogPlace = { write: () => Promise.resolve(), remove: () => Promise.resolve() };
   written.start(nowhere, 'backup');
   await vi.waitFor(() => expect(written.isBroken).toBe(true), 60_000);
-  expect(written.problem).toContain('entry 11 of the log was gone');
+  expect(written.problem).toContain('log entry 11 was compacted away');
   await written.finish(1_000);
   expect(log.reads).toBe(1);
 });
@@ -209,7 +209,7 @@ test('if nobody can continue the log, a new backup is requested with the reason'
   const keeper = new LogKeeper(options);
   expect(await look(keeper, true, 20_000)).toBe(false);
   expect(await look(keeper, true, 40_000)).toBe(true);
-  expect(keeper.problem).toMatch(/entry 11 of the log was gone.*A new backup follows/);
+  expect(keeper.problem).toMatch(/log entry 11 was compacted away.*A new backup will be made/);
   await keeper.close();
 
   // Another member was told to keep none.
@@ -217,13 +217,13 @@ test('if nobody can continue the log, a new backup is requested with the reason'
   writeFileSync(join(place.url, name, MANIFEST), manifestText(plain));
   const wanting = new LogKeeper(options);
   expect(await look(wanting, false, 60_000)).toBe(true);
-  expect(wanting.problem).toContain('it was made with --backup-log off');
+  expect(wanting.problem).toContain('that backup was made with --backup-log off');
 
   // Deleted, or a place that is new. Where each member has its own, the one that has made it knows better.
   rmSync(join(place.url, name), { recursive: true });
   const [maker, other] = [new LogKeeper(options), new LogKeeper(options)];
   expect(await look(maker, true, 60_000)).toBe(true);
-  expect(maker.problem).toContain(`it is not in ${place.url}`);
+  expect(maker.problem).toContain(`that backup is missing from ${place.url}`);
   expect(await look(other, false, 300_000)).toBe(false);
   isWritten = false;
   expect(await look(other, false, 60_000)).toBe(false);

@@ -181,7 +181,9 @@ export class BackupLog {
       const piece = await unlessAborted(this.#read(this.#last), signal);
       if (piece === undefined) {
         this.isBroken = true;
-        throw new Error(`entry ${this.#last + 1} of the log was gone before it was written there`);
+        throw new Error(
+          `log entry ${this.#last + 1} was compacted away before it could be archived`,
+        );
       }
       if (piece.last > this.#last) {
         this.#file ??= new GrowingFile(this.#last + 1);

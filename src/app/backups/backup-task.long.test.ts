@@ -119,7 +119,7 @@ test('a spare with a schedule reports that nobody makes the backups', async () =
   // Backups of other tests are older than two periods by then.
   await delay(5_000);
   laterMs = 60_000;
-  expect(await problem).toContain('nobody makes the scheduled backups');
+  expect(await problem).toContain('no member is making the scheduled backups');
   vi.restoreAllMocks();
 });
 
@@ -141,7 +141,7 @@ test('nothing is written into the empty directory of an unmounted disk', async (
   point = root;
   renameSync(directory, `${directory}-away`);
   mkdirSync(directory);
-  expect(await outcome()).toContain(`no disk is mounted at ${directory}`);
+  expect(await outcome()).toContain(`the backup disk is no longer mounted at ${directory}`);
   expect(readdirSync(directory)).toEqual([]);
   point = directory;
   const newest = await outcome();
@@ -162,7 +162,7 @@ test('a missing disk is reported before the next backup is due', async () => {
   const claims = new Claims(node.database(CLAIMS_DATABASE), String(node.id), node.address);
   await claims.noteMount(place.url, join(root, 'disk'), new AbortController().signal);
   const problem = await outcomeOf({ place, isProblem: true, log: true });
-  expect(problem).toContain(`no disk is mounted at ${join(root, 'disk')}`);
+  expect(problem).toContain(`the backup disk is no longer mounted at ${join(root, 'disk')}`);
 });
 
 test('a backup place that hangs is reported, and a closing node does not wait for it', async () => {
@@ -181,6 +181,6 @@ test('a backup place that hangs is reported, and a closing node does not wait fo
   const problem = outcomeOf({ place, everyMs: 1_000, isProblem: true });
   await delay(3_000);
   laterMs = 3_600_000;
-  expect(await problem).toContain('no backup was finished');
+  expect(await problem).toContain('no backup has finished');
   vi.restoreAllMocks();
 });

@@ -57,13 +57,13 @@ const CLOSE_MS = 5_000;
 const CLOCK_MS = 5_000;
 const MEGABYTE = 1024 * 1024;
 const NOBODY =
-  'nobody makes the scheduled backups: this member cannot, because it has no data. Start the voters with --backup-every and --backup-to, too';
+  'no member is making the scheduled backups: this member is a spare and has no data to back up. Start the voters with --backup-every and --backup-to as well';
 const DAMAGED =
-  'some databases in the backup fail pragma integrity_check. Their copies are kept, and the other databases are not affected';
+  'some databases in the backup fail pragma integrity_check. They were backed up as they are, and the other databases are not affected';
 const KEY_CHANGED =
-  'its key for backups has changed, so it is making a new backup. Keep the old key until that is done';
+  'the backup encryption key has changed, so a new backup is being made. Keep the old key until that backup is finished';
 const PLAIN =
-  'this member writes backups that everybody can read beside encrypted ones: start it with --backup-key-file, as the others. To keep backups without a key from now on, move the encrypted ones to another place';
+  'this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same --backup-key-file as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere';
 
 /** Makes the scheduled backups of a cluster. Several members may run this task; one of them makes each backup. */
 export class BackupTask {
@@ -118,7 +118,7 @@ export class BackupTask {
 
   /** Aborts a running backup and removes its files. Another member may then start that backup at once. */
   async close(): Promise<void> {
-    this.#abort.abort(new QuorateError('CLOSED', 'the node is being closed'));
+    this.#abort.abort(new QuorateError('CLOSED', 'the node is shutting down'));
     clearInterval(this.#reporting);
     await Promise.race([this.#running, delay(CLOSE_MS, undefined, { ref: false })]);
     await this.#log?.close();
@@ -234,7 +234,7 @@ export class BackupTask {
       const seconds = Math.round(Math.abs(aheadMs) / 1_000);
       this.#options.log(
         'warn',
-        `the clock of this computer is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of the leader: set both, or a restore --at may miss its moment by as much`,
+        `the clock of this host is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the leader's: synchronize both clocks, or a point-in-time restore (--at) may be off by that much`,
       );
     }
     this.#isClockOff = isOff;
@@ -350,7 +350,7 @@ export class BackupTask {
     // If the backup disk is unmounted but the last backup is still found, the operator has moved the backups.
     const isMoved = isGone && last !== undefined && (await place.folder(last.name, signal));
     if (isGone && !isMoved) {
-      return `no disk is mounted at ${before}, as there was for earlier backups: mount it. To keep backups on this disk from now on, copy the newest one there, or name another directory`;
+      return `the backup disk is no longer mounted at ${before}: mount it again. If you removed the disk on purpose, copy the newest backup into the backup directory, or choose another directory with --backup-to`;
     }
     if (point !== this.#mountedAt) await this.#claims.noteMount(place.url, point, signal);
     this.#mountedAt = point;
@@ -407,7 +407,10 @@ export class BackupTask {
     this.#failure = problem;
     // The message includes the time of the failure, because it may be read after the cause was fixed.
     const [failedAt, nextAt] = [0, pauseMs].map((ms) => new Date(Date.now() + ms).toISOString());
-    this.#tell(last, `${problem}. That was at ${failedAt}; the next attempt follows at ${nextAt}`);
+    this.#tell(
+      last,
+      `${problem}. The failure was at ${failedAt}, and the next attempt is at ${nextAt}`,
+    );
   }
 
   #tell(last: string, problem: string): void {
@@ -424,7 +427,7 @@ export class BackupTask {
     const ableMs = systemClock.now() - (this.#ableSince ?? Number.POSITIVE_INFINITY);
     const lateMs = Math.min(Date.now() - timeOf(this.#report.last), ableMs) - 2 * schedule.everyMs;
     if (lateMs < LATE_MS) return '';
-    return `no backup was finished for more than two periods: check whether ${place.url} answers and is fast enough`;
+    return `no backup has finished for more than two backup intervals: check that ${place.url} is reachable and is fast enough`;
   }
 
   /** Publishes the state of the backups and of the backup log in this node's status. */
@@ -468,6 +471,6 @@ function timeOf(name: string): number {
 function overtaken(): QuorateError {
   return new QuorateError(
     'ABORTED',
-    'this node did not report in time that it is making the backup, so another member has taken over',
+    'another member has taken over this backup, because this node did not report its progress in time',
   );
 }

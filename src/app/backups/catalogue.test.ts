@@ -30,7 +30,7 @@ test('the newest complete backup is selected, or the last one before a moment, a
   expect(() => chooseBackup(folders, 'place', at(1) - 1)).toThrow(
     /no backup from before 2026-12-20T/,
   );
-  expect(() => chooseBackup(others, 'place')).toThrow(/photos is no backup/);
+  expect(() => chooseBackup(others, 'place')).toThrow(/photos is not a backup/);
 });
 
 test('unusable folders are reported with the reason, and a long list of them is shortened', () => {
@@ -86,7 +86,7 @@ test('backups of a restored cluster follow those of the old one; if both cluster
   const log = 'log-51-60-2026-12-20T051500.250Z.gz';
   const both = [...old, ...restored, backup(5, 50, 'one', [MANIFEST, log])];
   expect(() => chooseBackup(both, 'place/')).toThrow(
-    /two clusters.*: --at 2026-12-20T05:15:00.250Z place\/2026\S+-one or place\/2026\S+-two$/,
+    /two clusters.* either --at 2026-12-20T05:15:00.250Z place\/2026\S+-one or place\/2026\S+-two$/,
   );
   expect(chooseBackup(both, 'place', at(4)).name).toBe(backup(4, 6, 'two').name);
 });

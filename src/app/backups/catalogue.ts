@@ -113,10 +113,12 @@ async function look(place: BackupPlace, folder: BackupFolder): Promise<ListedBac
 /** Returns why a folder is not a usable backup, judging only by its name and file list; undefined = it may be. */
 function problemOf({ name, files, isForbidden }: BackupFolder): string | undefined {
   if (parseBackupName(name) === undefined) {
-    return name.endsWith('.partial') ? 'is being made, or was interrupted' : 'is no backup';
+    return name.endsWith('.partial')
+      ? 'is still being written, or was interrupted'
+      : 'is not a backup';
   }
   if (isForbidden === true) return 'cannot be read by this user';
-  return files.has(MANIFEST) ? undefined : 'is being made, or was interrupted';
+  return files.has(MANIFEST) ? undefined : 'is still being written, or was interrupted';
 }
 
 /** Returns the folders that are named like backups of this cluster. */
@@ -129,7 +131,7 @@ export function foldersOfCluster(folders: readonly BackupFolder[], cluster: stri
 
 export function missingFile({ files }: BackupFolder, manifest: Manifest): string | undefined {
   const lacking = manifest.databases.find(({ file, bytes }) => files.get(file) !== bytes);
-  return lacking === undefined ? undefined : `is damaged: ${lacking.file} is missing or cut off`;
+  return lacking === undefined ? undefined : `is damaged: ${lacking.file} is missing or truncated`;
 }
 
 /**
@@ -167,7 +169,10 @@ export function chooseBackup(
   if (newest === undefined || chosen === undefined) {
     const when = Number.isFinite(at) ? ` from before ${new Date(at).toISOString()}` : '';
     const others = skipped.length === 0 ? '' : `; ${skipped.join('; ')}`;
-    const cure = later.length > 0 ? '' : '; files of quorate backup are restored as DATABASE=FILE';
+    const cure =
+      later.length > 0
+        ? ''
+        : '; to restore a file that quorate backup wrote, pass it as DATABASE=FILE';
     throw new QuorateError('BACKUP_NOT_FOUND', `${from} has no backup${when}${others || cure}`);
   }
   for (const other of series.slice(0, -1)) {
@@ -176,7 +181,7 @@ export function chooseBackup(
     const [one, two] = [last, chosen].map((folder) => withItsLog(from, folder, at));
     throw new QuorateError(
       'OPTIONS',
-      `two clusters have made backups there at the same time: name a backup of the one that is meant, and the moment: ${one} or ${two}`,
+      `two clusters have written backups to ${from} during the same period. Choose which cluster to restore by passing either ${one} or ${two}`,
     );
   }
   const [next] = later

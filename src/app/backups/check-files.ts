@@ -29,7 +29,9 @@ export async function checkFiles(
   const checked = new Promise<readonly CheckedFile[]>((resolve, reject) => {
     thread.once('message', resolve);
     thread.once('error', reject);
-    thread.once('exit', (code) => reject(new Error(`the check ended with code ${code}`)));
+    thread.once('exit', (code) =>
+      reject(new Error(`the thread that checks backup files exited with code ${code}`)),
+    );
   });
   return await unlessAborted(checked, signal).finally(() => thread.terminate());
 }

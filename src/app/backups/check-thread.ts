@@ -19,7 +19,7 @@ const LOW_PRIORITY = 15;
 function pagesOf(file: StoredFile): PageSource {
   return filePages(file.sizeBytes / PAGE_SIZE_BYTES, (page, target) => {
     if (file.read((page - 1) * PAGE_SIZE_BYTES, target) === PAGE_SIZE_BYTES) return;
-    throw new QuorateError('BACKUP_DAMAGED', `the file ends in page ${page}`);
+    throw new QuorateError('BACKUP_DAMAGED', `the database file is truncated at page ${page}`);
   });
 }
 
@@ -34,7 +34,7 @@ function problemOf(path: string): string | undefined {
   try {
     const connection = engine.open(pagesOf(file), { readOnly: true });
     const statement = must(connection.prepare('pragma integrity_check'));
-    const told = statement.step() ? statement.text(0) : 'it says nothing';
+    const told = statement.step() ? statement.text(0) : 'integrity_check returned no result';
     connection.close();
     return told === 'ok' ? undefined : told;
   } catch (error) {

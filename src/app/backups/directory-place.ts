@@ -135,7 +135,7 @@ export class DirectoryPlace implements BackupPlace {
       if (codeOf(error) !== 'ENOENT') throw error;
       throw new QuorateError(
         'FILE_FAILED',
-        `${this.url} cannot be made, since ${dirname(this.url)} is not there: mount its disk, or make that if it needs none`,
+        `the backup directory ${this.url} cannot be created, because its parent ${dirname(this.url)} does not exist: mount the backup disk, or create the parent directory`,
       );
     }
   }
@@ -182,13 +182,13 @@ export class DirectoryPlace implements BackupPlace {
 }
 
 const CURES: Readonly<Record<string, string>> = {
-  ENOSPC: 'its disk is full; make room there, or keep fewer backups',
-  EDQUOT: 'its disk is full; make room there, or keep fewer backups',
+  ENOSPC: 'its disk is full; free some space, or keep fewer backups',
+  EDQUOT: 'its disk is full; free some space, or keep fewer backups',
   ENOENT: 'it does not exist; check whether its disk is mounted',
-  ENOTDIR: 'it is no directory; name one',
-  EACCES: 'this user may not do that; run this as its owner, or give it to this user',
-  EPERM: 'this user may not do that; run this as its owner, or give it to this user',
-  EROFS: 'its disk can only be read; mount it so that it can be written, or name another directory',
+  ENOTDIR: 'it is not a directory; pass the path of a directory',
+  EACCES: 'permission denied; run as the user who owns the directory, or change its owner',
+  EPERM: 'permission denied; run as the user who owns the directory, or change its owner',
+  EROFS: 'its file system is read-only; mount it read-write, or choose another directory',
 };
 
 /** Whether a disk still has enough free space after a log file of `bytes` is written to it. */
@@ -204,7 +204,7 @@ async function writeLogFile(directory: string, name: string, bytes: Uint8Array):
   if (!leavesRoom(await fs.statfs(directory), bytes.length)) {
     throw new QuorateError(
       'DISK_FULL',
-      `the log of backups is not written to ${directory}: its disk is nearly full, and the rest is kept free for other data; make room there, keep fewer backups, or turn this log off (--backup-log off)`,
+      `log archiving to ${directory} is paused, because the disk is nearly full and the remaining space is reserved for other data; free some space, keep fewer backups, or turn log archiving off (--backup-log off)`,
     );
   }
   const path = join(directory, name);

@@ -42,7 +42,7 @@ async function logWrittenWith(keyFile: string | undefined): Promise<string[]> {
 test('a log gets the key of its backup, even from a member that encrypts with another one', async () => {
   const [file] = await logWrittenWith(`${OTHER}\n${OWN}\n`);
   openSealed(file, OWN).close();
-  expect(() => openSealed(file, OTHER)).toThrow('needs the key');
+  expect(() => openSealed(file, OTHER)).toThrow('is encrypted with the key');
 });
 
 test.each([OTHER, undefined])(

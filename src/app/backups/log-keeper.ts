@@ -75,7 +75,7 @@ export class LogKeeper {
   /** Message for the operator on why the Raft log is not being copied to the backup; '' = no problem. */
   get problem(): string {
     if (this.isLost) {
-      return `${this.#standstill?.why}. A new backup follows, 10 minutes after that at the earliest, and when the next one is due at the latest`;
+      return `${this.#standstill?.why}. A new backup will be made, no sooner than 10 minutes after the previous one and no later than the next scheduled one`;
     }
     const log = this.#current;
     if (log === undefined || systemClock.now() - log.wellAt < PATIENCE_MS) return '';
@@ -180,17 +180,18 @@ export class LogKeeper {
   /** Returns why no member can add Raft entries to the newest backup; undefined = one does, or still could. */
   async #whyLost(found: FoundEnd, isOurs: boolean): Promise<string | undefined> {
     const { place, isWrittenElsewhere } = this.#options;
-    if (found === 'unwanted') return 'it was made with --backup-log off';
+    if (found === 'unwanted') return 'that backup was made with --backup-log off';
     if (typeof found === 'object') {
       if (this.#current?.isBroken !== true) return undefined;
-      return `${this.#current.problem}, since the place was away, or is too slow for what is written`;
+      return `${this.#current.problem}, because the backup destination was unavailable or is too slow for the write load`;
     }
     if (isOurs && found === 'missing')
-      return `it is not in ${place.url}: see whether the disk of backups is mounted there`;
+      return `that backup is missing from ${place.url}; check that the backup disk is mounted there`;
     // The backup's maker may be keeping it up to date, on a disk of its own or with a key of its own.
     if (await isWrittenElsewhere()) return undefined;
-    if (found === 'locked') return 'this member lacks its key: give all the same --backup-key-file';
-    return 'the member that has made it does not write it';
+    if (found === 'locked')
+      return 'this member lacks the encryption key of that backup; give all members the same --backup-key-file';
+    return 'this member cannot find that backup, and the member that made it is no longer archiving the log';
   }
 
   async close(): Promise<void> {
@@ -226,5 +227,5 @@ export class LogKeeper {
 }
 
 function standsStill(backup: string, why: string): string {
-  return `the log beside the backup ${backup} does not go on: ${why}`;
+  return `log archiving for the backup ${backup} has stopped: ${why}`;
 }

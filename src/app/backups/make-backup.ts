@@ -76,7 +76,10 @@ export async function makeBackup(
     const files = named.filter((_, i) => copied[i]);
     const deleted = named.filter((_, i) => !copied[i]).map(([name]) => name);
     if (files.length === 0) {
-      throw new QuorateError('DATABASE_NOT_FOUND', 'all databases were deleted meanwhile');
+      throw new QuorateError(
+        'DATABASE_NOT_FOUND',
+        'all databases were deleted while the backup was being made',
+      );
     }
     const { applied: index } = await node.status();
     // A backup's name has whole seconds. Round up, so that no data in the backup is newer than the time in its name.
@@ -133,8 +136,8 @@ async function databasesAt(
     const status = await node.status();
     if (status.applied >= index) return savedDatabases(status);
     if (systemClock.now() - start > BEHIND_MS) {
-      const why = `this node is ${index - status.applied} entries behind`;
-      throw new QuorateError('TIMEOUT', `${why}; another member may make the backup`);
+      const why = `this node is ${index - status.applied} log entries behind the leader, so it cannot make the backup`;
+      throw new QuorateError('TIMEOUT', `${why}; another member may make it instead`);
     }
     await delay(BEHIND_POLL_MS, undefined, { signal });
   }
@@ -176,14 +179,17 @@ async function requireRoom(parts: BackupParts, staged: string): Promise<void> {
   const { bavail, bsize } = await statfs(staged);
   if (bavail * bsize >= needed) return;
   const [needs, free] = [needed, bavail * bsize].map((each) => Math.ceil(each / MEGABYTE));
-  const besides = here === data ? ', with what the node itself may need on the same disk' : '';
+  const besides =
+    here === data
+      ? ', including a reserve for the node, whose data directory is on the same disk'
+      : '';
   const isPlace = dirname(staged) === place.url;
   const cure = isPlace
     ? 'keep fewer backups, or use another disk'
-    : 'or let TMPDIR name a directory on another disk, where backups wait until they are sent';
+    : 'or set TMPDIR to a directory on another disk, where backups are then staged until they are uploaded';
   throw new QuorateError(
     'DISK_FULL',
-    `${dirname(staged)} has ${free} MB left, and a backup needs ${needs}${besides}: make room there, ${cure}`,
+    `${dirname(staged)} has ${free} MB free, but a backup needs ${needs} MB${besides}: free some space, ${cure}`,
   );
 }
 

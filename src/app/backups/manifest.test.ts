@@ -53,9 +53,9 @@ test('a manifest is read as it was written, and anything else is refused', () =>
   const values = JSON.parse(manifestText(MANIFEST));
   const [database] = values.databases;
   const wrong = {
-    'not JSON': '{"format": 1,',
+    'not valid JSON': '{"format": 1,',
     'newer version': JSON.stringify({ ...values, format: 2 }),
-    'not as Quorate writes it': JSON.stringify({
+    'not a valid backup manifest': JSON.stringify({
       ...values,
       databases: [{ ...database, file: '../../etc/passwd' }],
     }),

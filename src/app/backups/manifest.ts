@@ -126,7 +126,7 @@ export function parseManifest(json: string, place: string): Manifest {
     new QuorateError('BACKUP_DAMAGED', `${place} cannot be used: ${why}`);
   const { format } = readJson(json, objectOf({ format: count }), damaged);
   if (format > FORMAT)
-    throw damaged('a newer version of Quorate wrote it: restore it with that one');
+    throw damaged('a newer version of Quorate wrote it: use that version to restore the backup');
   const fields = readJson(json, FIELDS, damaged);
   const manifest = { ...fields, time: Date.parse(fields.time), period: Date.parse(fields.period) };
   const isSound =
@@ -136,6 +136,6 @@ export function parseManifest(json: string, place: string): Manifest {
     manifest.databases.every(
       ({ file, bytes, sha256 }) => FILE.test(file) && bytes > 0 && /^[0-9a-f]{64}$/.test(sha256),
     );
-  if (!isSound) throw damaged('it is not as Quorate writes it');
+  if (!isSound) throw damaged('it is not a valid backup manifest');
   return manifest;
 }

@@ -60,13 +60,21 @@ export async function replayLog(
       const skipped = done.last + 1 - run.first;
       const isOther = skipped === 0 && term !== 0 && ![0, term].includes(run.previousTerm);
       if (skipped < 0 || isOther) {
-        throw damaged(backup, `entry ${run.first} of its log does not follow`, done);
+        throw damaged(
+          backup,
+          `entry ${run.first} of the archived log does not continue the entries before it`,
+          done,
+        );
       }
       const entries = run.entries.slice(skipped, stop.last + 1 - run.first);
       if (entries.length === 0) continue;
       await replay.apply({ entries }).catch((error: unknown) => {
         if (!(error instanceof DecodeError)) throw error;
-        throw damaged(backup, `entry ${run.first} or a later one: ${error.message}`, done);
+        throw damaged(
+          backup,
+          `the archived log cannot be decoded at or after entry ${run.first}: ${error.message}`,
+          done,
+        );
       });
       term = entries.at(-1)?.term ?? term;
       const last = done.last + entries.length;
@@ -171,7 +179,7 @@ async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Arra
 function damaged({ folder, manifest }: LoggedBackup, what: string, done: Mark): QuorateError {
   const cure =
     done.last < manifest.index
-      ? 'To take the backup without its log, name its folder'
-      : `The last moment that can be reached is --at ${new Date(done.time).toISOString()}`;
+      ? 'To restore the backup without its archived log, pass the path of its folder and omit --at'
+      : `The latest time that can be restored is --at ${new Date(done.time).toISOString()}`;
   return new QuorateError('BACKUP_DAMAGED', `${folder.name}: ${what}. ${cure}`);
 }

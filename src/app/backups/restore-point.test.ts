@@ -25,11 +25,11 @@ test('a restore warns if the log of the newest backup is missing or left out', a
     // The backup was made without a log.
     expect(await notesOf({ ...common, time: 1_000 })).toEqual([]);
     const [note] = await notesOf({ ...common, time: 2_000, logAfter: 1 });
-    expect(note).toContain('has no log: what was written after 1970-01-01T00:00:02.000Z is not');
+    expect(note).toContain('has no archived log, so writes after 1970-01-01T00:00:02.000Z are not');
     const log = 'log-2-9-1970-01-01T000007.000Z.gz';
     const named = await notesOf({ ...common, time: 3_000, logAfter: 1 }, log);
     expect(named).toEqual([
-      expect.stringMatching(/was left out.* with --at 1970-01-01T00:00:07.000Z \S+-2-one$/),
+      expect.stringMatching(/was not applied.* with --at 1970-01-01T00:00:07.000Z \S+-2-one$/),
     ]);
   } finally {
     rmSync(root, { recursive: true, force: true });

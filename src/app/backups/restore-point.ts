@@ -42,7 +42,9 @@ export async function findRestorePoint(
   const notes = skipped.map((each) => `skipped: ${each}`);
   if (chosen.other !== undefined) {
     const other = withItsLog(from, chosen.other, at);
-    notes.push(`another cluster also has backups there. To restore that one: ${other}`);
+    notes.push(
+      `another cluster also has backups in this destination. To restore that cluster instead, pass: ${other}`,
+    );
   }
   const load = async (wanted: string): Promise<LoggedBackup> => {
     const whole = await readManifest(place, wanted, signal);
@@ -70,16 +72,16 @@ export async function findRestorePoint(
   };
   const instead = async (why: string): Promise<RestorePoint> => {
     const found = await earlier();
-    const note = `${name} ${why}: taken from the one before it and the log since`;
+    const note = `${name} ${why}. The previous backup and its archived log were used instead`;
     if (found !== undefined) return { ...found, notes: [...notes, note] };
     const before = `${from.replace(/\/+$/, '')}/${previous}`;
     const others =
       manifest.databases.length > 1
-        ? '. To restore the other databases, leave that one out (--only, --except)'
+        ? '. To restore the other databases, leave the damaged one out (--only, --except)'
         : '';
     return fail(
       name,
-      `${why}${others}${previous === undefined ? '' : `. The backup before it: ${before}`}`,
+      `${why}${others}${previous === undefined ? '' : `. The previous backup is ${before}`}`,
     );
   };
 
@@ -89,7 +91,7 @@ export async function findRestorePoint(
   if (at === undefined && source.isOne) {
     const end = backup.chain.at(-1);
     if (end === undefined || end.last <= manifest.index) return alone;
-    const note = `the log beside it, up to ${isoOf(end.time)}, was left out. To have that, too, restore into a new directory with ${withItsLog(from, folder)}`;
+    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore into a new directory with ${withItsLog(from, folder)}`;
     return { ...alone, notes: [...notes, note] };
   }
   const gap = gapOf(backup, chosen, at);
@@ -99,7 +101,7 @@ export async function findRestorePoint(
   const found = await earlier();
   if (found !== undefined) return found;
   if (at === undefined && manifest.logAfter === undefined) return alone;
-  const note = `${name} has no log: what was written after ${isoOf(manifest.time)} is not there`;
+  const note = `${name} has no archived log, so writes after ${isoOf(manifest.time)} are not included`;
   return { ...alone, notes: [...notes, note] };
 }
 
@@ -121,7 +123,7 @@ function gapOf(
   const until = next === undefined ? '' : `, and the next backup is from ${isoOf(next.time)}`;
   return new QuorateError(
     'BACKUP_NOT_FOUND',
-    `the log beside ${folder.name} has a gap behind ${isoOf(end)}${until}. The last moment before it: --at ${isoOf(end)}`,
+    `the archived log of the backup ${folder.name} has a gap after ${isoOf(end)}${until}. The latest time before the gap that can be restored is --at ${isoOf(end)}`,
   );
 }
 

@@ -120,7 +120,7 @@ test('a time limit survives garbage collection if only another signal refers to 
   await setImmediate();
   collect();
   await ended;
-  expect(signal.reason).toMatchObject({ message: 'no answer within 0 s' });
+  expect(signal.reason).toMatchObject({ message: 'no response within 0 s' });
 });
 
 test('a refused or cancelled upload leaves nothing behind', async () => {
@@ -156,7 +156,7 @@ test('refusals contain advice, and no secret', async () => {
     expect(error.message).not.toMatch(/another secret|test\/secret|OTHERKEY/);
   }
   const nowhere = new S3Client(s3Settings('s3://other/x', server.options));
-  await expect(nowhere.list()).rejects.toThrow(/NoSuchBucket.*make the bucket/);
+  await expect(nowhere.list()).rejects.toThrow(/NoSuchBucket.*create the bucket/);
 });
 
 test('missing options come from the environment, and from nowhere else', () => {
@@ -184,8 +184,8 @@ test('missing options come from the environment, and from nowhere else', () => {
 });
 
 test.each([
-  ['s3://', /names no bucket/],
-  ['s3://id:secret@bucket/x', /no credentials/],
+  ['s3://', /valid bucket name/],
+  ['s3://id:secret@bucket/x', /must not contain credentials/],
   ['s3://bucket/x?region=y', /prefix/],
   ['s3://bucket/../x', /prefix/],
 ])('%s is refused', (url, reason) => {

@@ -78,7 +78,9 @@ export class S3Client {
       const isCut = field(text, 'IsTruncated') === 'true';
       const next = isCut ? decodeXml(field(text, 'NextContinuationToken')) : undefined;
       if (next !== undefined && (next === '' || next === token)) {
-        throw this.#failed('the server does not go on with its list of objects');
+        throw this.#failed(
+          'the server returned a truncated object listing without a new continuation token',
+        );
       }
       token = next;
     } while (token !== undefined && after === undefined);
@@ -117,7 +119,8 @@ export class S3Client {
   ): Promise<void> {
     const begun = await this.#request('POST', key, { query: { uploads: '' }, signal });
     const uploadId = decodeXml(field(begun.text, 'UploadId'));
-    if (uploadId === '') throw this.#failed('the server does not begin an upload in parts');
+    if (uploadId === '')
+      throw this.#failed('the server did not return an id for the multipart upload');
     const query = { uploadId };
     try {
       const parts: string[] = [];
@@ -246,7 +249,7 @@ export class S3Client {
     if (error instanceof QuorateError) return error;
     const cause = isError(error) && isError(error.cause) ? error.cause : error;
     const why = isError(cause) ? cause.message || cause.name : String(cause);
-    return this.#failed(`${this.#settings.endpoint.host} does not answer as it should: ${why}`);
+    return this.#failed(`the request to ${this.#settings.endpoint.host} failed: ${why}`);
   }
 
   #failed(why: string): QuorateError {
@@ -283,7 +286,10 @@ async function part(file: FileHandle, at: number, count: number): Promise<Uint8A
   for (let filled = 0; filled < count; ) {
     const { bytesRead } = await file.read(bytes, filled, count - filled, at + filled);
     if (bytesRead === 0)
-      throw new QuorateError('FILE_FAILED', 'a backup became shorter while it was sent');
+      throw new QuorateError(
+        'FILE_FAILED',
+        'a backup file was truncated while it was being uploaded',
+      );
     filled += bytesRead;
   }
   return bytes;

@@ -2,19 +2,19 @@ import { printable, QuorateError } from '../../common/base/index.ts';
 import type { S3Settings } from './s3-options.ts';
 
 const CREDENTIALS =
-  'check whether AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN are those of this provider';
-const REGION = 'name the region of the bucket (--s3-region, AWS_REGION)';
+  'check that AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN are valid for this provider';
+const REGION = 'set the region of the bucket (--s3-region, AWS_REGION)';
 
 /** Advice for common S3 errors, by error code. */
 const CURES: Readonly<Record<string, string>> = {
   AccessDenied:
-    'let this key list, read, write and delete below the prefix (s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject)',
+    'allow this access key to list, read, write and delete objects under the prefix (s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject)',
   InvalidAccessKeyId: CREDENTIALS,
   SignatureDoesNotMatch: CREDENTIALS,
   ExpiredToken: CREDENTIALS,
   InvalidToken: CREDENTIALS,
-  NoSuchBucket: 'make the bucket, or name another one',
-  RequestTimeTooSkewed: 'set the clock of this computer',
+  NoSuchBucket: 'create the bucket, or choose another one',
+  RequestTimeTooSkewed: 'correct the clock of this host',
   AuthorizationHeaderMalformed: REGION,
   PermanentRedirect: REGION,
   TemporaryRedirect: REGION,

@@ -27,12 +27,15 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
   const { env } = process;
   const [bucket = '', ...keys] = url.replace(/^s3:\/\//i, '').split('/');
   if (bucket.includes('@')) {
-    throw wrong('a URL of S3 has no credentials, which everybody could read: s3://BUCKET/PREFIX');
+    throw wrong(
+      'an S3 URL must not contain credentials, because others could read them. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and use the form s3://BUCKET/PREFIX',
+    );
   }
-  if (!BUCKET.test(bucket)) throw wrong(`${url} names no bucket: s3://BUCKET/PREFIX`);
+  if (!BUCKET.test(bucket))
+    throw wrong(`${url} does not contain a valid bucket name. Use the form s3://BUCKET/PREFIX`);
   const prefix = keys.filter((part) => part !== '').join('/');
   if (/[?#]|(^|\/)\.\.?(\/|$)/.test(prefix)) {
-    throw wrong(`${url}: a prefix has no ? and #, and no part that is a point or two`);
+    throw wrong(`${url}: an S3 prefix must not contain ? or #, or a path segment that is . or ..`);
   }
   const region =
     options.region ?? given(env.AWS_REGION) ?? given(env.AWS_DEFAULT_REGION) ?? 'us-east-1';
@@ -42,10 +45,11 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
     given(env.AWS_ENDPOINT_URL) ??
     `https://s3.${region}.${domainOf(region)}`;
   if (!/^https?:\/\//i.test(endpoint) || !URL.canParse(endpoint)) {
-    throw wrong('the endpoint of S3 must be a URL: https://HOST');
+    throw wrong('the S3 endpoint must be a URL, such as https://HOST');
   }
   const { username, password } = new URL(endpoint);
-  if (username !== '' || password !== '') throw wrong('the endpoint of S3 has no credentials');
+  if (username !== '' || password !== '')
+    throw wrong('the S3 endpoint URL must not contain a user name or password');
   // Take the access key and its secret both from the options or both from the environment. Mixing the two sources would
   // give an authentication error that is hard to explain.
   const own = options.accessKeyId !== undefined || options.secretAccessKey !== undefined;
@@ -53,7 +57,7 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
   const secretAccessKey = own ? options.secretAccessKey : given(env.AWS_SECRET_ACCESS_KEY);
   if (accessKeyId === undefined || secretAccessKey === undefined) {
     throw wrong(
-      `${url} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, or s3.accessKeyId and s3.secretAccessKey in a program`,
+      `${url} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, or pass the options s3.accessKeyId and s3.secretAccessKey`,
     );
   }
   return {

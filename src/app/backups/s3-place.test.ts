@@ -27,7 +27,9 @@ test('listing a large folder after a file name returns only the first page', asy
 test.each(['s3:bucket', 's3:/bucket/x', 'S3:https://s3.example.com/bucket'])(
   '%s is no directory',
   async (to) => {
-    await expect(openPlace({ to })).rejects.toThrow('names no bucket: s3://BUCKET/PREFIX');
+    await expect(openPlace({ to })).rejects.toThrow(
+      'valid bucket name. Use the form s3://BUCKET/PREFIX',
+    );
   },
 );
 

@@ -83,8 +83,11 @@ export function openSealed(path: string, encryptionKey: string | undefined): Sto
   const file = new StoredFile(path, encryptionKey);
   if (file.missingKey === undefined) return file;
   file.close();
-  const cure = 'name the file with that key (--backup-key-file)';
-  throw new QuorateError('OPTIONS', `${path} needs the key ${file.missingKey}: ${cure}`);
+  const cure = 'pass a key file that contains that key (--backup-key-file)';
+  throw new QuorateError(
+    'OPTIONS',
+    `${path} is encrypted with the key ${file.missingKey}: ${cure}`,
+  );
 }
 
 /** Returns `path`, or for an encrypted file a decrypted copy in `directory`. Throws OPTIONS for a wrong key. */

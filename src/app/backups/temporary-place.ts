@@ -18,7 +18,7 @@ export async function makeTemporary(place: string, prefix: string): Promise<stri
   } catch (cause) {
     throw new QuorateError(
       'FILE_FAILED',
-      `${place} takes no temporary files: ${messageOf(cause)}. Let TMPDIR name a directory that is there and can be written`,
+      `cannot create temporary files in ${place}: ${messageOf(cause)}. Set TMPDIR to an existing, writable directory`,
       { cause },
     );
   }
@@ -29,7 +29,7 @@ export function temporaryFailure(error: unknown, directory: string): unknown {
   if (!isDiskFull(error)) return error;
   return new QuorateError(
     'DISK_FULL',
-    `${directory} is full: make room there, or let TMPDIR name a directory on another disk`,
+    `the disk of ${directory} is full: free some space, or set TMPDIR to a directory on another disk`,
     { cause: error },
   );
 }

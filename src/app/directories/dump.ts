@@ -55,7 +55,7 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
   if (dirname(path) === resolve(dir)) {
     throw new QuorateError(
       'OPTIONS',
-      `${file} would be in the data directory: name a file elsewhere`,
+      `${file} is inside the data directory: choose an output file outside it`,
     );
   }
   const check = (): void => checkAborted(signal, 'the dump');
@@ -95,7 +95,7 @@ async function contentOf(
   if ('damage' in content) {
     const { damage, replay } = content;
     if (options.untilDamage !== true) {
-      const cure = 'To take what is there before the damage: --until-damage';
+      const cure = 'To dump the data from before the damaged part, add --until-damage';
       throw new QuorateError(damage.code, `${damage.message} ${cure}`);
     }
     const committed = replay.snapshot?.index ?? 0;
@@ -109,8 +109,8 @@ async function contentOf(
     if (!content.replay.databases.some(({ name }) => name === database.name)) {
       throw new QuorateError(
         'DATABASE_NOT_FOUND',
-        `${picture.path} holds ${printable(database.name)}, but proves nothing of it to be committed: that ends with entry ${committed} of ` +
-          `${loaded.lastIndex}, until the node takes a snapshot. To take all that its log holds, leave out --committed-only`,
+        `${picture.path} contains the database ${printable(database.name)}, but only in log entries that are not known to be committed. Until the node takes its next snapshot, ` +
+          `only ${committed} of its ${loaded.lastIndex} entries are known to be committed. To dump everything in the log, omit --committed-only`,
       );
     }
   }
@@ -130,6 +130,6 @@ function wanted(
   const names = printable(namesText(databases.map(({ name }) => name)));
   throw new QuorateError(
     'DATABASE_NOT_FOUND',
-    `${path} holds no database '${printable(options.database)}'; ${names === '' ? 'it holds none. Name the directory that the node was started with (--dir)' : `it has ${names}`}`,
+    `${path} contains no database named '${printable(options.database)}'; ${names === '' ? 'it contains no databases at all. Pass the directory that the node was started with (--dir)' : `it contains ${names}`}`,
   );
 }

@@ -52,13 +52,13 @@ export async function planRecovery(
   if (owner === undefined) {
     const known = members.map(({ id, address }) => `${id} at ${address}`).join(', ');
     throw refused(
-      `${name} has no info.yaml, so nobody knows whose directory it is. Write that file with the three lines "Address: HOST:PORT", "ID: NUMBER" and ` +
-        `"Role: 0". The members are ${known}: take the one whose directory this was`,
+      `${name} has no info.yaml, so it is not known which member it belongs to. Create that file with the three lines "Address: HOST:PORT", "ID: NUMBER" and ` +
+        `"Role: 0". The members are ${known}: use the address and id of the member that owned this directory`,
     );
   }
   if (chosen.isDamaged) {
     throw refused(
-      `${problems[0]} To save what is there before the damage: quorate dump ${name} DATABASE FILE --until-damage; then quorate restore`,
+      `${problems[0]} To save the data from before the damaged part, run quorate dump ${name} DATABASE FILE --until-damage, and then restore that file with quorate restore`,
     );
   }
   const outside = members.filter(({ id }) => id !== owner.id);
@@ -69,7 +69,7 @@ export async function planRecovery(
 
 /**
  * Reads what is left of a member, as named by the operator: its data directory, a file with the output of `quorate
- * inspect --json`, or the end of its log as TERM:ENTRY. Throws OPTIONS for anything else, and the errors of
+ * inspect --json`, or the end of its log as TERM:INDEX. Throws OPTIONS for anything else, and the errors of
  * `inspectDirectory`.
  */
 async function readSurvivor(
@@ -108,7 +108,7 @@ function survivorInFile(name: string, text: string): Survivor {
   } catch (cause) {
     throw new QuorateError(
       'OPTIONS',
-      `${name} does not hold what "quorate inspect DIR --json" prints; name that file, the data directory, or TERM:ENTRY`,
+      `${name} does not contain the output of "quorate inspect DIR --json"; pass a file with that output, a data directory, or the end of a log as TERM:INDEX`,
       { cause },
     );
   }
@@ -124,14 +124,14 @@ async function checkSilent(name: string, own: string, others: readonly Member[])
   const lives = others.find((_, i) => reasons[i] === undefined)?.address;
   if (lives !== undefined) {
     throw refused(
-      `somebody listens at ${lives}, the address of another member. If that runs, look at "quorate status -s ${lives}" first: the cluster may live. Else ` +
-        'stop it, and name its directory here, too, unless it is a new one that only waits to join. If it is another program: --offline',
+      `a process is listening at ${lives}, the address of another member, so the cluster may still be running: check with "quorate status -s ${lives}" first. To recover anyway, ` +
+        'stop that node and pass its data directory too, unless it is a new node that is only waiting to join. If the process is not a node, add --offline',
     );
   }
   if ((await whySilent(network, own)) !== undefined) return;
   throw refused(
-    `somebody listens at ${own}, the address of this node, and does not use ${name}: that is a copy, or an old directory. Stop the node, and name the ` +
-      'directory that it uses. If it is another program: --offline',
+    `a process is listening at ${own}, the address of this node, but is not using ${name}, so that directory is probably a copy or an old one. Stop the node, and pass the ` +
+      'data directory that it uses. If the process is not a node, add --offline',
   );
 }
 

@@ -55,14 +55,14 @@ async function checkDirectory(path: string): Promise<void> {
   throw new QuorateError(
     'DIRECTORY_UNUSABLE',
     found === undefined
-      ? `there is no directory ${path}. Name the data directory of the node, as in its --dir`
-      : `${path} is a file, not a data directory${found.isFile() ? `: name the directory that it is in, ${dirname(path)}` : ''}`,
+      ? `there is no directory ${path}. Pass the data directory that the node was started with (--dir)`
+      : `${path} is a file, not a data directory${found.isFile() ? `: pass the directory that contains it, ${dirname(path)}` : ''}`,
   );
 }
 
 function unreadable(path: string, cause: DiskError): QuorateError {
   const isForbidden = cause.code === 'EACCES' || cause.code === 'EPERM';
-  const advice = isForbidden ? '. Run this as the user of the node, or as root' : '';
+  const advice = isForbidden ? '. Run this command as the user that runs the node, or as root' : '';
   const message = `${path} cannot be read: ${cause.message}${advice}`;
   return new QuorateError('DIRECTORY_UNUSABLE', message, { cause });
 }

@@ -12,7 +12,8 @@ const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTS
  * relative `path` is resolved at once, not at that later call. Both functions throw FILE_FAILED.
  */
 export function backupDestination(path: string): () => Promise<FilePlace> {
-  if (/[/\\]$/.test(path)) throw cannotWrite(path, new Error('it names a directory'));
+  if (/[/\\]$/.test(path))
+    throw cannotWrite(path, new Error('the path is a directory, not a file'));
   const whole = resolve(path);
   const directory = dirname(whole);
   return async () => ({

@@ -35,19 +35,23 @@ test('a journal beside the real file is found through every link', async () => {
   symlinkSync('link.db', join(root, 'link-to-link.db'));
   symlinkSync('real', join(root, 'directory'));
   for (const name of ['real/a.db', 'link.db', 'link-to-link.db', 'directory/a.db']) {
-    expect(await judge(join(root, name))).toContain('a part of it is still in');
+    expect(await judge(join(root, name))).toContain('part of its data is still in');
   }
 });
 
 test.each([
-  ['gzip', gzipSync('SQLite format 3\0'), 'packed with gzip: unpack it first, with gunzip -c'],
-  ['zip', Buffer.from('PK\x03\x04…'), 'packed with zip: unpack it first, with unzip -p'],
-  ['a dump', Buffer.from('PRAGMA foreign_keys=OFF;\nBEGIN;\n'), 'a text; if it is a dump'],
-  ['a dump in UTF-16', Buffer.from('\ufeffBEGIN;', 'utf16le'), 'a text; if it is a dump'],
+  ['gzip', gzipSync('SQLite format 3\0'), 'compressed with gzip: unpack it first, with gunzip -c'],
+  ['zip', Buffer.from('PK\x03\x04…'), 'compressed with zip: unpack it first, with unzip -p'],
+  ['a dump', Buffer.from('PRAGMA foreign_keys=OFF;\nBEGIN;\n'), 'if it is an SQL dump'],
+  ['a dump in UTF-16', Buffer.from('\ufeffBEGIN;', 'utf16le'), 'if it is an SQL dump'],
   ['noise in whole pages', Buffer.alloc(8192, '\x9f\x01\x00\xe3', 'latin1'), 'or an encrypted one'],
-  ['an encrypted file', sealed(new Uint8Array(4096), 'ab'.repeat(32)), 'with --backup-key-file'],
-  ['something else', Buffer.from('\x00\x01\x02'), 'it is no SQLite database'],
-  ['nothing', Buffer.alloc(0), 'it is empty'],
+  [
+    'an encrypted file',
+    sealed(new Uint8Array(4096), 'ab'.repeat(32)),
+    'its folder and --backup-key-file',
+  ],
+  ['something else', Buffer.from('\x00\x01\x02'), 'it is not a SQLite database'],
+  ['nothing', Buffer.alloc(0), 'the file is empty'],
 ])('%s is recognised', async (name, bytes, told) => {
   const path = join(root, name);
   writeFileSync(path, bytes);
@@ -63,7 +67,7 @@ describe.skipIf(!hasSqlite3)('the command in the message makes a usable copy', (
     const path = join(root, name);
     const rows = "create table t(x); insert into t values('Zoë'); pragma user_version = 7;";
     execFileSync('sqlite3', [path], { input: `${settings}${rows}` });
-    const command = /made by (.*)$/.exec(await judge(path))?.[1] ?? 'false';
+    const command = /you can make with (.*)$/.exec(await judge(path))?.[1] ?? 'false';
     const directory = mkdtempSync(join(root, 'copy-'));
     execFileSync('sh', ['-c', command], { cwd: directory });
     const copy = join(directory, 'copy.sqlite');

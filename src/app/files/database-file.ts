@@ -57,7 +57,10 @@ export async function openDatabaseFile(
     const checkUnchanged = async (): Promise<void> => {
       await refuseJournals(path, realPath);
       if ((await stateOf(file)) === state) return;
-      throw notUsable(path, 'a program wrote to it while it was read; end that first');
+      throw notUsable(
+        path,
+        'another process wrote to it while it was being read; stop that process and try again',
+      );
     };
     return {
       name,
@@ -107,7 +110,7 @@ async function readAt(
       .catch((error: unknown) => {
         throw cannotRead(path, error);
       });
-    if (bytesRead === 0) throw notUsable(path, 'it became shorter while it was read');
+    if (bytesRead === 0) throw notUsable(path, 'it was truncated while it was being read');
     filled += bytesRead;
   }
   return chunk;
@@ -121,7 +124,8 @@ function readPageSync(path: string, file: FileHandle, page: number, target: Uint
   } catch (error) {
     throw cannotRead(path, error);
   }
-  if (bytesRead < PAGE_SIZE_BYTES) throw notUsable(path, 'it became shorter while it was read');
+  if (bytesRead < PAGE_SIZE_BYTES)
+    throw notUsable(path, 'it was truncated while it was being read');
 }
 
 /** Returns a fingerprint of size and modification time, which changes when the file is written. */
@@ -135,16 +139,17 @@ async function refuseJournals(path: string, realPath: string): Promise<void> {
   for (const journal of [`${realPath}-wal`, `${realPath}-journal`]) {
     const found = await stat(journal).catch(() => undefined);
     if (found === undefined || found.size === 0) continue;
-    const why = `a part of it is still in ${journal}: end the programs that use it, then run sqlite3 ${shellQuoted(path)} 'pragma journal_mode=delete'`;
+    const why = `part of its data is still in ${journal}: stop the applications that use the database, then run sqlite3 ${shellQuoted(path)} 'pragma journal_mode=delete'`;
     throw notUsable(path, why);
   }
 }
 
 /** Checks that the cluster can use a file's page 1, then sets WAL mode and the true page count in its header. */
 function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
-  if (sizeBytes === 0) throw notUsable(path, 'it is empty; new databases need no file');
+  if (sizeBytes === 0)
+    throw notUsable(path, 'the file is empty; you do not need a file to create a new database');
   if (fileKind(pageOne) !== 'database') throw notUsable(path, otherKind(path, pageOne, sizeBytes));
-  if (pageOne.length < HEADER_BYTES) throw notUsable(path, 'it is cut off');
+  if (pageOne.length < HEADER_BYTES) throw notUsable(path, 'the file is truncated');
   const view = new DataView(pageOne.buffer, pageOne.byteOffset, pageOne.length);
   const pageBytes = view.getUint16(16);
   if (pageBytes !== PAGE_SIZE_BYTES) {
@@ -152,24 +157,30 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
     const size = pageBytes === 1 ? 65_536 : pageBytes;
     throw notUsable(
       path,
-      `its pages have ${size} bytes, not ${PAGE_SIZE_BYTES}: use a copy, made by ${change}`,
+      `its page size is ${size} bytes, but Quorate needs ${PAGE_SIZE_BYTES}. Use a converted copy, which you can make with ${change}`,
     );
   }
   const encoding = headerTextEncoding(pageOne);
   if (encoding > UTF8) {
     const file = shellQuoted(path);
     const change = `(sqlite3 ${file} .dump; sqlite3 ${file} "${NUMBERS_OF_PROGRAMS}") | sqlite3 copy.sqlite`;
-    throw notUsable(path, `its text is UTF-16: use a copy with UTF-8, made by ${change}`);
+    throw notUsable(
+      path,
+      `its text encoding is UTF-16, but Quorate needs UTF-8. Use a converted copy, which you can make with ${change}`,
+    );
   }
   const filePages = Math.floor(sizeBytes / PAGE_SIZE_BYTES);
   // The header's page count is valid only if offsets 24 and 92 agree, since old SQLite versions do not update it.
   const isSizeValid = view.getUint32(24) === view.getUint32(92) && headerPages(pageOne) > 0;
   const pages = isSizeValid ? headerPages(pageOne) : filePages;
   if (pages > filePages) {
-    throw notUsable(path, `it is cut off: ${filePages} pages of ${pages} are there`);
+    throw notUsable(path, `the file is truncated: it has only ${filePages} of its ${pages} pages`);
   }
   if (pages > LIMITS.databasePages) {
-    throw notUsable(path, `it has ${pages} pages; a database has ${LIMITS.databasePages} at most`);
+    throw notUsable(
+      path,
+      `it has ${pages} pages, but a database can have at most ${LIMITS.databasePages}`,
+    );
   }
   pageOne[18] = WAL;
   pageOne[19] = WAL;
@@ -182,19 +193,19 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
 /** Recognises other files that people mistake for a database, and says how to make a database from them. */
 function otherKind(path: string, head: Uint8Array, sizeBytes: number): string {
   if (keyIdIn(head) !== undefined) {
-    return 'it is a file of an encrypted backup: restore that, by the path of its folder and with --backup-key-file';
+    return 'it is part of an encrypted backup: to restore that backup, pass the path of its folder and --backup-key-file';
   }
   const kind = fileKind(head);
   const file = shellQuoted(path);
   if (typeof kind === 'object') {
-    return `it is packed with ${kind.name}: unpack it first, with ${kind.command} ${file} > copy.sqlite`;
+    return `it is compressed with ${kind.name}: unpack it first, with ${kind.command} ${file} > copy.sqlite`;
   }
   if (kind === 'text') {
-    return `it is no SQLite database but a text; if it is a dump, convert it with sqlite3 copy.sqlite < ${file}`;
+    return `it is a text file, not a SQLite database; if it is an SQL dump, convert it with sqlite3 copy.sqlite < ${file}`;
   }
   return sizeBytes % ENCRYPTED_PAGE_BYTES === 0
-    ? 'it is no SQLite database, or an encrypted one: use a decrypted copy, as sqlcipher_export() of SQLCipher makes it'
-    : 'it is no SQLite database';
+    ? 'it is either not a SQLite database or an encrypted one; if it was encrypted with SQLCipher, make a decrypted copy with sqlcipher_export()'
+    : 'it is not a SQLite database';
 }
 
 function notUsable(path: string, why: string): QuorateError {

@@ -17,7 +17,7 @@ export async function importModule(
   } catch (cause) {
     if (codeOf(cause) === 'ERR_UNKNOWN_FILE_EXTENSION') {
       throw refused(
-        `is TypeScript, which this version of Node.js does not run: build it first and name ${built}, or use Node.js 22.18 or newer`,
+        `is TypeScript, which this version of Node.js cannot run: compile it first and pass ${built}, or use Node.js 22.18 or newer`,
         cause,
       );
     }

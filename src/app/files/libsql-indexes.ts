@@ -53,7 +53,7 @@ export class LibsqlIndexes {
       if (!(error instanceof QuorateError) || !error.code.startsWith('SQLITE_')) throw error;
       throw new QuorateError(
         'SCHEMA_UNUSABLE',
-        `${file.path} has vector indexes of libSQL that cannot be converted: ${error.message}. Drop them with libSQL in a copy of the file, and create them again after the restore`,
+        `${file.path} has libSQL vector indexes that cannot be converted: ${error.message}. Drop them with libSQL in a copy of the file, and create them again after the restore`,
         { cause: error },
       );
     } finally {

@@ -73,7 +73,7 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
       CREATE TABLE checked(a CHECK (a REGEXP 'x'));
       CREATE VIEW v AS SELECT a, median_of(b) FROM t;`);
     expect(said).toContain('table f (no such module: fts4)');
-    expect(said).toContain('trigger feeds (it needs f)');
+    expect(said).toContain('trigger feeds (it depends on f)');
     expect(said).toContain('trigger hashes (no such function: sha3)');
     expect(said).toContain('index numbers (no such collation sequence: uint)');
     expect(said).toContain('table checked (no such function: REGEXP)');
@@ -93,7 +93,9 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     expect(() => refuseUnusableObjects([file], module)).toThrow(
       expect.objectContaining({
         code: 'NOT_A_DATABASE',
-        message: 'its schema is damaged: it refers to page 9999',
+        message: expect.stringMatching(
+          /^the schema of .+ is damaged: it has an invalid reference to page 9999$/,
+        ),
       }),
     );
     await file.close();

@@ -43,7 +43,7 @@ export function refuseUnusableObjects(
     const more = found.length > TOLD_MAX ? `; and ${found.length - TOLD_MAX} more` : '';
     throw new QuorateError(
       'SCHEMA_UNUSABLE',
-      `${file.path} has what this build of SQLite cannot run: ${told}${more}. Change or drop it in a copy of the file (fts5 does what fts3 and fts4 do), or allow it (allowUnusable, --allow-unusable): it fails when it is used`,
+      `${file.path} has schema objects that this build of SQLite cannot run: ${told}${more}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
     );
   }
 }
@@ -56,7 +56,7 @@ function schemaStore(file: DatabaseFile): PageStore {
     if (!(number >= 1 && number <= file.pages) || known.has(number)) {
       throw new QuorateError(
         'NOT_A_DATABASE',
-        `its schema is damaged: it refers to page ${number}`,
+        `the schema of ${file.path} is damaged: it has an invalid reference to page ${number}`,
       );
     }
     known.add(number);
@@ -72,7 +72,7 @@ function schemaStore(file: DatabaseFile): PageStore {
     if (number === 1) usableBytes -= image[RESERVED_BYTES_AT];
     const node = TreePage.read(image, number, usableBytes);
     if (node?.isOfTable !== true) {
-      throw new QuorateError('NOT_A_DATABASE', 'its schema is damaged');
+      throw new QuorateError('NOT_A_DATABASE', `the schema of ${file.path} is damaged`);
     }
     tree.push(...node.children);
     for (let [next, bytes] of node.overflows) {
@@ -192,10 +192,10 @@ class Trial {
     ];
   }
 
-  /** Turns "no such table: X" into "it needs X" if X was already found unusable. Otherwise returns undefined. */
+  /** Turns "no such table: X" into "it depends on X" if X was already found unusable. Otherwise returns undefined. */
   #lacking(reason: string): string | undefined {
     const name = MISSING_TABLE.exec(reason)?.[1] ?? '';
-    return this.#unusable.has(name.toLowerCase()) ? `it needs ${name}` : undefined;
+    return this.#unusable.has(name.toLowerCase()) ? `it depends on ${name}` : undefined;
   }
 
   #failure(run: () => void): string | undefined {

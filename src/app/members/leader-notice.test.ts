@@ -44,8 +44,8 @@ test('an election is not reported, but a lasting lack of a leader and its end ar
     [9_000, true],
   ]);
   expect(log).toEqual([
-    expect.stringMatching(/^warn: there is no leader, so queries wait: NO MAJORITY/),
-    'info: this node hears a leader again, and serves',
+    expect.stringMatching(/^warn: there is no leader, so queries have to wait: NO MAJORITY/),
+    'info: this node is in contact with a leader again, and can serve clients',
   ]);
   expect(asked).toBe(2);
 });
@@ -75,7 +75,7 @@ test('problems that waiting does not solve are reported at once', async () => {
   const { log } = await said(refused, [[2_000, false]]);
   expect(log).toEqual([
     expect.stringMatching(
-      /^warn: this node is cut off \(certificate has expired\): use the certificate of the others/,
+      /^warn: this node is cut off by an expired TLS certificate \(certificate has expired\): give it the certificate that the other nodes use/,
     ),
   ]);
 });

@@ -52,7 +52,7 @@ export class LeaderNotice {
     this.#lackingSince = isLacking ? (this.#lackingSince ?? now) : undefined;
     if (wasLacking && !isLacking) {
       spare(false);
-      notice.over('this node hears a leader again, and serves');
+      notice.over('this node is in contact with a leader again, and can serve clients');
     }
     if (now < this.#askAgainAt) return;
     if (this.#lackingSince === undefined) await this.#lookForRivals(status, now);

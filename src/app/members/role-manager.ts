@@ -132,7 +132,9 @@ export class RoleManager {
         await this.#unlessStopped(this.#leaderNotice.look(node.status(), node.freshness().ageMs));
         if (this.#targets !== undefined && node.isLeader()) await this.#adjust(this.#targets);
       } catch (error) {
-        log('debug', 'a round of care failed', { reason: messageOf(error) });
+        log('debug', 'the periodic check of members and roles failed', {
+          reason: messageOf(error),
+        });
       }
       if (!this.#stopped && changes === this.#changes) await this.#pause();
     }
@@ -185,7 +187,10 @@ export class RoleManager {
         if (!this.#stopped) log('info', 'role assigned', fields);
         return;
       } catch (error) {
-        log('debug', 'role not accepted', { ...fields, reason: messageOf(error) });
+        log('debug', 'a role could not be assigned to a member', {
+          ...fields,
+          reason: messageOf(error),
+        });
       }
     }
   }

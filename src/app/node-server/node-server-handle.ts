@@ -137,7 +137,7 @@ class ConsensusThread {
       else this.#calls.take(message.request)?.reject(errorOf(message.error));
     });
     this.#worker.on('error', (error) => this.#died(error.message));
-    this.#worker.on('exit', (code) => this.#died(`the consensus thread ended with code ${code}`));
+    this.#worker.on('exit', (code) => this.#died(`the consensus thread exited with code ${code}`));
   }
 
   async start(): Promise<ReturnType<ConsensusCalls['started']>> {

@@ -24,7 +24,7 @@ export async function roomForConnections(asked: Limits, log: Logger): Promise<Ro
   if (room.connections < asked.connections) {
     log(
       'warn',
-      `this process may open ${files} files, so clients get ${room.connections} connections instead of ${asked.connections}: raise the limit (ulimit -Hn)`,
+      `this process may open only ${files} files, so the node accepts ${room.connections} client connections instead of ${asked.connections}: raise the limit on open files (ulimit -Hn)`,
     );
   }
   return room;

@@ -39,7 +39,7 @@ test('a disk that fills up is reported before it is full, while it is full, and 
   };
   expect(await during(60_000)).toEqual([]);
   freeMegabytes = 50;
-  expect(await during(3_600_000)).toEqual([expect.stringContaining('little room left')]);
+  expect(await during(3_600_000)).toEqual([expect.stringContaining('low on disk space')]);
   freeMegabytes = 0;
   diskFull = true;
   tell({ kind: 'disk', state: 'full', detail: '' });
@@ -48,7 +48,9 @@ test('a disk that fills up is reported before it is full, while it is full, and 
   diskFull = false;
   expect(await during(30_000)).toEqual([]);
   freeMegabytes = 500;
-  expect(await during(60_000)).toEqual(['the disk has room again: this node stores writes']);
+  expect(await during(60_000)).toEqual([
+    'the disk has free space again: this node has resumed storing writes',
+  ]);
   expect(node.profile).toMatchObject({
     dataBytes: 8 * MEGABYTE,
     dataBytesInMemory: 2 * MEGABYTE,
@@ -57,7 +59,7 @@ test('a disk that fills up is reported before it is full, while it is full, and 
   isStopping = true;
   freeMegabytes = 50;
   await clock.advance(86_400_000);
-  expect(said).toContainEqual(expect.stringContaining('little room left'));
+  expect(said).toContainEqual(expect.stringContaining('low on disk space'));
   stop();
   expect(clock.timers).toBe(0);
 });

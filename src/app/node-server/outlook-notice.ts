@@ -26,7 +26,7 @@ export function watchOutlook(
   const ahead = new Notice(clock, log, DAY_MS);
   const full = new Notice(clock, log);
   const sayFull = (): void => {
-    full.say('the disk is full: this node stores no writes until there is room');
+    full.say('the disk is full: this node cannot store writes until you free some space');
   };
   node.on((event) => {
     if (event.kind === 'disk' && event.state === 'full') sayFull();
@@ -48,7 +48,8 @@ export function watchOutlook(
     const { freeBytes = 0 } = status.profile ?? {};
     if (status.diskFull) sayFull();
     // A cleared `diskFull` is not enough: a small write such as a vote clears it while log writes would still fail.
-    else if (freeBytes >= ROOM_BYTES) full.over('the disk has room again: this node stores writes');
+    else if (freeBytes >= ROOM_BYTES)
+      full.over('the disk has free space again: this node has resumed storing writes');
     for (const { level, text } of outlookOf(status)) {
       ahead.say(`this node ${text}`, undefined, level);
     }

@@ -11,7 +11,7 @@ test('refused connections are reported once a minute', () => {
   now = 60_000;
   notice('n5:3', 'wrong version number');
   expect(said).toEqual([
-    'warn turned away n4:1, which wanted to connect: peer did not return a certificate',
-    'warn turned away n5:3, which wanted to connect: wrong version number',
+    'warn refused a connection from n4:1: peer did not return a certificate',
+    'warn refused a connection from n5:3: wrong version number',
   ]);
 });

@@ -10,6 +10,6 @@ export function refusalNotice(log: Logger, clock: Pick<Clock, 'now'> = systemClo
     const now = clock.now();
     if (now - saidAt < MINUTE_MS) return;
     saidAt = now;
-    log('warn', `turned away ${address}, which wanted to connect: ${reason}`);
+    log('warn', `refused a connection from ${address}: ${reason}`);
   };
 }

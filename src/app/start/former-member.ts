@@ -61,16 +61,20 @@ export class FormerMember {
       return {
         evidence: 'unclear',
         text:
-          'nobody answers there. A newcomer replaces a member only where the address leads to the newcomer: correct the address, ' +
-          `or if the member is gone for good, remove it: quorate cluster remove ${member.id}`,
+          'no node answers there. A new node can replace a member only if it is reachable at the same address: correct the address, ' +
+          `or, if the member is permanently gone, remove it: quorate cluster remove ${member.id}`,
       };
     }
     const answering = there.kind === 'state' ? `node ${there.state.id}` : 'another node';
     if (answering !== `node ${this.#own.id}`) return alive(`${answering} answers there`);
     const heard = member.role !== 'spare' && (await this.#isHeard(member.id));
-    if (heard === undefined) return { evidence: 'unclear', text: 'no leader says if it lives' };
-    if (heard) return alive('the leader still hears it');
-    const text = `the leader does not hear it; it is replaced when that has been so for ${PATIENCE_MS / 1_000} s`;
+    if (heard === undefined)
+      return {
+        evidence: 'unclear',
+        text: 'there is no leader that could tell whether that member is still running',
+      };
+    if (heard) return alive('the leader is still in contact with that member');
+    const text = `the leader cannot reach that member; this node replaces it once it has been unreachable for ${PATIENCE_MS / 1_000} s`;
     return { evidence: 'gone', text };
   }
 
@@ -86,6 +90,6 @@ export class FormerMember {
 }
 
 function alive(why: string): Finding {
-  const text = `${why}. Give this node an address of its own, or stop that one first`;
+  const text = `${why}. Give this node a different address, or stop the other node first`;
   return { evidence: 'alive', text };
 }

@@ -28,7 +28,7 @@ describe('a node that is to found a cluster', () => {
     expect(joinInstead(founding, found)).toEqual({
       ...founding,
       mode: 'join',
-      reason: expect.stringMatching(/not founding a cluster.*127\.0\.0\.1:9003/),
+      reason: expect.stringMatching(/not bootstrapping a new cluster.*127\.0\.0\.1:9003/),
     });
   });
 });
@@ -51,10 +51,11 @@ describe('a node with a cluster of its own that is to join others', () => {
         code: 'ALREADY_BOOTSTRAPPED',
         message: expect.stringMatching(text),
       });
-    const other = /127\.0\.0\.1:9002 belongs to another one.*Nothing was changed.*do not delete it/;
+    const other =
+      /127\.0\.0\.1:9002 belongs to a different cluster.*Nothing was changed.*do not delete the directory/;
     expect(() => checkNotJoining(lone, [member, silent])).toThrow(refused(other));
     expect(() => checkNotJoining({ ...lone, isMeant: true }, [member])).toThrow(refused(other));
-    const unclear = /nobody says whether.*--peers.*do not delete it/;
+    const unclear = /it is not known whether.*--peers.*do not delete the directory/;
     expect(() => checkNotJoining(lone, [waits, silent])).toThrow(refused(unclear));
   });
 });

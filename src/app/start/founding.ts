@@ -63,7 +63,7 @@ export async function checkWithOthers(
 export function joinInstead(plan: StartPlan, found: readonly Found[]): StartPlan {
   const member = found.find(({ state }) => state === 'member');
   if (member === undefined) return plan;
-  const reason = `not founding a cluster: ${member.address} belongs to one already, so this node joins that`;
+  const reason = `not bootstrapping a new cluster: ${member.address} already belongs to a cluster, so this node joins that cluster instead`;
   return { ...plan, mode: 'join', reason };
 }
 
@@ -90,16 +90,16 @@ export function checkNotJoining(
   const others = found.map((each) => each.address).join(',');
   const why =
     member === undefined
-      ? `nobody says whether ${others} belong to another one`
-      : `${member.address} belongs to another one`;
+      ? `it is not known whether ${others} belong to a different cluster, because not all of them answer`
+      : `${member.address} belongs to a different cluster`;
   const goOn =
     member === undefined
       ? 'list all nodes, this one included, in --peers (peers) instead of --join'
-      : `stop the nodes of the other cluster, rename their directories, and start them with --join ${address}`;
+      : `stop the nodes of the other cluster, rename their data directories, and start them with --join ${address}`;
   throw new QuorateError(
     'ALREADY_BOOTSTRAPPED',
-    `${directory} holds a cluster of its own, whose only member is this node, and ${why}. Nothing was changed. To go on with what is in ${directory}: ${goOn}. ` +
-      `To join the others instead: rename ${directory} (mv ${directory} ${directory}.old) and start again; do not delete it, since nobody else has what it holds`,
+    `${directory} holds a cluster of its own, whose only member is this node, and ${why}. Nothing was changed. To keep using the data in ${directory}: ${goOn}. ` +
+      `To join the other nodes instead: rename ${directory} (mv ${directory} ${directory}.old) and start this node again; do not delete the directory, because no other node has its data`,
   );
 }
 

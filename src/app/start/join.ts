@@ -23,15 +23,15 @@ export interface MemberContext extends NodePlatform {
 const RETRY_MS = 250;
 const ATTEMPT_MS = 5_000;
 
-const CANNOT_JOIN = 'cannot join yet, trying on: ';
+const CANNOT_JOIN = 'cannot join the cluster yet, and will keep trying: ';
 const LOST =
-  'If a majority of the members is lost for good, continue with the data of one that is left (quorate recover), or with a backup (quorate restore)';
+  'If a majority of the members is permanently lost, rebuild the cluster from a surviving node (quorate recover) or from a backup (quorate restore)';
 const NO_LEADER =
-  'the cluster takes members only while it has a leader, that is while a majority of its voters run; ' +
-  `start all members that still have their directories. ${LOST}`;
+  'the cluster accepts new members only while it has a leader, which requires a majority of its voters to be running; ' +
+  `start all members that still have their data directories. ${LOST}`;
 const NO_CLUSTER =
-  'no node that answers is a member of a cluster. To create a new one, list all its nodes in --peers instead of --join, on each of ' +
-  'them (or add --start bootstrap on exactly one). Otherwise start the members that still have their data directories';
+  'no node that answers is a member of a cluster. To create a new cluster, start every node with --peers and the addresses of all nodes, ' +
+  'instead of --join (or add --start bootstrap on exactly one node, for its first start only). Otherwise start the members that still have their data directories';
 
 export interface Joining {
   /** Resolves to undefined when the node is a member, or to the reason why it will never be one. */
@@ -131,15 +131,15 @@ async function attempt(
   if (holder !== undefined && (!addSent || !sameAddress(holder.address, address))) {
     throw new JoinRefused(
       'ID_IN_USE',
-      `not joining: id ${id} belongs to the member at ${holder.address}, not to the node of this directory; ` +
-        'start with another directory and without --id; the former member is then removed',
+      `not joining: id ${id} belongs to the member at ${holder.address}, not to the node that owns this data directory. ` +
+        'Start this node with an empty data directory and without --id; it then joins under a new id, and replaces a former member that had the same address',
     );
   }
   if (holder !== undefined) return;
   const former = members.find((member) => sameAddress(member.address, address));
   if (former !== undefined) {
     await formerMember.checkGone(former);
-    log('warn', 'this address was a member under another id; removing that', {
+    log('warn', 'removing the former member that had the address of this node', {
       former: former.id,
     });
     await cluster.remove(former.id, options);
@@ -150,7 +150,7 @@ async function attempt(
 
 /** Returns the log message on why this node has not joined yet. `error` is undefined if no server answered. */
 function waitingFor(error: unknown, silent: readonly string[]): string {
-  const unanswered = silent.length === 0 ? '' : `nobody answers at ${silent.join(', ')}`;
+  const unanswered = silent.length === 0 ? '' : `no node answers at ${silent.join(', ')}`;
   if (error === undefined) return `${CANNOT_JOIN}${unanswered}. ${LOST}`;
   if (!(error instanceof QuorateError)) return CANNOT_JOIN + String(error);
   if (error.code === 'DUPLICATE_ADDRESS') return error.message;

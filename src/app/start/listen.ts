@@ -17,7 +17,11 @@ export async function listen(
   } catch (cause) {
     if (cause instanceof QuorateError) throw cause;
     if (codeOf(cause) === 'EADDRINUSE') {
-      throw new QuorateError('ADDRESS_IN_USE', `another process listens on ${address}`, { cause });
+      throw new QuorateError(
+        'ADDRESS_IN_USE',
+        `another process is already listening on ${address}`,
+        { cause },
+      );
     }
     const reason = messageOf(cause);
     throw new QuorateError('CANNOT_LISTEN', `cannot listen on ${address}: ${reason}`, { cause });

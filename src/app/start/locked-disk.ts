@@ -13,8 +13,9 @@ import {
 import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
 
 const ADVICE: Readonly<Record<string, string>> = {
-  EROFS: '. A node writes to its directory: mount the volume writable, or give another directory',
-  EACCES: '. Give the user of this process the right to read and write there',
+  EROFS:
+    '. A node must be able to write to its data directory: mount the volume read-write, or choose another directory',
+  EACCES: '. Give the user that runs this process read and write permission for the directory',
 };
 
 /**

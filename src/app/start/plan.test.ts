@@ -37,7 +37,7 @@ test('another address is refused, with advice for moving the computer', async ()
   await expect(plan({ address: '127.0.0.1:9002' })).rejects.toMatchObject({
     code: 'DIRECTORY_OF_ANOTHER_NODE',
     message: expect.stringMatching(
-      /127\.0\.0\.1:9001, not 127\.0\.0\.1:9002.*remove that member.*Keep the old directory/,
+      /127\.0\.0\.1:9001, not 127\.0\.0\.1:9002.*remove the old member.*Keep the old directory/,
     ),
   });
 });

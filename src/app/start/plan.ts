@@ -62,7 +62,7 @@ export async function planStart(
       throw ofAnotherAddress(disk, known, options);
     // Accept a new address only with the option `moved`, since the address or the directory may be given by mistake.
     if (options.moved !== true) throw ofOnlyVoter(disk, known, options);
-    const reason = `this node, the only voter of its cluster, was found at ${known.address} and is at ${address} from now on`;
+    const reason = `this node, the only voter of its cluster, has changed its address from ${known.address} to ${address}`;
     return { mode: 'resume', identity: { id: known.id, address }, isNew: true, reason };
   }
   await refuseUnfinished(disk);
@@ -71,13 +71,14 @@ export async function planStart(
     const id = options.id ?? member?.id;
     if (id === undefined) {
       throw ofAnotherNode(
-        `${disk.path} has a log in which nobody has the address ${address}; give the address it was made with, or its --id`,
+        `${disk.path} holds the data of a cluster that has no member at ${address}; start the node with its original --address, or with its --id`,
       );
     }
     return { mode: 'resume', identity: { id, address }, isNew: true };
   }
   if (options.start === 'wait') {
-    if (options.id === undefined) throw new QuorateError('OPTIONS', "start 'wait' needs an id");
+    if (options.id === undefined)
+      throw new QuorateError('OPTIONS', "start: 'wait' (--start wait) needs the option id (--id)");
     return { mode: 'wait', identity: { id: options.id, address }, isNew: true };
   }
   const mode = joins(options) ? 'join' : 'bootstrap';
@@ -117,16 +118,16 @@ function joins({ start = 'auto', join = [] }: StartOptions): boolean {
 
 function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
-    `${disk.path} belongs to the node at ${known.address}, not ${options.address}. It is the only voter of its cluster: keep the directory, nobody else ` +
-      'may have what it holds. If this computer has a new address, add --moved (moved: true) to this start, and the node goes on with all its data',
+    `${disk.path} belongs to the node at ${known.address}, not ${options.address}. That node is the only voter of its cluster, so keep the directory: it may hold the only ` +
+      'copy of the data. If the address of this host has changed, start the node with --moved (moved: true), and it continues with all its data',
   );
 }
 
 function ofAnotherAddress(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
-    `${disk.path} belongs to the node at ${known.address}, not ${options.address}; the others know it by that address. To move it while they have a ` +
-      `leader: remove that member (quorate cluster remove ${known.address}), rename ${disk.path}, and start again with --join. Keep the old directory ` +
-      'until the cluster lists this node and its data is there',
+    `${disk.path} belongs to the node at ${known.address}, not ${options.address}, and the other members know the node by that address. To move the node, while the cluster has a ` +
+      `leader: remove the old member (quorate cluster remove ${known.address}), rename ${disk.path}, and start the node with --join or --peers. Keep the old directory ` +
+      'until the node has rejoined the cluster and copied its data',
   );
 }
 

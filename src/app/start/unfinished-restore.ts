@@ -21,7 +21,7 @@ export async function restoreInto<T>(
   if ((await readIdentity(disk)) !== undefined || (!wasUnfinished && (await hasLog(disk)))) {
     throw new QuorateError(
       'ALREADY_BOOTSTRAPPED',
-      `${disk.path} belongs to a node already (quorate inspect ${disk.path}). Name a new directory, and keep this one until all is well`,
+      `${disk.path} already holds the data of a node (see quorate inspect ${disk.path}). Restore into a new directory, and keep this one until you have checked the result`,
     );
   }
   try {
@@ -43,7 +43,7 @@ export async function refuseUnfinished(disk: Disk): Promise<void> {
   if (!(await isUnfinished(disk))) return;
   throw new QuorateError(
     'DIRECTORY_UNUSABLE',
-    `${disk.path} holds a part of a restore that was interrupted. Run quorate restore again with the same --dir, which begins anew; to begin without that data, remove ${disk.path}`,
+    `${disk.path} holds an incomplete restore that was interrupted. Run quorate restore again with the same --dir to start the restore over. To start a node without that data instead, delete ${disk.path}`,
   );
 }
 

@@ -9,7 +9,9 @@ test('a directory used by a node of this process is refused, even to code that w
   expect(() => reloaded.useDirectory('/data/1')).toThrow(
     expect.objectContaining({
       code: 'DIRECTORY_LOCKED',
-      message: expect.stringMatching(/this process runs a node on \/data\/1 already.*hot reload/),
+      message: expect.stringMatching(
+        /this process is already running a node on \/data\/1.*hot-reload/,
+      ),
     }),
   );
   reloaded.useDirectory('/data/2')();

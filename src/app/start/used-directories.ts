@@ -14,8 +14,8 @@ export function useDirectory(directory: string): () => void {
   if (used.has(directory)) {
     throw new QuorateError(
       'DIRECTORY_LOCKED',
-      `this process runs a node on ${directory} already. Use that one, or wait for its close() before you start another. Where code is loaded again ` +
-        'while the process goes on (hot reload), keep the node on globalThis and start one only if none is there',
+      `this process is already running a node on ${directory}. Use that node, or wait for its close() before you start another. If your code is ` +
+        'hot-reloaded, store the node on globalThis, and start a new node only if none is stored there',
     );
   }
   used.add(directory);

@@ -27,8 +27,8 @@ const WATCH_MS = 2_000;
 const COLUMNS: Readonly<Record<string, (member: MemberHealth) => string>> = {
   address: ({ address }) => address,
   role: ({ leader, role }) => (leader ? 'leader' : (role ?? '')),
-  answers: ({ answers }) => (answers ? 'yes' : 'NO'),
-  behind: ({ lag }) => lag?.toString() ?? '',
+  reachable: ({ answers }) => (answers ? 'yes' : 'NO'),
+  lag: ({ lag }) => lag?.toString() ?? '',
   log: ({ logBytes }) => sizeText(logBytes),
   'free disk': ({ freeBytes }) => sizeText(freeBytes),
   databases: ({ databases }) => databases?.toString() ?? '',
@@ -41,7 +41,7 @@ const DATABASES_MAX = 100;
 /** Time limit for reading the locks of a database, in ms. */
 const LOCKS_MS = 2_000;
 /** Hint for when no --servers were given and the default address, the only one tried, does not answer. */
-const NOBODY = `quorate: no node answers at ${DEFAULT_ADDRESS}. If others of its cluster run, name one of them: quorate status -s 127.0.0.1:9002. Else start one: npx quorate start`;
+const NOBODY = `quorate: no node answers at ${DEFAULT_ADDRESS}. If other nodes of the cluster are running, pass the address of one: quorate status -s 127.0.0.1:9002. Otherwise start a node: npx quorate start`;
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
 export const statusCommand: Command = {
@@ -49,12 +49,13 @@ export const statusCommand: Command = {
   summary: 'show whether the cluster is healthy, and what to do if not',
   usage: 'quorate status [-s HOST:PORT,…] [--watch] [--json]',
   description:
-    'Prints one line for each member. Exit code 0: all is well; 1: something is wrong. Works without a leader too:\n' +
-    'name as many members as you know, since those that answer tell of the others. Without -s: the node of `quorate start` on this computer.',
+    'Prints one line for each member, and works without a leader. Pass as many members to -s as you know; the rest are discovered ' +
+    'through those that answer. Without -s, the command asks the default address of `quorate start` on this host.\n\n' +
+    'The exit code is 0 if the cluster is healthy, and 1 if it is not.',
   options: {
     ...CONNECTION_OPTIONS,
-    '-w, --watch': 'repeat it every 2 s, until Ctrl-C',
-    '--json': 'print JSON; ids are texts',
+    '-w, --watch': 'refresh the status every 2 s, until Ctrl-C',
+    '--json': 'print JSON; node ids are strings',
   },
   examples: ['quorate status -s 127.0.0.1:9001', 'quorate status -s n1:9001,n2:9001 --json'],
   words: 0,
@@ -133,9 +134,11 @@ function shareText({ dataBytes, dataBytesInMemory = 0 }: MemberHealth): string {
 }
 
 function backupLine({ last, loggedTo }: NonNullable<ClusterHealth['backup']>): string {
-  if (last === '') return 'no backup is known yet';
+  if (last === '') return 'no backup has been reported yet';
   const log =
-    loggedTo === undefined ? '' : `, and its log until ${new Date(loggedTo).toISOString()}`;
+    loggedTo === undefined
+      ? ''
+      : `, with the log archived up to ${new Date(loggedTo).toISOString()}`;
   return `newest backup: ${last}${log}`;
 }
 

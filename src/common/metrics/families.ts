@@ -32,12 +32,15 @@ function ofNode(measured: NodeMeasurements): Metrics {
       [{ labels: { version, address }, value: 1 }],
     ],
     quorate_state: [
-      '1 for the current state of the node. busy: it does not answer, and the other metrics are its last ones.',
+      '1 for the current state of the node. In the state busy, the node is not responding, and the other metrics keep their last known values.',
       STATES.map((each) => ({ labels: { state: each }, value: each === state ? 1 : 0 })),
     ],
-    quorate_start_time_seconds: ['Start of the node, in seconds since 1970.', startedAt / 1_000],
+    quorate_start_time_seconds: [
+      'Start time of the node, in seconds since 1970.',
+      startedAt / 1_000,
+    ],
     quorate_certificate_expiry_time_seconds: [
-      'End of the certificate of the node, in seconds since 1970.',
+      'Expiry time of the TLS certificate of the node, in seconds since 1970.',
       seconds(certificateEndsAt),
     ],
     quorate_encrypted: [
@@ -45,11 +48,14 @@ function ofNode(measured: NodeMeasurements): Metrics {
       [{ labels: { key_id: encryptionKeyId }, value: encryptionKeyId === '' ? 0 : 1 }],
     ],
     quorate_log_messages_total: [
-      'Messages in the log of the node, by level.',
+      'Number of messages that the node has logged, by level.',
       Object.entries(logged).map(([level, value]) => ({ labels: { level }, value })),
     ],
-    quorate_timer_delay_seconds: ['Delay of timers on the consensus thread.', measured.timerDelay],
-    process_resident_memory_bytes: ['Memory of the whole process.', memory.residentBytes],
+    quorate_timer_delay_seconds: [
+      'How late timers fire on the Raft thread. High values mean that the node is short of CPU or the thread is blocked.',
+      measured.timerDelay,
+    ],
+    process_resident_memory_bytes: ['Resident memory of the whole process.', memory.residentBytes],
   };
 }
 
@@ -57,31 +63,40 @@ function ofRaft({ raft }: NodeMeasurements): Metrics {
   const others = raft?.members.filter(({ lag }) => lag !== undefined) ?? [];
   const labels = ({ id, address }: { id: string; address: string }) => ({ member: id, address });
   return {
-    quorate_is_leader: ['1 on the leader.', raft && raft.role === 'leader'],
-    quorate_has_leader: ['1 if the node knows a leader.', raft && !!raft.leader],
-    quorate_is_member: ['0: the node is not a member of a cluster.', raft && !!raft.memberRole],
-    quorate_is_voter: ['1 on voters.', raft && raft.memberRole === 'voter'],
-    quorate_quarantined: ['1: the node may have lost data, and has no vote.', raft?.quarantined],
+    quorate_is_leader: ['1 if this node is the leader.', raft && raft.role === 'leader'],
+    quorate_has_leader: ['1 if this node knows which node is the leader.', raft && !!raft.leader],
+    quorate_is_member: ['1 if this node is a member of a cluster.', raft && !!raft.memberRole],
+    quorate_is_voter: ['1 if this node is a voter.', raft && raft.memberRole === 'voter'],
+    quorate_quarantined: [
+      '1 if this node is quarantined: it may have lost data, so it does not vote.',
+      raft?.quarantined,
+    ],
     quorate_voters: [
-      'Number of voters that this node knows.',
+      'Number of voters in the cluster, according to this node.',
       raft?.members.filter(({ role }) => role === 'voter').length,
     ],
-    quorate_raft_term: ['Raft term, which grows with each election.', raft?.term],
-    quorate_raft_last_index: ['Last entry of the log.', raft?.lastIndex],
-    quorate_raft_commit_index: ['Last committed entry.', raft?.commit],
-    quorate_raft_applied_index: ['Last applied entry.', raft?.applied],
-    quorate_raft_snapshot_index: ['Entry of the newest snapshot.', raft?.snapshotIndex],
+    quorate_raft_term: ['Current Raft term, which increases with each election.', raft?.term],
+    quorate_raft_last_index: ['Index of the last entry in the Raft log.', raft?.lastIndex],
+    quorate_raft_commit_index: ['Index of the last committed Raft log entry.', raft?.commit],
+    quorate_raft_applied_index: [
+      'Index of the last Raft log entry that this node has applied.',
+      raft?.applied,
+    ],
+    quorate_raft_snapshot_index: ['Raft log index of the newest snapshot.', raft?.snapshotIndex],
     quorate_checkpoint_index: [
-      'Entry from which a start applies the log; 0: it begins with the newest snapshot.',
+      'Raft log index from which a restart replays the log. 0 means that a restart loads the newest snapshot instead.',
       raft?.checkpointIndex,
     ],
-    quorate_elections_won_total: ['Elections that this node won.', raft?.elections],
+    quorate_elections_won_total: [
+      'Number of leader elections that this node has won.',
+      raft?.elections,
+    ],
     quorate_member_lag_entries: [
-      'On the leader: log entries that a member lacks.',
+      'Number of log entries by which a member is behind the leader. Reported by the leader only.',
       others.map((each) => ({ labels: labels(each), value: each.lag ?? 0 })),
     ],
     quorate_member_reachable: [
-      'On the leader: 0 for a silent member. Without spares.',
+      '1 if the leader can reach the member. Reported by the leader only, and not for spares.',
       others
         .filter(({ role }) => role !== 'spare')
         .map((each) => ({ labels: labels(each), value: each.replication === 'silent' ? 0 : 1 })),
@@ -93,37 +108,52 @@ function ofRequests({ requests }: NodeMeasurements): Metrics {
   const failures = { ...ALERTED, ...requests.failures };
   return {
     quorate_commit_duration_seconds: [
-      'Duration of requests that changed data, until a majority had the change. On the leader.',
+      'Duration of requests that changed data, until a majority of the voters had stored the change. Measured on the leader.',
       requests.commits,
     ],
     quorate_read_duration_seconds: [
-      'Duration of requests that changed nothing, outside transactions.',
+      'Duration of read-only requests outside transactions.',
       requests.reads,
     ],
     quorate_request_failures_total: [
-      'Requests that failed, by error code.',
+      'Number of failed requests, by error code.',
       Object.entries(failures).map(([code, value]) => ({ labels: { code }, value })),
     ],
-    quorate_waiting_writers: ['Writers that wait.', requests.waitingWriters],
+    quorate_waiting_writers: [
+      'Number of writers that are waiting for the write lock of a database.',
+      requests.waitingWriters,
+    ],
   };
 }
 
 function ofLog({ log }: NodeMeasurements): Metrics {
   return {
-    quorate_log_bytes: ['Log and snapshots on the disk.', log?.bytes],
-    quorate_disk_full: ['1: no writes are stored.', log && log.state === 'full'],
-    quorate_disk_free_bytes: ['Free disk space of the node.', log?.freeBytes],
-    quorate_disk_bytes: ['Size of that disk.', log?.diskBytes],
-    quorate_log_syncs_total: ['Syncs of the log to the disk.', log?.syncs],
-    quorate_log_entries_written_total: ['Entries written.', log?.entriesWritten],
-    quorate_log_written_bytes_total: ['Bytes written to the log.', log?.writtenBytes],
+    quorate_log_bytes: ['Disk space used by the Raft log and snapshots.', log?.bytes],
+    quorate_disk_full: [
+      '1 if the disk is full, so that this node cannot store writes.',
+      log && log.state === 'full',
+    ],
+    quorate_disk_free_bytes: [
+      'Free space on the disk that holds the data directory.',
+      log?.freeBytes,
+    ],
+    quorate_disk_bytes: ['Total size of the disk that holds the data directory.', log?.diskBytes],
+    quorate_log_syncs_total: ['Number of times that the Raft log was synced to disk.', log?.syncs],
+    quorate_log_entries_written_total: [
+      'Number of entries written to the Raft log.',
+      log?.entriesWritten,
+    ],
+    quorate_log_written_bytes_total: ['Bytes written to the Raft log.', log?.writtenBytes],
     quorate_log_write_duration_seconds: [
-      'Duration of log writes, until the entries were durable.',
+      'Duration of Raft log writes, until the entries were durable.',
       log?.writes,
     ],
-    quorate_snapshots_taken_total: ['Snapshots taken.', log?.snapshotsTaken],
+    quorate_snapshots_taken_total: [
+      'Number of snapshots that this node has taken.',
+      log?.snapshotsTaken,
+    ],
     quorate_snapshots_received_total: [
-      'Snapshots received from a leader.',
+      'Number of snapshots that this node has received from a leader.',
       log?.snapshotsInstalled,
     ],
   };
@@ -137,23 +167,26 @@ function ofData(measured: NodeMeasurements): Metrics {
   const bytes = databases.reduce((sum, each) => sum + each.bytes, 0);
   return {
     quorate_databases: ['Number of databases.', isKnown ? databases.length : undefined],
-    quorate_data_bytes: ['Size of all databases.', isKnown ? bytes : undefined],
+    quorate_data_bytes: ['Total size of all databases.', isKnown ? bytes : undefined],
     quorate_database_bytes: [
-      `Size of a database; of the ${DATABASES_SHOWN} largest.`,
+      `Size of each database. Reported for the ${DATABASES_SHOWN} largest databases only.`,
       shown.map(({ name, bytes: value }) => ({ labels: { database: name }, value })),
     ],
     quorate_database_transactions_total: [
-      `Transactions that this node ran as leader; of the ${DATABASES_SHOWN} largest databases.`,
+      `Number of transactions that this node has run as leader, by database. Reported for the ${DATABASES_SHOWN} largest databases only.`,
       shown.map(({ name, transactions: value }) => ({ labels: { database: name }, value })),
     ],
-    quorate_page_memory_bytes: ['Memory for pages of databases.', memory?.pageBytes],
-    quorate_page_memory_free_bytes: ['Free part of the memory for pages.', memory?.pageBytesFree],
+    quorate_page_memory_bytes: ['Memory allocated for caching database pages.', memory?.pageBytes],
+    quorate_page_memory_free_bytes: [
+      'Unused part of the memory allocated for caching database pages.',
+      memory?.pageBytesFree,
+    ],
     quorate_pages_read_total: [
-      'Pages that were read from the disk, because they were not in memory.',
+      'Number of database pages that were read from disk because they were not in memory.',
       memory?.pagesRead,
     ],
     quorate_sqlite_memory_bytes: [
-      'Memory of the SQLite instance that writes.',
+      'Memory used by the SQLite instance that executes writes.',
       memory?.sqliteBytes,
     ],
   };
@@ -170,11 +203,11 @@ function ofBackups({ backup }: NodeMeasurements): Metrics {
       seconds(lastAt),
     ],
     quorate_backup_log_time_seconds: [
-      'The log beside the newest backup has everything committed before this time, in seconds since 1970.',
+      'Time up to which committed writes are archived with the newest backup, in seconds since 1970.',
       seconds(backup?.loggedTo),
     ],
     quorate_backup_failing: [
-      '1: this node could not make a scheduled backup, or write the log beside it.',
+      '1 if this node reports a problem with scheduled backups or with archiving the log.',
       backup && backup.problem !== '',
     ],
     quorate_backup_damaged_databases: [
@@ -188,11 +221,11 @@ function ofWork({ work }: NodeMeasurements): Metrics {
   const known = work.filter(({ total }) => total > 0);
   return {
     quorate_work_done_ratio: [
-      'Progress of long work: loading, snapshots, catching up.',
+      'Progress of a long-running task, such as loading the databases, taking a snapshot or catching up, from 0 to 1.',
       known.map(({ task, done, total }) => ({ labels: { task }, value: done / total })),
     ],
     quorate_work_remaining_seconds: [
-      'Estimated time until long work is done.',
+      'Estimated time until a long-running task is finished.',
       known.flatMap(({ task, remainingMs }) =>
         remainingMs === undefined ? [] : [{ labels: { task }, value: remainingMs / 1_000 }],
       ),

@@ -104,16 +104,17 @@ export const assignRole: Call = async (question, context, signal) => {
   requireWriting(question, context);
   const wanted = question.text('role');
   const role = ROLES.find((each) => each === wanted);
-  if (role === undefined) throw new HttpError(400, 'BAD_REQUEST', `a role is ${ROLES.join(', ')}`);
+  if (role === undefined)
+    throw new HttpError(400, 'BAD_REQUEST', `the role must be one of ${ROLES.join(', ')}`);
   const { cluster } = context.client();
   await cluster.assign(question.id('id'), role, { signal, timeoutMs: CHANGE_MS });
   return {};
 };
 
 const READ_ONLY =
-  'this dashboard only reads: start the node with --http-dashboard write to change something here';
+  'this dashboard is read-only: to make changes here, start the node with --http-dashboard write';
 
 function requireWriting({ rights }: Question, { dashboard }: HttpContext): void {
   if (dashboard !== 'write') throw new HttpError(403, 'READ_ONLY', READ_ONLY);
-  if (rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token only reads');
+  if (rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token is read-only');
 }

@@ -63,6 +63,10 @@ function load(read: (name: string) => Uint8Array, name: string): Uint8Array {
   try {
     return read(`${name}.gz`);
   } catch (error) {
-    throw new HttpError(404, 'NOT_FOUND', `the dashboard was not installed: ${messageOf(error)}`);
+    throw new HttpError(
+      404,
+      'NOT_FOUND',
+      `the files of the dashboard are missing: ${messageOf(error)}`,
+    );
   }
 }

@@ -27,7 +27,7 @@ test('answers that wait for slow clients use no more memory than the port may ha
     return exchange as Exchange;
   };
   const first = await ask();
-  await expect(ask()).rejects.toThrow('too many requests and answers');
+  await expect(ask()).rejects.toThrow('too many HTTP requests and responses');
   first.share.release();
   await ask();
   expect(sent).toEqual([200, 200]);

@@ -1,7 +1,7 @@
 import type { PastMeasurements } from '../../dashboard/public.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import { HttpError } from '../http-error.ts';
+import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { parseQuestion } from '../question.ts';
 import type { Endpoint, Service } from '../service.ts';
 import type { Call } from './call.ts';
@@ -51,21 +51,25 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
 }
 
 const OLD_TICKET =
-  'this link was used before, or is older than a minute: run quorate dashboard again';
+  'this dashboard link has already been used, or is more than a minute old: run quorate dashboard again';
 
 /** Accepts calls only from the page itself. Browsers do not let other pages send JSON here, or read the answer. */
 async function answerCall(exchange: Exchange, call: Call, context: HttpContext): Promise<void> {
   context.access.checkHost(exchange.request);
   const { 'content-type': type = '' } = exchange.request.headers;
   if (!/^application\/json\b/i.test(type)) {
-    throw new HttpError(415, 'BAD_REQUEST', 'the dashboard is asked with JSON');
+    throw new HttpError(
+      415,
+      'BAD_REQUEST',
+      'requests to the dashboard API must have the content type application/json',
+    );
   }
   const question = await parseQuestion(exchange);
   const answer = await exchange.whileWaiting((signal) => call(question, context, signal));
   const text = JSON.stringify(answer);
   // A response stays in memory until the client has read it, so count it against the HTTP server's memory limit.
   if (!exchange.share.take(text.length)) {
-    throw new HttpError(503, 'OVERLOADED', 'too many requests and answers are under way');
+    throw new HttpError(503, 'OVERLOADED', BUFFERS_FULL);
   }
   exchange.answer(200, 'application/json', text);
 }

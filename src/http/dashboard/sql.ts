@@ -21,13 +21,13 @@ const ANSWER_MAX = 4 * 1024 * 1024;
 const STATEMENTS_MAX = 100;
 const QUERY_MS = 30_000;
 /** Message for a BEGIN without COMMIT. A later request cannot continue the transaction, so it is rolled back. */
-const OPEN = 'the transaction that the text began was rolled back at its end: close it with COMMIT';
+const OPEN = 'the transaction was rolled back, because the SQL left it open: end it with COMMIT';
 
 const READ_ONLY =
-  'this dashboard only reads, and the statement would write or change its connection. Writing is on where nodes are started with --http-dashboard write, for tokens that may write';
+  'this dashboard is read-only, but the statement would write data or change connection state. To allow that, start the node with --http-dashboard write, and use a token that can write';
 
 const NOT_ASKED_FOR =
-  'the statement would write or change its connection, which a plan never does: press Run if you want that';
+  'the statement was not run, because it would write data or change connection state: press Run to execute it';
 
 /** Request type for SQL that may only read. In a batch of mode 'read', SQLite checks each statement for writes. */
 const READ = { kind: 'batch', mode: 'read' } as const;
@@ -45,7 +45,10 @@ export const reportSql: Call = async (question, context, signal): Promise<SqlRep
   const consistency = question.flag('local') ? 'local' : undefined;
   const here: CallOptions = { ...limits, readFrom: context.nodeAddress(), consistency };
   if (texts.length > STATEMENTS_MAX) {
-    return { statements: [], error: `more than ${STATEMENTS_MAX} statements: use quorate shell` };
+    return {
+      statements: [],
+      error: `the dashboard runs at most ${STATEMENTS_MAX} statements at a time: use quorate shell for longer scripts`,
+    };
   }
   return await withDatabase(context, question.database, async (database) => {
     if (!mayWrite || texts.every(isPlainRead)) {
@@ -155,9 +158,9 @@ class ShownRows {
     const cells = row.map(cellOf);
     const size = cells.reduce((sum: number, cell) => sum + sizeOf(cell), 2);
     if (this.shown.length >= ROWS_MAX) {
-      this.cut = `the first ${ROWS_MAX} rows; LIMIT and OFFSET give others`;
+      this.cut = `only the first ${ROWS_MAX} rows are shown; use LIMIT and OFFSET to see others`;
     } else if (this.size + size > this.#sizeMax) {
-      this.cut = `${this.shown.length} rows: more do not fit into one answer`;
+      this.cut = `only the first ${this.shown.length} rows fit into the size limit of a response`;
     } else {
       this.shown.push(cells);
       this.size += size;

@@ -7,17 +7,17 @@ export interface Failure {
 }
 
 const OUTCOMES = {
-  committed: 'the write is in effect',
-  'rolled-back': 'nothing of it is in effect',
-  unknown: 'the write may or may not be in effect: look before you repeat it',
+  committed: 'the write was committed',
+  'rolled-back': 'no changes were committed',
+  unknown: 'the write may or may not have been committed: check before you retry it',
 } as const;
 
 /** Messages for libSQL clients, by error code. The usual messages suggest Quorate APIs that these clients lack. */
 const TEXTS: Readonly<Record<string, (message: string) => string>> = {
   SESSION_STATE: () =>
-    'the statement only changes its connection, or asks what an earlier one has changed, and its stream ends with it: send it in one call with what belongs to it, as with executeMultiple() or migrate() of the client for JavaScript, or in a transaction. A tool that pushes a schema by single calls has migrations for that',
+    'the statement sets or reads connection state, which is not kept between separate calls. Send it together with the statements that belong to it, either in one call (executeMultiple() or migrate() in the JavaScript client) or in a transaction. If a tool pushes a schema one statement at a time, use its migrations instead',
   DROP_CASCADES: (message) =>
-    `${/\bwith .* refer to it/s.exec(message)?.[0] ?? message}: to keep them as they are, send PRAGMA foreign_keys = OFF before, in the same call or stream and outside of a transaction; if the loss is meant, delete the rows of the table first`,
+    `${/\bwith .* refer to it/s.exec(message)?.[0] ?? message}: to keep those rows, first send PRAGMA foreign_keys = OFF in the same call or stream, outside any transaction. If you do want the foreign key actions to run, delete the rows of the table before you drop it`,
 };
 
 /**

@@ -22,7 +22,7 @@ export function listOf(json: unknown, what: string): readonly unknown[] {
 
 export function textOf(json: unknown, what: string): string {
   if (typeof json === 'string') return json;
-  throw new ProtocolError(`${what} must be a text`);
+  throw new ProtocolError(`${what} must be a string`);
 }
 
 export function integerOf(json: unknown, what: string): number {
@@ -35,7 +35,7 @@ export function parseRecord(text: string, what: string): Fields {
   try {
     json = JSON.parse(text);
   } catch {
-    throw new ProtocolError('this is no JSON');
+    throw new ProtocolError(`${what} is not valid JSON`);
   }
   return recordOf(json, what);
 }

@@ -86,20 +86,20 @@ export class HttpStreams {
       return stream;
     }
     if (this.#expired.has(baton)) {
-      const message = `the stream has expired: ${IDLE_MS} ms have passed without a request, and what was open is rolled back; begin a new one`;
+      const message = `the stream has expired after ${IDLE_MS} ms without a request, and any open transaction was rolled back; open a new stream`;
       throw new HttpError(400, 'STREAM_EXPIRED', message);
     }
     const { stream, unpark } = this.#parked.get(baton) ?? {};
     if (stream?.database !== database || stream.sql.readOnly !== rights.readOnly) {
       const message =
-        'no stream has this baton: it was used, or another node has given it. Behind a load balancer each node needs the URL under which clients reach it (--http-url)';
+        'the baton (stream id) in this request is unknown: it was already used, or another node issued it. Behind a load balancer, start each node with the URL at which clients can reach it directly (--http-url)';
       throw new HttpError(400, 'BATON', message);
     }
     unpark?.();
     if (!stream.sql.isLost) return stream;
     stream.sql.close();
     if (isReplaceable(stream)) return this.#open(exchange, true);
-    const message = 'the stream has ended, since the leader has changed: begin a new one';
+    const message = 'the stream was closed, because the leader has changed: open a new stream';
     throw new HttpError(409, 'CONNECTION_LOST', message);
   }
 

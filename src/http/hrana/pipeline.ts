@@ -14,7 +14,8 @@ export const answerPipeline: Answer = async (exchange, body, streams) => {
   await streams.use(exchange, body, async ({ sql, texts }) => {
     let isOpen = true;
     const respond = (request: Fields, isLast: boolean): string | Promise<string> => {
-      if (!isOpen) throw new ProtocolError('the stream was closed before');
+      if (!isOpen)
+        throw new ProtocolError('the stream was closed by an earlier request in this pipeline');
       if (request.type === 'close') {
         isOpen = false;
         sql.close();

@@ -5,7 +5,7 @@ import { classify } from '../../common/sql/index.ts';
 /** Error codes with which a read-only request fails if its statement writes or changes connection state. */
 const REFUSALS = new Set(['SQLITE_READONLY', 'BATCH_TRANSACTION', 'SESSION_STATE']);
 const MESSAGE =
-  'the token only reads, and the statement would write or change its connection: use another token';
+  'the token is read-only, but the statement would write data or change connection state: use a token that can write';
 
 /** Calls `run`. If its statement is refused for not being read-only, throws SQLITE_READONLY with `message`. */
 export async function reading<T>(run: () => Promise<T>, message = MESSAGE): Promise<T> {

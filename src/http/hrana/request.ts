@@ -40,7 +40,9 @@ export function bound({ sql, values, named }: Statement): StatementText {
   // If the statement has more parameters than SQLite allows, bind nothing and let SQLite report the error.
   if (count > PARAMETERS_MAX) return { sql, parameters: { kind: 'positional', values: [] } };
   if (values.length > count) {
-    throw parameterError(`${values.length} values for a statement with ${count} parameters`);
+    throw parameterError(
+      `${values.length} values were given, but the statement has only ${count} parameters`,
+    );
   }
   const all: (Value | undefined)[] = [...values];
   for (const [name, value] of named) {
@@ -97,7 +99,8 @@ export function decodeBatch(json: unknown, texts: SqlTexts): readonly Step[] {
 }
 
 function decodeCondition(json: unknown, before: number, depth: number): Condition {
-  if (depth > DEPTH_MAX) throw new ProtocolError(`a condition with more than ${DEPTH_MAX} levels`);
+  if (depth > DEPTH_MAX)
+    throw new ProtocolError(`a batch condition is nested more than ${DEPTH_MAX} levels deep`);
   const condition = recordOf(json, 'a condition');
   const { type } = condition;
   const inner = (each: unknown): Condition => decodeCondition(each, before, depth + 1);
@@ -106,7 +109,7 @@ function decodeCondition(json: unknown, before: number, depth: number): Conditio
     case 'error': {
       const step = integerOf(condition.step, 'the step of a condition');
       if (step >= 0 && step < before) return { type, step };
-      throw new ProtocolError('a condition names a step that does not come before it');
+      throw new ProtocolError('the condition of a batch step can refer only to earlier steps');
     }
     case 'not':
       return { type, condition: inner(condition.cond) };
@@ -117,7 +120,7 @@ function decodeCondition(json: unknown, before: number, depth: number): Conditio
       return { type };
     default:
       throw new ProtocolError(
-        'the type of a condition must be ok, error, not, and, or, is_autocommit',
+        'the type of a batch condition must be one of: ok, error, not, and, or, is_autocommit',
       );
   }
 }
@@ -165,6 +168,6 @@ export function decodeRequest(request: Fields, texts: SqlTexts): StreamRequest {
     case 'get_autocommit':
       return { type };
     default:
-      throw new ProtocolError('unknown type of request');
+      throw new ProtocolError('unknown request type');
   }
 }

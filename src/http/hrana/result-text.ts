@@ -41,9 +41,9 @@ export class ResultText {
     let text = '';
     for (const row of rows) text += `${text === '' ? '' : ','}${rowJson(row)}`;
     if (!this.#share.take(text.length)) {
-      this.#tooLarge = 'too many answers are under way';
+      this.#tooLarge = 'too many large HTTP responses are in progress';
     } else if (this.#rows.length + text.length > ANSWER_CHARACTERS) {
-      this.#tooLarge = `the rows take more than ${ANSWER_CHARACTERS} characters of JSON`;
+      this.#tooLarge = `the result is larger than ${ANSWER_CHARACTERS} characters of JSON`;
     } else {
       this.#rows += this.#rows === '' || text === '' ? text : `,${text}`;
       return;
@@ -55,7 +55,7 @@ export class ResultText {
   /** Throws RESULT_TOO_LARGE if the rows exceeded a size limit. `outcome` tells the client if its write committed. */
   check(outcome: Outcome | undefined): void {
     if (this.#tooLarge === undefined) return;
-    const message = `${this.#tooLarge}: read in smaller pieces, or with a cursor`;
+    const message = `${this.#tooLarge}: fetch fewer rows at a time, or use a cursor`;
     throw new QuorateError('RESULT_TOO_LARGE', message, { outcome });
   }
 

@@ -36,5 +36,6 @@ export function hranaService(streams: HttpStreams): Service {
 /** Answers `GET /v2` and the like. It needs no token, because clients probe for a protocol version without one. */
 const isServed: Endpoint = {
   needs: 'public',
-  answer: async (exchange) => exchange.answer(200, 'text/plain', 'this version is served\n'),
+  answer: async (exchange) =>
+    exchange.answer(200, 'text/plain', 'this protocol version is supported\n'),
 };

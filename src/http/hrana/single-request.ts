@@ -47,7 +47,7 @@ export const answerStatements: Answer = async (exchange, body, streams) => {
   const statements = listOf(body.statements, 'statements').map(decodeQuery);
   if (statements.some(({ sql }) => classify(sql).control !== undefined)) {
     throw new ProtocolError(
-      'all statements are one transaction: leave out BEGIN, COMMIT and the like',
+      'this endpoint runs all statements in one transaction: remove BEGIN, COMMIT and other transaction control statements',
     );
   }
   const steps = transactionOf(statements);
@@ -114,7 +114,9 @@ function decodePlain(json: unknown): Value {
   if (typeof json !== 'number') return decodeValue({ ...recordOf(json, 'a value'), type: 'blob' });
   if (!Number.isInteger(json)) return json;
   if (Number.isSafeInteger(json)) return BigInt(json);
-  throw new ProtocolError(`the integer ${json} cannot be read exactly: use version 2, or a text`);
+  throw new ProtocolError(
+    `the integer ${json} is too large to be read exactly from a JSON number: send it as a string, or use /v2/pipeline`,
+  );
 }
 
 function plainJson({ type, value, base64 }: JsonValue): string {

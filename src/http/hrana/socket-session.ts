@@ -3,7 +3,7 @@ import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.
 import type { Rights } from '../access.ts';
 import { Share } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
-import { HttpError } from '../http-error.ts';
+import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';
 import { failureOf } from './failure.ts';
 import { type Fields, integerOf, ProtocolError, parseRecord, recordOf } from './fields.ts';
@@ -85,7 +85,7 @@ export class SocketSession {
       return;
     }
     if (isBinary) {
-      this.#socket.close(CLOSE.binary, 'messages are JSON');
+      this.#socket.close(CLOSE.binary, 'binary messages are not supported: send JSON text');
       return;
     }
     try {
@@ -103,8 +103,9 @@ export class SocketSession {
       this.#check(this.#hello(jwt === undefined ? undefined : String(jwt)));
       return;
     }
-    if (message.type !== 'request') throw new ProtocolError('unknown type of message');
-    if (this.#rights === undefined) throw new ProtocolError('a request before hello');
+    if (message.type !== 'request') throw new ProtocolError('unknown message type');
+    if (this.#rights === undefined)
+      throw new ProtocolError('a request was sent before the hello message');
     const id = integerOf(message.request_id, 'request_id');
     const share = new Share(this.#options.context.memory, this.#rights.tenant);
     this.#unanswered++;
@@ -140,7 +141,8 @@ export class SocketSession {
       if (this.#socket.readyState !== this.#socket.OPEN) return;
       // Open streams keep the rights with which they were opened.
       if (this.#rights !== undefined && this.#rights.readOnly !== rights.readOnly) {
-        const message = 'a token that may do more or less needs a new connection';
+        const message =
+          'to switch between a read-only token and one that can write, open a new connection';
         throw new HttpError(403, 'FORBIDDEN', message);
       }
       this.#enter(token, rights);
@@ -185,7 +187,7 @@ export class SocketSession {
   /** Async, so that every error becomes a rejection, which the caller sends as an error response. */
   async #answer(request: Fields, share: Share, characters: number): Promise<string> {
     if (!share.take(characters)) {
-      throw new QuorateError('OVERLOADED', 'too many requests and answers are under way', {
+      throw new QuorateError('OVERLOADED', BUFFERS_FULL, {
         retryable: true,
         outcome: 'rolled-back',
       });
@@ -218,7 +220,7 @@ export class SocketSession {
   }
 
   #openStream(id: number): void {
-    if (this.#streams.has(id)) throw new ProtocolError(`the stream ${id} is open already`);
+    if (this.#streams.has(id)) throw new ProtocolError(`the stream ${id} is already open`);
     const { tenant, readOnly } = must(this.#rights);
     const sql = new SqlStream(this.#options.context, { ...this.#options, tenant }, readOnly);
     this.#streams.set(id, new SocketStream(sql));
@@ -228,14 +230,14 @@ export class SocketSession {
     const id = integerOf(request.stream_id, 'stream_id');
     const stream = this.#streams.get(id);
     if (stream !== undefined) return stream;
-    throw new QuorateError('STREAM_NOT_FOUND', `no stream ${id} is open on this connection`, {
+    throw new QuorateError('STREAM_NOT_FOUND', `the stream ${id} is not open on this connection`, {
       outcome: 'rolled-back',
     });
   }
 
   async #openCursor(request: Fields): Promise<void> {
     const id = integerOf(request.cursor_id, 'cursor_id');
-    if (this.#cursors.has(id)) throw new ProtocolError(`the cursor ${id} is open already`);
+    if (this.#cursors.has(id)) throw new ProtocolError(`the cursor ${id} is already open`);
     const steps = decodeBatch(request.batch, this.#texts);
     const opened = this.#stream(request).openCursor(steps);
     // Store the cursor's promise now, because a fetch may arrive while the cursor is queued behind other requests.
@@ -247,7 +249,7 @@ export class SocketSession {
     const id = integerOf(request.cursor_id, 'cursor_id');
     const cursor = this.#cursors.get(id);
     if (cursor !== undefined) return cursor;
-    throw new QuorateError('CURSOR_NOT_FOUND', `no cursor ${id} is open on this connection`);
+    throw new QuorateError('CURSOR_NOT_FOUND', `the cursor ${id} is not open on this connection`);
   }
 
   /** Sends a message after all earlier ones. */

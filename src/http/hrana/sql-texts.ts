@@ -26,9 +26,10 @@ export class SqlTexts {
   }
 
   #store(id: number, sql: string): void {
-    if (this.#texts.has(id)) throw new ProtocolError(`the text ${id} is stored already`);
+    if (this.#texts.has(id))
+      throw new ProtocolError(`an SQL statement is already stored under sql_id ${id}`);
     if (this.#texts.size >= TEXTS_MAX || this.#characters + sql.length > CHARACTERS_MAX) {
-      const message = `more than ${TEXTS_MAX} stored texts, or ${CHARACTERS_MAX} characters in them: close some`;
+      const message = `a client can store at most ${TEXTS_MAX} SQL statements, with ${CHARACTERS_MAX} characters in total: release some with close_sql`;
       throw new QuorateError('TOO_MANY_TEXTS', message);
     }
     this.#texts.set(id, sql);
@@ -50,6 +51,9 @@ export class SqlTexts {
     if (id === undefined) return textOf(sql, 'sql');
     const text = this.#texts.get(integerOf(id, 'sql_id'));
     if (text !== undefined) return text;
-    throw new QuorateError('TEXT_NOT_FOUND', `no text ${String(id)} is stored`);
+    throw new QuorateError(
+      'TEXT_NOT_FOUND',
+      `no SQL statement is stored under sql_id ${String(id)}`,
+    );
   }
 }

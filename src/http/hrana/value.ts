@@ -18,9 +18,9 @@ export function decodeValue(json: unknown): Value {
       if (typeof value.value === 'number') return value.value;
       throw new ProtocolError('the value of a float must be a number');
     case 'text':
-      return textOf(value.value, 'the value of a text');
+      return textOf(value.value, 'a value of type text');
     case 'blob':
-      return decodeBlob(textOf(value.base64, 'the base64 of a blob'));
+      return decodeBlob(textOf(value.base64, 'the base64 field of a blob'));
     default:
       throw new ProtocolError('the type of a value must be null, integer, float, text or blob');
   }
@@ -28,7 +28,7 @@ export function decodeValue(json: unknown): Value {
 
 function decodeInteger(text: unknown): bigint {
   if (typeof text !== 'string' || !INTEGER.test(text)) {
-    throw new ProtocolError('the value of an integer must be its digits as a text');
+    throw new ProtocolError('the value of an integer must be a string of decimal digits');
   }
   const integer = BigInt(text);
   if (isInt64(integer)) return integer;
@@ -38,7 +38,7 @@ function decodeInteger(text: unknown): bigint {
 function decodeBlob(base64: string): Uint8Array {
   const digits = base64.replace(/=+$/, '').length;
   if (!BASE64.test(base64) || digits % 4 === 1) {
-    throw new ProtocolError('the base64 of a blob is none');
+    throw new ProtocolError('the base64 field of a blob is not valid base64');
   }
   return new Uint8Array(Buffer.from(base64, 'base64'));
 }
