@@ -6,7 +6,7 @@ export const coordination = [
     name: 'late-holder-writes',
     rule: 'FENCE',
     patches: [
-      ['client/coordination/lease.ts', 'const DEAD_MS = 15_000;', 'const DEAD_MS = -1;'],
+      ['client/coordination/lease.ts', 'const EXPIRY_MS = 15_000;', 'const EXPIRY_MS = -1;'],
       [
         'client/coordination/lease.ts',
         'when not exists (select 1 from __quorate_lock where name = new.name and token = new.token)',
@@ -24,9 +24,9 @@ export const coordination = [
     name: 'key-is-forgotten',
     rule: 'ONCE',
     patches: [
-      ['client/coordination/keyed-write.ts', 'where key = ?', 'where key = ? and false'],
+      ['client/coordination/idempotent-write.ts', 'where key = ?', 'where key = ? and false'],
       [
-        'client/coordination/keyed-write.ts',
+        'client/coordination/idempotent-write.ts',
         '`insert into __quorate_key',
         '`insert or ignore into __quorate_key',
       ],

@@ -25,7 +25,7 @@ import { copiedTable, droppedTable } from './copied-table.ts';
  * The database or transaction on which a query builder, such as Knex, runs its statements. If it is a transaction, the
  * transactions that the query builder begins become savepoints in it.
  */
-export type AdapterPlace = Transactional | Transaction;
+export type AdapterTarget = Transactional | Transaction;
 
 /** Positional parameters, or named ones. */
 export type Parameters = readonly unknown[] | Readonly<Record<string, unknown>>;
@@ -42,33 +42,33 @@ const INDEXED = { rows: 'indexed' } as const;
 
 /**
  * Emulates one SQLite connection for a query builder, on top of Quorate's client. BEGIN opens a transaction of that
- * client. A statement that sets connection state, such as `PRAGMA foreign_keys = OFF`, opens a dedicated ("held")
+ * client. A statement that sets connection state, such as `PRAGMA foreign_keys = OFF`, opens a dedicated
  * connection to the leader, which stays open until foreign keys are switched on again or `release()` is called.
  */
 export class AdapterConnection {
-  readonly #database: AdapterPlace;
+  readonly #database: AdapterTarget;
   readonly #options: TransactionOptions;
-  #held: DatabaseConnection | undefined;
-  /** Whether the dedicated connection (`#held`) has state besides `foreign_keys`, so that it must stay open. */
-  #isHeldForMore = false;
-  /** Whether `PRAGMA foreign_keys` is on again, so that the dedicated connection (`#held`) may be closed. */
-  #isSpent = false;
-  /** Number of calls in progress on the dedicated connection (`#held`). Knex may run several at the same time. */
-  #callsOnHeld = 0;
+  #dedicated: DatabaseConnection | undefined;
+  /** Whether the dedicated connection has state besides `foreign_keys`, so that it must stay open. */
+  #hasLastingState = false;
+  /** Whether `PRAGMA foreign_keys` is on again, so that the dedicated connection may be closed. */
+  #hasForeignKeysOn = false;
+  /** Number of calls in progress on the dedicated connection. Knex may run several at the same time. */
+  #callsOnDedicated = 0;
   #transaction: Transaction | undefined;
   /** Names of the open savepoints, if the first of them began the transaction; empty if BEGIN did. */
   #savepoints: string[] = [];
-  /** Error that `release()` will return. Set while the program has a transaction or pragmas that would be lost. */
-  #loses: QuorateError | undefined;
+  /** Error that `release()` will return. Set while the application has a transaction or pragmas that would be lost. */
+  #releaseError: QuorateError | undefined;
   /** Table whose rows the query builder has just copied in order to alter it, and which it will drop next. */
   #copied: string | undefined;
   #running: AbortController | undefined;
   /** Resolves when the most recent query has finished. */
   #newest: Promise<unknown> = Promise.resolve();
   /** Why this connection was closed, such as 'destroy()', for error messages; '' = it is still open. */
-  #end = '';
+  #closedBy = '';
 
-  constructor(database: AdapterPlace, options: TransactionOptions = {}) {
+  constructor(database: AdapterTarget, options: TransactionOptions = {}) {
     this.#database = database;
     this.#options = options;
   }
@@ -79,13 +79,13 @@ export class AdapterConnection {
 
   /** Whether the dedicated connection to the leader has broken, so that its settings (pragmas) are gone. */
   get isLost(): boolean {
-    return this.#held?.closed === true;
+    return this.#dedicated?.closed === true;
   }
 
-  #place(): AdapterPlace {
-    if (this.#end !== '')
-      throw new QuorateError('TX_CLOSED', `the query was sent after ${this.#end}`);
-    return this.#transaction ?? this.#held ?? this.#database;
+  #target(): AdapterTarget {
+    if (this.#closedBy !== '')
+      throw new QuorateError('TX_CLOSED', `the query was sent after ${this.#closedBy}`);
+    return this.#transaction ?? this.#dedicated ?? this.#database;
   }
 
   /** Runs a statement. If `isCancellable` is true, `cancel()` can abort the statement while it runs. */
@@ -112,26 +112,26 @@ export class AdapterConnection {
   }
 
   async #run(sql: string, args: Args, options: CallOptions): Promise<ResultSet> {
-    const place = this.#place();
-    if (this.#held !== undefined && place === this.#held) {
-      return this.#runOnHeld(this.#held, sql, args, options);
+    const target = this.#target();
+    if (this.#dedicated !== undefined && target === this.#dedicated) {
+      return this.#runOnDedicated(this.#dedicated, sql, args, options);
     }
     try {
-      return this.#noted(sql, await place.execute(sql, args, options));
+      return this.#afterStatement(sql, await target.execute(sql, args, options));
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code !== 'SESSION_STATE') throw error;
-      if (!setsState(sql) || place !== this.#database || !canHold(place)) throw error;
-      this.#held = await place.connection();
-      this.#isHeldForMore = setsLastingState(sql);
-      this.#isSpent = false;
-      const result = await this.#held.execute(sql, args, options);
-      this.#loses = error;
+      if (!setsState(sql) || target !== this.#database || !isDatabase(target)) throw error;
+      this.#dedicated = await target.connection();
+      this.#hasLastingState = setsLastingState(sql);
+      this.#hasForeignKeysOn = false;
+      const result = await this.#dedicated.execute(sql, args, options);
+      this.#releaseError = error;
       return result;
     }
   }
 
-  #noted(sql: string, result: ResultSet): ResultSet {
-    if (this.#transaction === undefined) this.#loses = undefined;
+  #afterStatement(sql: string, result: ResultSet): ResultSet {
+    if (this.#transaction === undefined) this.#releaseError = undefined;
     this.#copied = copiedTable(sql) ?? this.#copied;
     return result;
   }
@@ -140,27 +140,32 @@ export class AdapterConnection {
    * Runs a statement on the dedicated connection to the leader. The last running call closes that connection if `PRAGMA
    * foreign_keys` is on again and nothing else needs it, such as an open transaction or another pragma.
    */
-  async #runOnHeld(
-    held: DatabaseConnection,
+  async #runOnDedicated(
+    dedicated: DatabaseConnection,
     sql: string,
     args: Args,
     options: CallOptions,
   ): Promise<ResultSet> {
-    this.#callsOnHeld++;
+    this.#callsOnDedicated++;
     try {
-      const result = this.#noted(sql, await held.execute(sql, args, options));
-      this.#isHeldForMore ||= setsLastingState(sql);
+      const result = this.#afterStatement(sql, await dedicated.execute(sql, args, options));
+      this.#hasLastingState ||= setsLastingState(sql);
       const { pragma } = classify(sql);
       if (pragma?.name === 'foreign_keys' && pragma.value !== undefined) {
-        this.#isSpent = isOn(pragma.value);
+        this.#hasForeignKeysOn = isOn(pragma.value);
       }
       return result;
     } finally {
-      this.#callsOnHeld--;
-      const isUsed = this.#callsOnHeld > 0 || this.#transaction !== undefined;
-      if (this.#isSpent && !this.#isHeldForMore && !isUsed && this.#held === held) {
-        this.#held = undefined;
-        await held.close();
+      this.#callsOnDedicated--;
+      const isUsed = this.#callsOnDedicated > 0 || this.#transaction !== undefined;
+      if (
+        this.#hasForeignKeysOn &&
+        !this.#hasLastingState &&
+        !isUsed &&
+        this.#dedicated === dedicated
+      ) {
+        this.#dedicated = undefined;
+        await dedicated.close();
       }
     }
   }
@@ -168,8 +173,9 @@ export class AdapterConnection {
   /** Drops a table that was copied in order to alter it. Foreign keys are off, so rows that refer to it stay. */
   async #dropCopied(sql: string): Promise<void> {
     const script = `PRAGMA foreign_keys = OFF; ${sql}; PRAGMA foreign_keys = ON`;
-    this.#place();
-    // This SQL ends by switching foreign keys on, so it must not run on `#held`, where the program may have them off.
+    this.#target();
+    // This SQL ends by switching foreign keys on, so it must not run on `#dedicated`, where the application may have
+    // them off.
     await (this.#transaction ?? this.#database).executeMultiple(script);
     this.#copied = undefined;
   }
@@ -202,13 +208,13 @@ export class AdapterConnection {
   }
 
   async #finish(keep: boolean): Promise<void> {
-    this.#place();
+    this.#target();
     const transaction = this.#transaction;
     if (transaction === undefined) {
       const verb = keep ? 'commit' : 'rollback';
       throw new QuorateError('SQLITE_ERROR', `cannot ${verb} - no transaction is active`);
     }
-    this.#loses = undefined;
+    this.#releaseError = undefined;
     this.#savepoints = [];
     this.#copied = undefined;
     // If the commit fails, `#transaction` stays set, so that the query builder can still send its ROLLBACK.
@@ -221,24 +227,24 @@ export class AdapterConnection {
   async #beginWith(savepoint: string): Promise<void> {
     await this.#begin('write');
     this.#savepoints = [savepoint];
-    await this.#place().execute(`SAVEPOINT ${quoteIdentifier(savepoint)}`);
+    await this.#target().execute(`SAVEPOINT ${quoteIdentifier(savepoint)}`);
   }
 
   async #begin(mode: TransactionMode): Promise<void> {
-    this.#place();
+    this.#target();
     if (this.#transaction !== undefined) {
       throw new QuorateError('TRANSACTION_OPEN', 'cannot start a transaction within a transaction');
     }
-    const database = this.#held ?? this.#database;
-    this.#callsOnHeld++;
+    const database = this.#dedicated ?? this.#database;
+    this.#callsOnDedicated++;
     try {
       this.#transaction = await ('savepoint' in database
         ? openSavepoint(database)
         : database.transaction(mode, this.#options));
     } finally {
-      this.#callsOnHeld--;
+      this.#callsOnDedicated--;
     }
-    this.#loses = new QuorateError(
+    this.#releaseError = new QuorateError(
       'TRANSACTION_OPEN',
       "a raw SQL statement began a transaction, which was rolled back when its connection returned to the pool: use the query builder's transaction() method instead",
       { outcome: 'rolled-back' },
@@ -246,15 +252,15 @@ export class AdapterConnection {
   }
 
   /** Runs a statement, returns its rows and rolls back its changes, so that nobody else sees them. */
-  async tryOut<R>(sql: string, values: readonly unknown[]): Promise<R[]> {
-    const place = this.#place();
+  async runAndRollBack<R>(sql: string, values: readonly unknown[]): Promise<R[]> {
+    const target = this.#target();
     let rows: R[] = [];
     const undo = new QuorateError('TX_ABORTED', 'the trial run of the statement was rolled back');
     const run = async (tx: Transaction): Promise<never> => {
       rows = adapterResult<R>(await tx.execute(sql, toArguments(values), INDEXED)).rows;
       throw undo;
     };
-    const tried = 'savepoint' in place ? place.savepoint(run) : place.transaction(run);
+    const tried = 'savepoint' in target ? target.savepoint(run) : target.transaction(run);
     await tried.catch((error: unknown) => {
       if (error !== undo) throw error;
     });
@@ -267,15 +273,15 @@ export class AdapterConnection {
     values: Parameters,
     options?: CallOptions,
   ): AsyncGenerator<R, undefined> {
-    const place = this.#place();
+    const target = this.#target();
     let columns: readonly string[] | undefined;
-    for await (const row of place.stream(sql, toArguments(values), { ...options, ...INDEXED })) {
+    for await (const row of target.stream(sql, toArguments(values), { ...options, ...INDEXED })) {
       if (columns === undefined) {
         const names = Object.keys(row);
         // A row object's keys give the column list only if no name is repeated or numeric (JavaScript reorders those).
         const isComplete =
           names.length === [...row].length && !names.some((name) => /^\d+$/.test(name));
-        columns = isComplete ? names : (await place.prepare(sql).describe()).columns;
+        columns = isComplete ? names : (await target.prepare(sql).describe()).columns;
       }
       yield plainRow(row, columns) as R;
     }
@@ -283,7 +289,7 @@ export class AdapterConnection {
 
   /**
    * Makes this adapter usable again after its dedicated connection to the leader has broken. Call this only while
-   * reporting that failure to the program, so that the program knows that its settings (pragmas) are gone.
+   * reporting that failure to the application, so that the application knows that its settings (pragmas) are gone.
    */
   async recover(): Promise<void> {
     if (this.isLost && !this.inTransaction) await this.release();
@@ -295,27 +301,31 @@ export class AdapterConnection {
   }
 
   /**
-   * Rolls back an open transaction and resets the pragmas. If the program loses either, returns an error that says so.
-   * A non-empty `end` closes the connection for good and is quoted in later errors; with '' it can be reused.
+   * Rolls back an open transaction and resets the pragmas. If the application loses either, returns an error that says
+   * so. A non-empty `end` closes the connection for good and is quoted in later errors; with '' it can be reused.
    */
   async release(end = ''): Promise<QuorateError | undefined> {
-    if (this.#end !== '') return undefined;
-    this.#end = end;
+    if (this.#closedBy !== '') return undefined;
+    this.#closedBy = end;
     // Wait for running queries: Knex releases a connection without awaiting its final `PRAGMA foreign_keys = ON`.
     let query: unknown;
     while (end === '' && query !== this.#newest) {
       query = this.#newest;
       await query;
     }
-    const [loses, transaction, held] = [this.#loses, this.#transaction, this.#held];
-    this.#loses = undefined;
+    const [releaseError, transaction, dedicated] = [
+      this.#releaseError,
+      this.#transaction,
+      this.#dedicated,
+    ];
+    this.#releaseError = undefined;
     this.#transaction = undefined;
-    this.#held = undefined;
+    this.#dedicated = undefined;
     this.#savepoints = [];
     this.#copied = undefined;
     await transaction?.rollback();
-    await held?.close();
-    return loses;
+    await dedicated?.close();
+    return releaseError;
   }
 }
 
@@ -344,8 +354,8 @@ function setsLastingState(sql: string): boolean {
   return kind === 'attach' || (kind === 'create' && target?.schema === 'temp');
 }
 
-function canHold(place: AdapterPlace): place is Database {
-  return 'connection' in place;
+function isDatabase(target: AdapterTarget): target is Database {
+  return 'connection' in target;
 }
 
 /**

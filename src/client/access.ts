@@ -21,7 +21,7 @@ export type SchemaAccess = Pick<
 
 /** Exposes the internal migration functions of a database. Throws unless this library has opened the database. */
 export function schemaAccess(database: AnyDatabase): DatabaseHandle {
-  return ours(database, DatabaseHandle);
+  return requireInstance(database, DatabaseHandle);
 }
 
 /**
@@ -29,24 +29,24 @@ export function schemaAccess(database: AnyDatabase): DatabaseHandle {
  * they arrive. Returns one result per statement, or none for a multi-statement script. Throws QuorateError.
  */
 export async function runRaw(
-  place: Database | DatabaseConnection,
+  handle: Database | DatabaseConnection,
   request: DatabaseRequest,
   options: CallOptions = NO_OPTIONS,
 ): Promise<readonly StatementResult[]> {
-  const executor = ours(place, ExecutorBase);
+  const executor = requireInstance(handle, ExecutorBase);
   const end = await executor.within(options, (call) =>
-    executor.carryOut(executor.runOf(request, options), call),
+    executor.runReported(executor.runOf(request, options), call),
   );
   return end.results;
 }
 
 /** Returns the database handle behind a session or connection, for example to take a lock (`Database.lock`). */
-export function wholeDatabase(place: Transactional): DatabaseHandle {
-  return ours(place, TransactionalHandle).whole;
+export function wholeDatabase(handle: Transactional): DatabaseHandle {
+  return requireInstance(handle, TransactionalHandle).databaseHandle;
 }
 
-function ours<T>(place: object, type: abstract new (...args: never[]) => T): T {
-  if (place instanceof type) return place;
+function requireInstance<T>(handle: object, type: abstract new (...args: never[]) => T): T {
+  if (handle instanceof type) return handle;
   throw new QuorateError(
     'INVALID_ARGUMENT',
     'expected a Quorate database: pass the result of node.database() or connect()',

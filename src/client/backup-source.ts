@@ -2,7 +2,7 @@ import { hangUp, type LogIndex } from '../common/base/index.ts';
 import type { BackupSource } from './backup/backup.ts';
 import type { Call } from './call.ts';
 import type { ClientContext } from './context.ts';
-import type { DatabaseRequest, Run } from './links/link.ts';
+import type { DatabaseRequest, RunRequest } from './links/link.ts';
 import { controlRequest } from './transactions/server-transaction.ts';
 import type { BackupOptions, CallOptions, DatabaseOptions } from './types.ts';
 
@@ -14,7 +14,7 @@ interface Handle {
   readonly name: string;
   readonly context: Pick<ClientContext, 'dispatcher' | 'pool'>;
   readonly defaults: DatabaseOptions;
-  runOf(request: DatabaseRequest, options: CallOptions): Run;
+  runOf(request: DatabaseRequest, options: CallOptions): RunRequest;
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
 }
 
@@ -37,7 +37,7 @@ export function connectToReplica(
       const { address } = link;
       const connection = await pool.dialWithin(address, call);
       try {
-        // Skip the schema version check, since a program that is too old for the schema may still make a backup.
+        // Skip the schema version check, since an application that is too old for the schema may still make a backup.
         const { index } = await link.run({ ...run, declaration: '' }, call);
         return { connection, address, database: handle.name, index };
       } catch (error) {

@@ -34,9 +34,9 @@ export class Call implements Limited {
   /** Error of the last failed attempt, which is included in the TIMEOUT message if the deadline passes. */
   lastFailure: unknown;
   /** Set while this API call waits for a leader. Returns why none was found, for the TIMEOUT message. */
-  explain: (() => string) | undefined;
+  describeWait: (() => string) | undefined;
   /** Describes what blocks this API call, such as a lock or an open transaction, for the TIMEOUT message. */
-  obstacle: (() => string) | undefined;
+  describeBlocker: (() => string) | undefined;
   /** Called with the error of an attempt before a retry. Returns the error to fail with if a retry is in vain. */
   giveUp: ((failure: Error) => QuorateError | undefined) | undefined;
 
@@ -56,7 +56,7 @@ export class Call implements Limited {
    * Returns a new `Call` for work that must go on after the caller has given up: its deadline is `extraMs` later, and
    * it ignores this call's abort signal. It needs its own `finish()`.
    */
-  outliving(extraMs: number): Call {
+  detached(extraMs: number): Call {
     return new Call(this.#deadlines, this.remainingMs + extraMs);
   }
 
@@ -68,7 +68,7 @@ export class Call implements Limited {
   expire(): void {
     const last = this.lastFailure;
     const failure = isError(last) ? `; last error: ${last.message}` : '';
-    const reasons = [this.explain?.() ?? '', this.obstacle?.() ?? ''].filter(Boolean);
+    const reasons = [this.describeWait?.() ?? '', this.describeBlocker?.() ?? ''].filter(Boolean);
     const text = [`no result within ${this.#timeoutMs} ms${failure}`, ...reasons].join('; ');
     this.end(
       new QuorateError('TIMEOUT', text, {
@@ -120,14 +120,14 @@ export class Call implements Limited {
     });
   }
 
-  /** Awaits `promise` within this API call's deadline. `obstacle` describes the wait for the TIMEOUT message. */
-  async waitFor(promise: Promise<void>, obstacle: () => string): Promise<void> {
-    const before = this.obstacle;
-    this.obstacle = obstacle;
+  /** Awaits `promise` within this API call's deadline. `describeBlocker` describes the wait for the TIMEOUT message. */
+  async waitFor(promise: Promise<void>, describeBlocker: () => string): Promise<void> {
+    const before = this.describeBlocker;
+    this.describeBlocker = describeBlocker;
     try {
       await this.race(promise);
     } finally {
-      this.obstacle = before;
+      this.describeBlocker = before;
     }
   }
 

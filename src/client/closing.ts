@@ -5,11 +5,11 @@ import type { CloseOptions } from './types.ts';
 
 /** Default grace period of `close`. With a handover it stays below the 10 s after which Docker kills a container. */
 const GRACE_MS = 5_000;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
 /** Returns the grace period that the options of `close` ask for. Throws INVALID_ARGUMENT. */
-export function graceOf(options: CloseOptions | undefined, usualMs = GRACE_MS): number {
-  const graceMs = options?.graceMs ?? usualMs;
+export function graceOf(options: CloseOptions | undefined, defaultMs = GRACE_MS): number {
+  const graceMs = options?.graceMs ?? defaultMs;
   checkOption('graceMs', graceMs, MILLISECONDS);
   return graceMs;
 }
@@ -21,5 +21,5 @@ export async function waitWhile(
   limitMs: number,
 ): Promise<void> {
   const deadline = clock.now() + limitMs;
-  while (isBusy() && clock.now() < deadline) await pause(clock, LOOK_MS);
+  while (isBusy() && clock.now() < deadline) await pause(clock, POLL_MS);
 }

@@ -23,7 +23,7 @@ import {
   tlsRefusal,
 } from './errors.ts';
 import { ExtensionLink } from './links/extension-link.ts';
-import type { Place } from './links/link.ts';
+import type { Endpoint } from './links/link.ts';
 import { PlainConnection } from './links/plain-connection.ts';
 import { membershipError } from './membership-error.ts';
 import { checkOptions } from './options.ts';
@@ -81,7 +81,7 @@ export class ClusterHandle implements Cluster {
 
   #change(request: ClientRequest, options: CallOptions = {}): Promise<void> {
     return this.#within(options, async (call) => {
-      const attempt = ({ address }: Place) => this.#ask(address, 'empty', request, call);
+      const attempt = ({ address }: Endpoint) => this.#ask(address, 'empty', request, call);
       try {
         await this.#context.dispatcher.run({ write: true, readFrom: 'leader' }, call, attempt);
       } catch (error) {
@@ -115,7 +115,7 @@ export class ClusterHandle implements Cluster {
   }
 
   #members(call: Call): Promise<Member[]> {
-    const attempt = ({ address }: Place) => this.#membersAt(address, call);
+    const attempt = ({ address }: Endpoint) => this.#membersAt(address, call);
     return this.#context.dispatcher.run({ write: false, readFrom: 'leader' }, call, attempt);
   }
 
@@ -158,13 +158,13 @@ export class ClusterHandle implements Cluster {
   }
 
   async #status(address: string, call: Call): Promise<NodeStatusReport> {
-    const link = await this.#extension(address, call);
+    const link = await this.#extensionLink(address, call);
     return parseStatusReport(await link.status(call));
   }
 
   digest(address: string, database: string, options: CallOptions = {}): Promise<DatabaseDigest> {
     return this.#within(options, async (call) => {
-      const link = await this.#extension(address, call);
+      const link = await this.#extensionLink(address, call);
       const { index, pages, sha256 } = await link.digest(database, call);
       return { index, pages, sha256: hexadecimal(sha256) };
     });
@@ -176,14 +176,14 @@ export class ClusterHandle implements Cluster {
       this.#context.dispatcher.run(
         { write: false, readFrom: 'leader' },
         call,
-        async ({ address }) => (await this.#extension(address, call)).readIndex(call),
+        async ({ address }) => (await this.#extensionLink(address, call)).readIndex(call),
       ),
     );
   }
 
   /** Throws NOT_SUPPORTED if the node at this address is a C node or runs a release without `scrub`. */
   async requireScrub(address: string, options: CallOptions = {}): Promise<void> {
-    await this.#within(options, (call) => this.#scrubbing(address, call));
+    await this.#within(options, (call) => this.#linkForScrub(address, call));
   }
 
   /**
@@ -192,21 +192,21 @@ export class ClusterHandle implements Cluster {
    */
   scrub({ id, address }: Member, index: number, options: CallOptions = {}): Promise<string> {
     return this.#within(options, async (call) => {
-      const link = await this.#scrubbing(address, call);
+      const link = await this.#linkForScrub(address, call);
       if (link.nodeId === id) return await link.scrub(index, call);
       return `is now the address of a different node than member ${id}: start member ${id}, or remove it from the cluster`;
     });
   }
 
-  async #scrubbing(address: string, call: Call): Promise<ExtensionLink> {
-    const link = await this.#extension(address, call);
+  async #linkForScrub(address: string, call: Call): Promise<ExtensionLink> {
+    const link = await this.#extensionLink(address, call);
     const older = (): QuorateError =>
       new QuorateError('NOT_SUPPORTED', `${address} runs an older release of Quorate`);
     if (readJson(await link.status(call), CAPABILITIES, older).canScrub) return link;
     throw older();
   }
 
-  async #extension(address: string, call: Call): Promise<ExtensionLink> {
+  async #extensionLink(address: string, call: Call): Promise<ExtensionLink> {
     const link = await this.#context.pool.get(address, call);
     if (link instanceof ExtensionLink) return link;
     throw new QuorateError('NOT_SUPPORTED', `${address} runs C dqlite rather than Quorate`);

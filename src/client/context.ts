@@ -1,6 +1,6 @@
 import type { Clock, Deadlines, Network, QuorateError, Random } from '../common/base/index.ts';
 import type { FilePlace } from './backup/file.ts';
-import type { News } from './coordination/news.ts';
+import type { LogWatcher } from './coordination/log-watcher.ts';
 import type { LocalPages } from './in-process/local-reader.ts';
 import type { InProcessNode } from './in-process/node.ts';
 import type { InProcessReads } from './in-process/reads.ts';
@@ -30,7 +30,9 @@ export interface ClientOptions {
   readonly localPages?: LocalPages | undefined;
   /** Direct access to the node in this process, for write transactions and short reads outside `Database.local`. */
   readonly inProcess?: InProcessNode | undefined;
-  /** Starts this program's part in a database's migrations. Called for a database opened with the option `schema`. */
+  /**
+   * Starts this application's part in a database's migrations. Called for a database opened with the option `schema`.
+   */
   readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
   /** The open templates. Clients of one cluster in one process may share the set. Default: one of its own. */
   readonly templates?: Set<Template> | undefined;
@@ -46,15 +48,15 @@ export interface ClientOptions {
     | undefined;
   /** Whether the client's timers keep the process alive for a while after its last API call. Default true. */
   readonly keepsAlive?: boolean | undefined;
-  /** Name of this program, which is shown as the holder of its locks. */
+  /** Name of this application, which is shown as the holder of its locks. */
   readonly who?: string | undefined;
-  /** Called with warnings: likely mistakes in the program that do not make a call fail. */
+  /** Called with warnings: likely mistakes in the application that do not make a call fail. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }
 
-/** A program's schema version and recent SQL, from which the leader judges whether a migration would break it. */
+/** An application's schema version and recent SQL, from which the leader judges whether a migration would break it. */
 export interface DeclaredCode {
-  /** The schema version that the program's code was written for. It is sent to the server with each request. */
+  /** The schema version that the application's code was written for. It is sent to the server with each request. */
   readonly declaration: string;
   /** The SQL that the application has sent recently. Undefined for tools such as the CLI, whose SQL is not tracked. */
   readonly sent: SentStatements | undefined;
@@ -81,12 +83,12 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly dispatcher: Pick<Dispatcher, 'run'>;
   readonly inProcess: InProcessReads | undefined;
   readonly transactions: InProcessTransactions | undefined;
-  /** For each database name, the schema version that the program's code was written for (docs/migrations.md). */
+  /** For each database name, the schema version that the application's code was written for (docs/migrations.md). */
   readonly declared: Map<string, DeclaredCode>;
   readonly templates: Set<Template>;
   /** Returns the names of the databases that match a pattern. */
   readonly databaseNames: (pattern: string, options: CallOptions) => Promise<string[]>;
-  readonly news: News;
+  readonly logWatcher: LogWatcher;
   /** For whom the calls are made: see `Call.tenant`. */
   readonly tenant: string;
   readonly checkOptions: (options: CallOptions) => void;

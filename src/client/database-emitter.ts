@@ -16,7 +16,7 @@ export class DatabaseEmitter {
   }
 
   /** Calls all listeners of an event, and then `last`. Waits for all of them, and rejects if any has failed. */
-  async tell(event: SchemaEvent, last: (event: SchemaEvent) => unknown): Promise<void> {
+  async emit(event: SchemaEvent, last: (event: SchemaEvent) => unknown): Promise<void> {
     const calls: (() => unknown)[] = [];
     if (event.kind === 'registered') {
       const { namespace, generation: gen, version } = event;

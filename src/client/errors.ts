@@ -70,7 +70,7 @@ export function atStatement(error: QuorateError, statementIndex: number): Quorat
 }
 
 /** Gives the outcome 'unknown' to the timeout or abort error of a call that may have changed data. */
-export function undecided(ended: QuorateError): QuorateError {
+export function withUnknownOutcome(ended: QuorateError): QuorateError {
   const changes = { outcome: 'unknown', retryable: false } as const;
   const text = 'it may be in effect all the same: look before you repeat it';
   return changed(ended, changes, `${ended.message}; ${text}`);
@@ -131,7 +131,7 @@ export class NotAnswered extends Error {
   final(write: boolean): QuorateError | undefined {
     const isInDoubt = write && this.sent;
     if (this.ended === undefined) return isInDoubt ? outcomeUnknown(this) : undefined;
-    return isInDoubt ? undecided(this.ended) : notExecuted(this.ended, write);
+    return isInDoubt ? withUnknownOutcome(this.ended) : notExecuted(this.ended, write);
   }
 }
 

@@ -9,11 +9,11 @@ interface Meaning {
 }
 
 const refused = (code: string): Meaning => ({ code, retryable: false });
-const passing = (code: string): Meaning => ({ code, retryable: true });
+const transient = (code: string): Meaning => ({ code, retryable: true });
 const NO_SUCH_MEMBER = { ...refused('MEMBER_NOT_FOUND'), message: 'no cluster member has this ID' };
 
-const NOT_THERE_YET = {
-  ...passing('NO_CONNECTION'),
+const NOT_CAUGHT_UP = {
+  ...transient('NO_CONNECTION'),
   message:
     'the member is unreachable, or has not caught up yet: the leader keeps sending it data, so try again later',
 };
@@ -23,7 +23,7 @@ const LAST_VOTER = {
   message: 'the only voter cannot be removed or demoted: promote another member to voter first',
 };
 const NO_MAJORITY = {
-  ...passing('NO_MAJORITY'),
+  ...transient('NO_MAJORITY'),
   message:
     'after this change, a majority of the voters would be unreachable: start the voters that are down, or first remove those that are gone for good',
 };
@@ -42,8 +42,8 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map([
   ['the cluster has as many members as it can have', refused('TOO_MANY_MEMBERS')],
   ['server ID already in use', refused('DUPLICATE_ID')],
   ['server address already in use', refused('DUPLICATE_ADDRESS')],
-  ['no connection to remote server available', NOT_THERE_YET],
-  ['leadership transfer failed', passing('TRANSFER_FAILED')],
+  ['no connection to remote server available', NOT_CAUGHT_UP],
+  ['leadership transfer failed', transient('TRANSFER_FAILED')],
 ]);
 
 const GENERAL_ERROR = 1;

@@ -21,7 +21,7 @@ export const MILLISECONDS: OptionRule = [
   (value) => typeof value === 'number' && value >= 0,
 ];
 
-/** Rules for all options of queries and of databases, in one table: a program may pass the same object to both. */
+/** Rules for all options of queries and of databases, in one table: an application may pass the same object to both. */
 const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions> = {
   // Check the signal now: a bad one would otherwise throw later in a timer, where nobody can catch the error.
   signal: ['an AbortSignal', (value) => typeof Object(value).addEventListener === 'function'],
@@ -84,25 +84,26 @@ export function checkOptions(options: CallOptions): void {
       'the option key (an idempotency key) works only with execute, query, first and batch on a database, session or connection, and not inside a transaction',
     );
   }
-  if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader') checkPlace(readFrom);
+  if (readFrom !== undefined && readFrom !== 'any' && readFrom !== 'leader')
+    checkReadAddress(readFrom);
 }
 
-const OF_BACKUP = ['signal', 'timeoutMs', 'readFrom', 'consistency', 'progress'];
+const BACKUP_OPTIONS = ['signal', 'timeoutMs', 'readFrom', 'consistency', 'progress'];
 
 /** Validates backup options. Even unknown names throw INVALID_ARGUMENT, since a typo could back up the wrong node. */
 export function checkBackupOptions(options: BackupOptions): void {
   checkOptions(options);
-  const unknown = Object.keys(options).find((name) => !OF_BACKUP.includes(name));
+  const unknown = Object.keys(options).find((name) => !BACKUP_OPTIONS.includes(name));
   if (unknown !== undefined) {
     throw invalidArgument(
-      `unknown option ${unknown}; the valid options are ${OF_BACKUP.join(', ')}`,
+      `unknown option ${unknown}; the valid options are ${BACKUP_OPTIONS.join(', ')}`,
     );
   }
   const { consistency = 'local' } = options;
   checkOption('consistency', consistency, oneWord('linearizable', 'local'));
 }
 
-function checkPlace(readFrom: string): void {
+function checkReadAddress(readFrom: string): void {
   try {
     parseAddress(readFrom);
   } catch (error) {

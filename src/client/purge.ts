@@ -21,10 +21,10 @@ const BACKUP_LOG_MS = 60_000;
 
 export interface PurgeOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Told what the purge has done, as soon as it is done: a later call would not know of it. */
+  /** Called as soon as each step is done, because a repeated purge would not report the step again. */
   readonly onRevoked?: (token: string) => void;
   readonly onDeleted?: () => void;
-  /** Told repeatedly what the purge is waiting for. */
+  /** Called repeatedly with what the purge is waiting for. */
   readonly onWaiting?: (reasons: readonly string[]) => void;
 }
 
@@ -73,7 +73,7 @@ class Purge {
     });
     const sharedTokens = await this.#revokeTokens();
     await this.#delete();
-    const index = await this.#persistently(() => this.#cluster.readIndex(this.#call));
+    const index = await this.#retry(() => this.#cluster.readIndex(this.#call));
     await this.#awaitBackupLog();
     const members = await this.#scrubAll(index);
     await this.#requireAbsent();
@@ -82,13 +82,11 @@ class Purge {
 
   async #revokeTokens(): Promise<string[]> {
     const { tokens } = this.#cluster;
-    const all = await this.#persistently(() => tokens.list(this.#call));
+    const all = await this.#retry(() => tokens.list(this.#call));
     const opening = all.filter(({ databases }) => matchesDatabase(databases, this.#database.name));
     const own = opening.filter(({ databases }) => databases === this.#database.name);
     for (const { name } of own) {
-      await this.#persistently(() =>
-        tokens.remove(name, this.#call).catch(ignore('TOKEN_NOT_FOUND')),
-      );
+      await this.#retry(() => tokens.remove(name, this.#call).catch(ignore('TOKEN_NOT_FOUND')));
       this.#options.onRevoked?.(name);
     }
     if (own.length > 0) await this.#pause(REVOKE_MS);
@@ -97,7 +95,7 @@ class Purge {
 
   async #delete(): Promise<void> {
     if (!(await this.#exists())) return;
-    await this.#persistently(() =>
+    await this.#retry(() =>
       this.#database.deleteDatabase(this.#call).catch(ignore('DATABASE_NOT_FOUND')),
     );
     this.#options.onDeleted?.();
@@ -107,7 +105,7 @@ class Purge {
   async #exists(): Promise<boolean> {
     const sql = 'select page_count as pages from pragma_page_count';
     const call = { ...this.#call, consistency: 'linearizable' } as const;
-    const [found] = await this.#persistently(() => this.#database.query(sql, [], call));
+    const [found] = await this.#retry(() => this.#database.query(sql, [], call));
     return Number(found?.pages) !== 0;
   }
 
@@ -192,11 +190,11 @@ class Purge {
   }
 
   #members(): Promise<readonly Member[]> {
-    return this.#persistently(() => this.#cluster.members(this.#call));
+    return this.#retry(() => this.#cluster.members(this.#call));
   }
 
   /** Repeats a call, which must be idempotent, while it fails for a passing reason such as an election. */
-  async #persistently<T>(call: () => Promise<T>): Promise<T> {
+  async #retry<T>(call: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await call();

@@ -22,7 +22,7 @@ test('each statement is reported once a minute, without its data', () => {
   expect(sent.all()).toEqual([{ sql: "insert into user values (1, '')", ageMs: 5000 }]);
 });
 
-test('for a program that generates its statements, the newest 1000 are remembered', () => {
+test('for an application that generates its statements, the newest 1000 are remembered', () => {
   const { sent, pass } = recorder();
   for (let i = 0; i < 5000; i++) {
     sent.note(`select a${i} from user`);

@@ -7,14 +7,14 @@ const TOKEN = /^1\.([0-9a-z]{1,11})(-?)$/;
  * such an answer the position is unknown, and reads of the session must be linearizable until one of them returns an
  * index (S15).
  */
-export class Position {
+export class SessionPosition {
   /** Newest log index that the session has seen. Only this class changes it. */
   index: LogIndex = logIndex(0);
   /**
-   * `untold` counts the results that arrived without a log index. `#covered` counts how many of them were followed by a
-   * linearizable read that returned an index, which is then at least as new as those results.
+   * `resultsWithoutIndex` counts the results that arrived without a log index. `#covered` counts how many of them were
+   * followed by a linearizable read that returned an index, which is then at least as new as those results.
    */
-  untold = 0;
+  resultsWithoutIndex = 0;
   #covered = 0;
 
   /** With the `token` of an earlier session, starts at the log index that it had seen. Throws INVALID_TOKEN. */
@@ -29,11 +29,11 @@ export class Position {
       );
     }
     this.index = logIndex(index);
-    if (unknown === '-') this.untold = 1;
+    if (unknown === '-') this.resultsWithoutIndex = 1;
   }
 
   get isKnown(): boolean {
-    return this.untold === this.#covered;
+    return this.resultsWithoutIndex === this.#covered;
   }
 
   get token(): string {
@@ -42,10 +42,11 @@ export class Position {
 
   /**
    * Records that the session has seen a result with this log index; 0 = the result has none. For a linearizable read,
-   * `before` is the number of results without an index (`untold`) when it began: its index is at least as new as those.
+   * `before` is the number of results without an index (`resultsWithoutIndex`) when it began: its index is at least as
+   * new as those.
    */
   saw(index: LogIndex, before = 0): void {
-    if (index === 0) this.untold++;
+    if (index === 0) this.resultsWithoutIndex++;
     else {
       if (index > this.index) this.index = index;
       if (before > this.#covered) this.#covered = before;

@@ -163,7 +163,7 @@ export class Statement<Owner> {
     if (kind === 'pragma' || kind === 'explain') return;
     const explain = `EXPLAIN ${this.#sql.slice(statementStart(this.#sql))}`;
     await this.#host.execute(explain, parameters).catch((error: unknown) => {
-      // The statement needs a transaction, in which the program may still run it.
+      // The statement needs a transaction, in which the application may still run it.
       if (!(error instanceof QuorateError && error.code === 'SESSION_STATE')) throw error;
     });
   }

@@ -54,9 +54,9 @@ export function quorateClient({
      * size 1 keeps the pragmas, as applications written for a single connection to an SQLite file expect.
      */
     override async releaseConnection(connection: KnexConnection): Promise<void> {
-      const loses = this.config.pool?.max === 1 ? undefined : await connection.release();
+      const releaseError = this.config.pool?.max === 1 ? undefined : await connection.release();
       await super.releaseConnection(connection);
-      if (loses !== undefined) throw loses;
+      if (releaseError !== undefined) throw releaseError;
     }
 
     override async validateConnection(connection: KnexConnection): Promise<boolean> {

@@ -29,7 +29,7 @@ export class KnexConnection extends CallbackConnection {
 
   override async execute<R>(sql: string, bindings: Parameters): Promise<AdapterResult<R>> {
     try {
-      return await super.execute<R>(togetherText(sql), bindings, true);
+      return await super.execute<R>(idempotentSetup(sql), bindings, true);
     } catch (error) {
       throw knexError(error);
     }
@@ -51,15 +51,15 @@ export class KnexConnection extends CallbackConnection {
 
 /**
  * Match the statements with which Knex 3 creates its two migration tables and its lock row. When several instances of a
- * program start together, each finds these missing and creates them. A second CREATE TABLE would fail, and a second
+ * application start together, each finds these missing and creates them. A second CREATE TABLE would fail, and a second
  * lock row would block migrations for ever.
  */
 const TABLE =
   /^create table (`[^`]+`) \((?:`id` integer not null primary key autoincrement, `name` varchar\(255\), `batch` integer, `migration_time` datetime|`index` integer not null primary key autoincrement, `is_locked` integer)\)$/;
 const LOCK_ROW = /^insert into (`[^`]+_lock`) \(`is_locked`\) values \(\?\)$/;
 
-/** Rewrites Knex's migration setup statements so that several instances of a program can run them at once. */
-function togetherText(sql: string): string {
+/** Rewrites Knex's migration setup statements so that several instances of an application can run them at once. */
+function idempotentSetup(sql: string): string {
   if (TABLE.test(sql)) return sql.replace('create table', 'create table if not exists');
   return sql.replace(
     LOCK_ROW,

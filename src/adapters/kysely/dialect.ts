@@ -13,7 +13,7 @@ import {
   type TableMetadata,
 } from 'kysely';
 import type { Transaction, Transactional, TransactionOptions } from '../../client/public.ts';
-import type { AdapterPlace } from '../connection.ts';
+import type { AdapterTarget } from '../connection.ts';
 import { KyselyConnection } from './connection.ts';
 import { QuorateDriver } from './driver.ts';
 import { type MigrationLock, takeMigrationLock } from './migration-lock.ts';
@@ -59,10 +59,10 @@ export class QuorateDialect implements Dialect {
 }
 
 class QuorateAdapter extends SqliteAdapter {
-  readonly #database: AdapterPlace;
+  readonly #database: AdapterTarget;
   #lock: MigrationLock | undefined;
 
-  constructor(database: AdapterPlace) {
+  constructor(database: AdapterTarget) {
     super();
     this.#database = database;
   }

@@ -40,11 +40,11 @@ export class QuorateDriver extends SqliteDriver {
   override async releaseConnection(connection?: DatabaseConnection): Promise<void> {
     if (!(connection instanceof KyselyConnection)) return;
     this.#connections.delete(connection);
-    const loses = await connection.release('its connection was released: await every query');
-    if (loses !== undefined) throw loses;
+    const releaseError = await connection.release('its connection was released: await every query');
+    if (releaseError !== undefined) throw releaseError;
   }
 
-  /** Rolls back open transactions. The database stays open, since the program owns it. */
+  /** Rolls back open transactions. The database stays open, since the application owns it. */
   override async destroy(): Promise<void> {
     for (const connection of this.#connections) await connection.release('destroy()');
     this.#connections.clear();

@@ -1,6 +1,6 @@
 import { tokens } from '../../common/sql/index.ts';
 
-/** Maximum number of SQL strings whose requoted form is cached. Programs have few distinct queries. */
+/** Maximum number of SQL strings whose requoted form is cached. Applications have few distinct queries. */
 const TEXTS_MAX = 512;
 const known = new Map<string, string>();
 

@@ -4,11 +4,11 @@ import { onAbort, QuorateError, withResolvers } from '../../common/base/index.ts
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
 /** The owner of the row in Kysely's lock table counts as dead if it has not updated that row for this long. */
-const DEAD_MS = 15_000;
+const EXPIRY_MS = 15_000;
 /** Interval at which the migrating instance updates its row in Kysely's lock table, to show that it is alive. */
 const RENEW_MS = 3_000;
 
-type WholeDatabase = ReturnType<typeof wholeDatabase>;
+type DatabaseHandle = ReturnType<typeof wholeDatabase>;
 
 /** The lock of Kysely's Migrator. It is built on `Database.lock`, and is held until `release`. */
 export interface MigrationLock {
@@ -17,12 +17,12 @@ export interface MigrationLock {
   release(): Promise<void>;
 }
 
-/** Waits until no other instance of the program has the migration lock, and takes it. */
+/** Waits until no other instance of the application has the migration lock, and takes it. */
 export async function takeMigrationLock(
-  place: Transactional,
+  handle: Transactional,
   options: MigrationLockOptions,
 ): Promise<MigrationLock> {
-  const database = wholeDatabase(place);
+  const database = wholeDatabase(handle);
   const taken = withResolvers<Lock | undefined>();
   const released = withResolvers<void>();
   const hold = async (lock?: Lock): Promise<void> => {
@@ -67,20 +67,20 @@ function explainLoss(cause: unknown): never {
  * caller that holds `lock` takes a negative row at once, since the row's owner must have lost `lock`.
  */
 async function takeRow(
-  database: WholeDatabase,
+  database: DatabaseHandle,
   { lockTable, lockRowId }: MigrationLockOptions,
   lock: Lock | undefined,
 ): Promise<() => Promise<unknown>> {
   const table = quoteIdentifier(lockTable);
   const sign = lock === undefined ? 1 : -1;
   const isFree = sign === 1 ? 'is_locked = 0' : 'is_locked <= 0';
-  const look = `select is_locked as n from ${table} where id = ? and not ${isFree}`;
+  const findOwner = `select is_locked as n from ${table} where id = ? and not ${isFree}`;
   const take = `update ${table} set is_locked = ${sign} where id = ? and (is_locked = ? or ${isFree})`;
   const set = (value: string): string =>
     `update ${table} set is_locked = ${value} where id = ? and is_locked * ${sign} > 0`;
   for (let isTaken = false; !isTaken; ) {
-    const row = await database.first(look, [lockRowId]);
-    if (row !== undefined) await sleep(database, DEAD_MS, lock?.signal);
+    const row = await database.first(findOwner, [lockRowId]);
+    if (row !== undefined) await sleep(database, EXPIRY_MS, lock?.signal);
     try {
       isTaken = (await database.execute(take, [lockRowId, Number(row?.n ?? 0)])).rowsAffected === 1;
     } catch (error) {
@@ -101,7 +101,7 @@ async function takeRow(
   };
 }
 
-async function sleep(database: WholeDatabase, ms: number, signal?: AbortSignal): Promise<void> {
+async function sleep(database: DatabaseHandle, ms: number, signal?: AbortSignal): Promise<void> {
   try {
     await database.within({ signal, timeoutMs: Number.POSITIVE_INFINITY }, (call) =>
       call.sleep(ms),

@@ -6,12 +6,12 @@ import type { InArgs, IntMode, ResultSet, Transaction } from './types.ts';
 
 /** Runs one statement. `index` is its position in a batch. */
 export async function executeOn(
-  place: Executor<PlainRow>,
+  executor: Executor<PlainRow>,
   { sql, args }: Statement,
   intMode: IntMode,
   index?: number,
 ): Promise<ResultSet> {
-  const result = await translated(place.execute(sql, args, optionsFor(intMode)), index);
+  const result = await translated(executor.execute(sql, args, optionsFor(intMode)), index);
   return new Result(result, intMode);
 }
 

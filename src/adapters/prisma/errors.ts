@@ -21,7 +21,7 @@ export class DriverAdapterError extends Error {
 
 /**
  * Converts a QuorateError to Prisma's form. If Prisma has no equivalent, the error is returned with `outcome` and
- * `retryable` copied into `meta`, because Prisma passes only the fields `code` and `meta` on to the program.
+ * `retryable` copied into `meta`, because Prisma passes only the fields `code` and `meta` on to the application.
  */
 export function prismaError(error: unknown, inTransaction: boolean): unknown {
   if (!(error instanceof QuorateError)) return error;

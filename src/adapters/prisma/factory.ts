@@ -63,10 +63,14 @@ async function mapped<T>(inTransaction: boolean, run: () => Promise<T>): Promise
 }
 
 /** Runs Prisma's statements on a database or in a transaction. */
-function queryable(place: Executor, dates: TimestampFormat, inTransaction: boolean): SqlQueryable {
+function queryable(
+  executor: Executor,
+  dates: TimestampFormat,
+  inTransaction: boolean,
+): SqlQueryable {
   const execute = (query: SqlQuery): Promise<ResultSet> =>
     mapped(inTransaction, () =>
-      place.execute(query.sql, toArguments(query, dates) as InValue[], { rows: 'indexed' }),
+      executor.execute(query.sql, toArguments(query, dates) as InValue[], { rows: 'indexed' }),
     );
   return {
     ...INFO,
@@ -90,7 +94,7 @@ function databaseAdapter(database: Transactional, dates: TimestampFormat): SqlDr
       return transactionAdapter(transaction, dates, () => open.delete(transaction));
     },
     getConnectionInfo: () => ({ maxBindValues: PARAMETERS_MAX, supportsRelationJoins: false }),
-    // The database stays open, since it belongs to the program.
+    // The database stays open, since it belongs to the application.
     async dispose() {
       for (const transaction of [...open]) await transaction.rollback();
       open.clear();

@@ -1,5 +1,5 @@
-// Prisma's types for driver adapters (@prisma/driver-adapter-utils), repeated here so that programs compile without
-// that package.
+// Prisma's types for driver adapters (@prisma/driver-adapter-utils), repeated here so that applications compile
+// without that package.
 
 export interface SqlQuery {
   readonly sql: string;

@@ -47,7 +47,9 @@ async function upserted(
   if (rows.length < found.rows) {
     // RETURNING omits rows that ON CONFLICT skipped. To get their ids, run an upsert that skips none and roll it back.
     const finding = `${found.insert} ON CONFLICT DO UPDATE SET rowid = rowid ${IDS}`;
-    rows = await connection.tryOut<{ readonly id: number }>(finding, values).catch(() => []);
+    rows = await connection
+      .runAndRollBack<{ readonly id: number }>(finding, values)
+      .catch(() => []);
   }
   const ids = rows.length === found.rows ? lastIds(rows.map(({ id }) => id)) : undefined;
   return { rows: [], rowsAffected: result.rowsAffected, ids };

@@ -32,7 +32,7 @@ export interface BackupSource {
  */
 export async function receiveBackup(
   source: BackupSource,
-  place: () => Promise<FilePlace>,
+  openLocation: () => Promise<FilePlace>,
   call: Call,
   random: Random,
   progress?: BackupOptions['progress'],
@@ -40,7 +40,7 @@ export async function receiveBackup(
   let file: BackupFile | undefined;
   let transferred: Promise<number> | undefined;
   try {
-    file = await BackupFile.create(await place(), random.uint32().toString(36));
+    file = await BackupFile.create(await openLocation(), random.uint32().toString(36));
     call.check();
     transferred = transfer(source, file, call, progress);
     const pages = await transferred;
@@ -65,10 +65,10 @@ function transfer(
   const outcome = withResolvers<number>();
   let isOver = false;
   let isPaused = false;
-  let heardAt = clock.now();
+  let receivedAt = clock.now();
   let silence = clock.after(SILENCE_MS, checkSilence);
   let totalPages = 0;
-  let toldPages = 0;
+  let reportedPages = 0;
   const listener: EndListener = { callEnded: end };
 
   function end(result: number | Error): void {
@@ -82,7 +82,7 @@ function transfer(
   }
 
   function checkSilence(): void {
-    const silentMs = clock.now() - heardAt;
+    const silentMs = clock.now() - receivedAt;
     if (isPaused || silentMs < SILENCE_MS) silence = clock.after(SILENCE_MS, checkSilence);
     else end(lost(address, new Error(`no data arrived for ${silentMs} ms`)));
   }
@@ -94,18 +94,18 @@ function transfer(
     connection.pause();
     await backlog;
     isPaused = false;
-    heardAt = clock.now();
+    receivedAt = clock.now();
     connection.resume();
   }
 
   function data(bytes: Uint8Array): void {
     if (isOver) return;
-    heardAt = clock.now();
+    receivedAt = clock.now();
     try {
       decoder.write(bytes);
       const donePages = Math.min(file.writtenPages, totalPages);
-      if (donePages !== toldPages) progress?.(donePages, totalPages);
-      toldPages = donePages;
+      if (donePages !== reportedPages) progress?.(donePages, totalPages);
+      reportedPages = donePages;
     } catch (error) {
       if (error instanceof DecodeError) end(malformed(address, error));
       else end(isError(error) ? error : new Error(String(error)));

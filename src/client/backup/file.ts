@@ -40,7 +40,7 @@ interface PageRun {
  * selects a rollback journal, so the backup is a single file that can be read even in a read-only directory.
  */
 export class BackupFile {
-  readonly #place: FilePlace;
+  readonly #location: FilePlace;
   #name: string;
   readonly #file: DiskFile;
   #run: PageRun | undefined;
@@ -50,21 +50,21 @@ export class BackupFile {
   #last: Promise<void> = Promise.resolve();
   #failure: QuorateError | undefined;
 
-  private constructor(place: FilePlace, temporary: string, file: DiskFile) {
-    this.#place = place;
+  private constructor(location: FilePlace, temporary: string, file: DiskFile) {
+    this.#location = location;
     this.#name = temporary;
     this.#file = file;
   }
 
   /** Creates the file under a temporary name, made unique by `suffix`. Throws FILE_EXISTS, DISK_FULL, FILE_FAILED. */
-  static async create(place: FilePlace, suffix: string): Promise<BackupFile> {
-    const { disk, name } = place;
+  static async create(location: FilePlace, suffix: string): Promise<BackupFile> {
+    const { disk, name } = location;
     try {
-      await refuseExisting(place);
+      await refuseExisting(location);
       const temporary = `${name}.${suffix}.partial`;
-      return new BackupFile(place, temporary, await disk.open(temporary, 'create'));
+      return new BackupFile(location, temporary, await disk.open(temporary, 'create'));
     } catch (error) {
-      throw fileError(error, place);
+      throw fileError(error, location);
     }
   }
 
@@ -106,7 +106,7 @@ export class BackupFile {
         this.writtenPages += run.count;
       },
       (error: unknown) => {
-        this.#failure ??= fileError(error, this.#place);
+        this.#failure ??= fileError(error, this.#location);
       },
     );
   }
@@ -116,33 +116,33 @@ export class BackupFile {
     this.#flush();
     await this.#last;
     if (this.#failure !== undefined) throw this.#failure;
-    const { disk, name } = this.#place;
+    const { disk, name } = this.#location;
     try {
       // Cut off surplus pages: the node sends a main file and then a WAL, which may have shrunk the database.
       await this.#file.truncate(pages * PAGE_SIZE_BYTES);
       await this.#file.sync();
       await this.#file.close();
-      await refuseExisting(this.#place);
-      if (!(await this.#place.publish(this.#name))) throw exists(this.#place, name);
+      await refuseExisting(this.#location);
+      if (!(await this.#location.publish(this.#name))) throw exists(this.#location, name);
       this.#name = name;
       await disk.syncDirectory();
     } catch (error) {
-      throw fileError(error, this.#place);
+      throw fileError(error, this.#location);
     }
   }
 
   async discard(): Promise<void> {
     this.#run = undefined;
     await this.#file.close().catch(() => undefined);
-    await this.#place.disk.remove(this.#name).catch(() => undefined);
+    await this.#location.disk.remove(this.#name).catch(() => undefined);
   }
 }
 
 /** Throws FILE_EXISTS if the backup's file exists, or a leftover WAL or journal that SQLite would apply to it. */
-async function refuseExisting(place: FilePlace): Promise<void> {
-  const { name } = place;
+async function refuseExisting(location: FilePlace): Promise<void> {
+  const { name } = location;
   for (const taken of [name, `${name}-wal`, `${name}-journal`]) {
-    if (await place.isTaken(taken)) throw exists(place, taken);
+    if (await location.isTaken(taken)) throw exists(location, taken);
   }
 }
 

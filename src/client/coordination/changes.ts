@@ -12,24 +12,24 @@ import type {
   Session,
 } from '../types.ts';
 import { FeedNames } from './feed-names.ts';
-import type { Site } from './lease.ts';
+import type { CoordinationDatabase } from './lease.ts';
 import {
+  type AffectedBy,
   checkTableNames,
   SCHEMA,
   SCHEMA_ROWS,
-  type ToldBy,
   tableNames,
   withoutSchema,
 } from './table-names.ts';
 import { mayPass } from './tables.ts';
 
 /** Pause in ms before retrying after a node did not answer or was behind. */
-const LOOK_MS = 100;
+const RETRY_MS = 100;
 /**
  * Query for the tables changed since a log index. Nodes define the SQL function `quorate_changes` in
  * `machine/reader/changed-tables.ts`. Its second argument lists the name and root page of each table and index.
  */
-const LOOK = `
+const CHANGED_TABLES = `
   select quorate_changes(?, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
 const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
 const CHANGES_OPTIONS = ['tables', 'rows', 'after', 'signal'];
@@ -37,7 +37,10 @@ const CHANGES_OPTIONS = ['tables', 'rows', 'after', 'signal'];
 type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
 
 /** Checks what the two forms of `changes()` have in common. Throws INVALID_ARGUMENT. */
-export function checkChangesOptions(options: ChangesOptions, { context }: Site): void {
+export function checkChangesOptions(
+  options: ChangesOptions,
+  { context }: CoordinationDatabase,
+): void {
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw invalidArgument("changes() takes an object, such as { tables: ['item'] }");
   }
@@ -53,14 +56,14 @@ export function checkChangesOptions(options: ChangesOptions, { context }: Site):
 
 /** Reports table changes to the listeners of one database handle. They share one request that waits for changes. */
 export class TableChanges {
-  readonly #site: Site;
+  readonly #database: CoordinationDatabase;
   /** `#newest` is the log index of the database's latest known change. `#seen` is the index up to which we checked. */
   #newest = 0;
   #seen = 0;
-  #asking: Promise<void> | undefined;
+  #polling: Promise<void> | undefined;
 
-  constructor(site: Site) {
-    this.#site = site;
+  constructor(database: CoordinationDatabase) {
+    this.#database = database;
   }
 
   /**
@@ -75,7 +78,7 @@ export class TableChanges {
     }
     if (tables !== undefined) checkTableNames('tables', tables);
     const began = after ?? this.#now();
-    return endable((ended) => this.#follow(began, tables, ended), signal);
+    return cancellable((ended) => this.#follow(began, tables, ended), signal);
   }
 
   /**
@@ -83,7 +86,7 @@ export class TableChanges {
    * since a replica is never ahead of the cluster.
    */
   async #now(): Promise<number> {
-    const answer = this.#site.execute('select 1', [], { consistency: 'local' });
+    const answer = this.#database.execute('select 1', [], { consistency: 'local' });
     return (await answer.catch(() => undefined))?.index ?? 0;
   }
 
@@ -98,18 +101,18 @@ export class TableChanges {
   ): AsyncGenerator<Change, void, undefined> {
     const session = this.sessionAt(typeof began === 'number' ? began : 0);
     let after = await began;
-    let toldBy: ToldBy | undefined;
+    let affectedBy: AffectedBy | undefined;
     for (;;) {
-      const change = await this.#look(session, after, signal);
-      if (toldBy === undefined || change.tables.includes(SCHEMA)) {
-        toldBy = await this.#namesOf(wanted, session, signal);
+      const change = await this.#changesAfter(session, after, signal);
+      if (affectedBy === undefined || change.tables.includes(SCHEMA)) {
+        affectedBy = await this.#namesOf(wanted, session, signal);
       }
-      const tables = toldBy(change.tables);
-      const isNews = change.index > after;
-      if (isNews) after = change.index;
+      const tables = affectedBy(change.tables);
+      const isNewer = change.index > after;
+      if (isNewer) after = change.index;
       if (tables.length > 0) yield { index: change.index, tables };
       // No new change: this replica may lag behind the one that announced a change. Pause to avoid a busy loop.
-      if (!isNews) await this.#rest(signal);
+      if (!isNewer) await this.#pause(signal);
       await this.newerThan(after, signal);
     }
   }
@@ -122,61 +125,67 @@ export class TableChanges {
     wanted: readonly string[] | undefined,
     session: Session,
     signal: AbortSignal,
-  ): Promise<ToldBy> {
+  ): Promise<AffectedBy> {
     const read = async (consistency: Consistency): Promise<ReturnType<typeof tableNames>> => {
       const call = { signal, consistency };
-      const names = await this.patiently(signal, () => FeedNames.read(this.#site, session, call));
+      const names = await this.retryRead(signal, () =>
+        FeedNames.read(this.#database, session, call),
+      );
       if (wanted === undefined) {
-        return { unknown: [], toldBy: (changed) => changed.flatMap((each) => names.namesOf(each)) };
+        return {
+          unknown: [],
+          affectedBy: (changed) => changed.flatMap((each) => names.namesOf(each)),
+        };
       }
       const given = wanted.map(withoutSchema);
-      const rows = await this.patiently(signal, () => session.query(SCHEMA_ROWS, [], call));
-      const { unknown, toldBy } = tableNames(
+      const rows = await this.retryRead(signal, () => session.query(SCHEMA_ROWS, [], call));
+      const { unknown, affectedBy } = tableNames(
         given.map((each) => names.stored(each)),
         rows,
       );
       return {
         unknown,
-        toldBy: (changed) => toldBy(changed).map((each) => names.nameOf(each, given)),
+        affectedBy: (changed) => affectedBy(changed).map((each) => names.nameOf(each, given)),
       };
     };
     const seen = await read('session');
     // Check unknown names again with a linearizable read: a lagging replica may lack a newly created table.
-    const { unknown, toldBy } = seen.unknown.length === 0 ? seen : await read('linearizable');
+    const { unknown, affectedBy } = seen.unknown.length === 0 ? seen : await read('linearizable');
     if (unknown.length > 0) {
-      const text = `cannot report changes to ${unknown.join(', ')}: the database ${this.#site.name} has no such table`;
-      this.#site.context.warn?.(new QuorateError('NO_SUCH_TABLE', text));
+      const text = `cannot report changes to ${unknown.join(', ')}: the database ${this.#database.name} has no such table`;
+      this.#database.context.warn?.(new QuorateError('NO_SUCH_TABLE', text));
     }
-    return toldBy;
+    return affectedBy;
   }
 
   /** Waits for a write to any table after the log index `after`, and returns the index of the newest known one. */
   async newerThan(after: number, signal: AbortSignal): Promise<number> {
     while (this.#newest <= after) {
-      this.#asking ??= this.#ask();
-      const asking = this.#asking;
+      this.#polling ??= this.#poll();
+      const polling = this.#polling;
       // Avoid an unhandled rejection: all listeners may be gone by the time the request fails.
-      asking.catch(() => undefined);
-      await this.#within(signal, (call) => call.race(asking));
+      polling.catch(() => undefined);
+      await this.#within(signal, (call) => call.race(polling));
     }
     return this.#newest;
   }
 
-  async #ask(): Promise<void> {
-    const { context, name } = this.#site;
+  async #poll(): Promise<void> {
+    const { context, name } = this.#database;
     try {
-      const news = (call: Call): Promise<number> => context.news.after(this.#seen, name, call);
+      const news = (call: Call): Promise<number> =>
+        context.logWatcher.after(this.#seen, name, call);
       this.#seen = await this.#within(undefined, news);
-      this.#newest = (await this.#look(this.sessionAt(this.#seen), NO_CHANGE_YET)).index;
+      this.#newest = (await this.#changesAfter(this.sessionAt(this.#seen), NO_CHANGE_YET)).index;
     } finally {
-      this.#asking = undefined;
+      this.#polling = undefined;
     }
   }
 
-  async #look(session: Session, after: number, signal?: AbortSignal): Promise<Change> {
+  async #changesAfter(session: Session, after: number, signal?: AbortSignal): Promise<Change> {
     for (;;) {
-      const row = await this.patiently(signal, () =>
-        session.first<{ answer: string | null }>(LOOK, [after], { signal }),
+      const row = await this.retryRead(signal, () =>
+        session.first<{ answer: string | null }>(CHANGED_TABLES, [after], { signal }),
       );
       // `quorate_changes` returns NULL if the node applied another change during the query. Ask again then.
       if (typeof row?.answer === 'string') return JSON.parse(row.answer) as Change;
@@ -190,7 +199,10 @@ export class TableChanges {
     options: LiveOptions,
   ): AsyncIterableIterator<R[]> {
     if (options.tables !== undefined) checkTableNames('tables', options.tables);
-    return endable((signal) => this.#live<R>(sql, args, { ...options, signal }), options.signal);
+    return cancellable(
+      (signal) => this.#live<R>(sql, args, { ...options, signal }),
+      options.signal,
+    );
   }
 
   async *#live<R extends object>(
@@ -202,7 +214,7 @@ export class TableChanges {
     // Only the first read uses the caller's consistency options. Later ones accept any replica that has the change.
     const { consistency: _, maxStaleness: __, ...later } = options;
     let shown: string | undefined;
-    let result: ResultSet = await this.#site.execute(sql, args, options);
+    let result: ResultSet = await this.#database.execute(sql, args, options);
     const news = this.#follow(result.index, tables, signal);
     for (;;) {
       const text = JSON.stringify(result);
@@ -211,36 +223,36 @@ export class TableChanges {
       const change = await news.next();
       if (change.done) return;
       const session = this.sessionAt(change.value.index);
-      result = await this.patiently(signal, () => session.execute(sql, args, later));
+      result = await this.retryRead(signal, () => session.execute(sql, args, later));
     }
   }
 
   sessionAt(index: number): Session {
-    return this.#site.session(`1.${index.toString(36)}`);
+    return this.#database.session(`1.${index.toString(36)}`);
   }
 
   /** Repeats a read until a node answers. */
-  async patiently<T>(signal: AbortSignal | undefined, read: () => Promise<T>): Promise<T> {
+  async retryRead<T>(signal: AbortSignal | undefined, read: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await read();
       } catch (error) {
-        if (!(error instanceof QuorateError) || !mayPass(error)) throw explained(error);
+        if (!(error instanceof QuorateError) || !mayPass(error)) throw asNotSupported(error);
       }
-      await this.#rest(signal);
+      await this.#pause(signal);
     }
   }
 
-  #rest(signal: AbortSignal | undefined): Promise<void> {
-    return this.#within(signal, (call) => call.sleep(LOOK_MS));
+  #pause(signal: AbortSignal | undefined): Promise<void> {
+    return this.#within(signal, (call) => call.sleep(RETRY_MS));
   }
 
   #within<T>(signal: AbortSignal | undefined, wait: (call: Call) => Promise<T>): Promise<T> {
-    return this.#site.within({ signal, timeoutMs: Number.POSITIVE_INFINITY }, wait);
+    return this.#database.within({ signal, timeoutMs: Number.POSITIVE_INFINITY }, wait);
   }
 }
 
-function explained(error: unknown): unknown {
+function asNotSupported(error: unknown): unknown {
   if (!(error instanceof QuorateError) || !error.message.includes('quorate_changes')) return error;
   const text =
     'the node does not support change notifications, because it runs an older release of Quorate or C dqlite: upgrade it';
@@ -249,9 +261,9 @@ function explained(error: unknown): unknown {
 
 /**
  * Wraps a generator in an iterator that can be ended even while it waits. The iteration ends normally when the database
- * is closed, since programs do that when they exit. It throws when the caller's own signal is aborted.
+ * is closed, since applications do that when they exit. It throws when the caller's own signal is aborted.
  */
-export function endable<T>(
+export function cancellable<T>(
   generate: (signal: AbortSignal) => AsyncGenerator<T, void, undefined>,
   signal: AbortSignal | undefined,
 ): AsyncIterableIterator<T> {
@@ -260,9 +272,9 @@ export function endable<T>(
   if (signal?.aborted) abort();
   const unlisten = onAbort(signal, abort);
   const values = generate(controller.signal);
-  let isLeft = false;
+  let isEnded = false;
   const end = (): IteratorReturnResult<undefined> => {
-    isLeft = true;
+    isEnded = true;
     unlisten();
     controller.abort();
     return { done: true, value: undefined };
@@ -276,7 +288,7 @@ export function endable<T>(
         const next = await values.next();
         return next.done === true ? end() : next;
       } catch (error) {
-        if (!isLeft && !hasCode(error, 'CLOSED')) throw error;
+        if (!isEnded && !hasCode(error, 'CLOSED')) throw error;
         return end();
       }
     },

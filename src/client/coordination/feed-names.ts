@@ -1,7 +1,7 @@
 import type { Rename } from '../../common/sql/index.ts';
 import type { CallOptions, Database, PlainRow } from '../types.ts';
-import type { Site } from './lease.ts';
-import { isMissing } from './tables.ts';
+import type { CoordinationDatabase } from './lease.ts';
+import { isMissingInternalTable } from './tables.ts';
 
 /**
  * The migrations whose old names are still served, the oldest first (`core/machine/migration/renames`). `known` is the
@@ -30,7 +30,7 @@ interface RenamesRow {
 }
 
 /** A database whose changes are followed. */
-export type Listened = Database & Pick<Site, 'declared'>;
+export type WatchedDatabase = Database & Pick<CoordinationDatabase, 'declared'>;
 
 /** Which names of a rename a listener has. One of an unknown release has both, while an older release runs. */
 type Use = 'old' | 'both' | 'new';
@@ -49,7 +49,7 @@ export class FeedNames {
 
   /** Reads the names of a listener of `database`, through `reader`. */
   static async read(
-    database: Listened,
+    database: WatchedDatabase,
     reader: Pick<Database, 'query'> = database,
     call: CallOptions = {},
   ): Promise<FeedNames> {
@@ -57,7 +57,7 @@ export class FeedNames {
     const options = { ...call, rows: 'plain', integers: 'auto' } as const;
     const rows = await reader.query<RenamesRow>(RENAMES, [declaration], options).catch((error) => {
       // The database has no migrations.
-      if (isMissing(error)) return [];
+      if (isMissingInternalTable(error)) return [];
       throw error;
     });
     const names = new FeedNames();

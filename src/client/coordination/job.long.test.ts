@@ -10,7 +10,7 @@ interface Run {
   readonly token: number;
 }
 
-test('a job runs in one instance of the program at a time, never twice for the same time, and continues when that instance dies', () =>
+test('a job runs in one instance of the application at a time, never twice for the same time, and continues when that instance dies', () =>
   story(71, async (world) => {
     const runs: Run[] = [];
     const copies = ['a', 'b', 'c'].map((who) => {

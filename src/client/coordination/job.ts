@@ -3,20 +3,20 @@ import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../errors.ts';
 import type { BatchStatement, CallOptions, Job, JobOptions, Lock } from '../types.ts';
-import type { Site } from './lease.ts';
+import type { CoordinationDatabase } from './lease.ts';
 import type { Locks } from './lock.ts';
 import { type Schedule, scheduleOf } from './schedule.ts';
 import { mayPass, withTables } from './tables.ts';
 
-/** Pause in ms between two checks of a job's lock while another program holds it. */
-const LOOK_MS = 1_000;
+/** Pause in ms between two checks of a job's lock while another instance holds it. */
+const LOCK_POLL_MS = 1_000;
 /** Longest sleep in ms before a waiting job reads the leader's clock again, in case that clock has been changed. */
-const ASK_MS = 60_000;
+const CLOCK_POLL_MS = 60_000;
 /**
  * Number of a job's latest runs that keep a row each. Older runs are merged into time ranges (spans), which still
  * prevent a second run for the same scheduled time if the clock is set back.
  */
-const KEPT = 1_000;
+const RUNS_KEPT = 1_000;
 /** Old runs are stored as time ranges. A gap of over this many job intervals (a clock jump) begins a new range. */
 const GAP = 1_000;
 /** How long `close` waits for a running job to finish, in ms. */
@@ -41,8 +41,10 @@ const BEGIN = `
 const NEWEST = 'select time, token from __quorate_job where name = ? order by number desc limit 1';
 const OLD = `
   from __quorate_job where name = ?1
-  and number <= (select number from __quorate_job where name = ?1 order by number desc limit 1 offset ${KEPT})`;
-/** Returns SQL that keeps one row for each of a job's newest `KEPT` runs, and merges older runs into time ranges. */
+  and number <= (select number from __quorate_job where name = ?1 order by number desc limit 1 offset ${RUNS_KEPT})`;
+/**
+ * Returns SQL that keeps one row for each of a job's newest `RUNS_KEPT` runs, and merges older runs into time ranges.
+ */
 const prune = (everyMs: number): readonly string[] => [
   `update __quorate_job_span set last = max(last, (select max(time) ${OLD})) where name = ?1
   and exists (select 1 ${OLD} and time between first and last + ${GAP * everyMs})`,
@@ -51,12 +53,12 @@ const prune = (everyMs: number): readonly string[] => [
   `delete ${OLD}`,
 ];
 
-type JobSite = Site & { readonly locks: Locks };
+type JobDatabase = CoordinationDatabase & { readonly locks: Locks };
 type JobRun = (lock: Lock, time: Date) => Promise<void>;
 
-/** Runs a function on a schedule. Of all programs that register the job, the holder of the job's lock runs it. */
+/** Runs a function on a schedule. Of all instances that register the job, the holder of the job's lock runs it. */
 export class ScheduledJob implements Job {
-  readonly #site: JobSite;
+  readonly #database: JobDatabase;
   readonly #name: string;
   readonly #schedule: Schedule;
   readonly #options: JobOptions;
@@ -64,24 +66,24 @@ export class ScheduledJob implements Job {
   readonly #controller = new AbortController();
   readonly #ended: Promise<void>;
 
-  constructor(site: JobSite, name: string, options: JobOptions, run: JobRun) {
+  constructor(database: JobDatabase, name: string, options: JobOptions, run: JobRun) {
     if (typeof run !== 'function')
       throw invalidArgument('once(name, options, run) needs a function as its third argument');
-    this.#site = site;
+    this.#database = database;
     this.#name = name;
     this.#schedule = scheduleOf(options);
     this.#options = options;
     this.#run = run;
     onAbort(options.signal, () => this.#controller.abort());
     if (options.signal?.aborted) this.#controller.abort();
-    this.#ended = this.#go();
+    this.#ended = this.#loop();
   }
 
-  async #go(): Promise<void> {
+  async #loop(): Promise<void> {
     const { signal } = this.#controller;
     const options = { signal, timeoutMs: Number.POSITIVE_INFINITY };
     try {
-      await this.#site.within(options, async (call) => {
+      await this.#database.within(options, async (call) => {
         while (call.ended === undefined) await call.sleep(await this.#step());
       });
     } catch (error) {
@@ -92,19 +94,19 @@ export class ScheduledJob implements Job {
   /** Runs the job if it is due. Returns the pause before the next check, in ms. */
   async #step(): Promise<number> {
     const { signal } = this.#controller;
-    let isTold = false;
+    let isReported = false;
     try {
       const waitMs = await this.#untilNext();
-      if (waitMs > 0) return Math.min(waitMs, ASK_MS);
+      if (waitMs > 0) return Math.min(waitMs, CLOCK_POLL_MS);
       const options = { signal, timeoutMs: Number.POSITIVE_INFINITY };
       const run = async (lock: Lock): Promise<void> => {
-        isTold = await this.#begin(lock);
+        isReported = await this.#begin(lock);
       };
-      await this.#site.locks.hold(`once ${this.#name}`, options, run, LOOK_MS);
+      await this.#database.locks.hold(`once ${this.#name}`, options, run, LOCK_POLL_MS);
     } catch (error) {
-      if (hasCode(error, 'CLOSED') || signal.aborted || mayPass(error)) return LOOK_MS;
-      if (!isTold) this.#failed(error);
-      return hasCode(error, 'LOCK_LOST') ? LOOK_MS : ASK_MS;
+      if (hasCode(error, 'CLOSED') || signal.aborted || mayPass(error)) return LOCK_POLL_MS;
+      if (!isReported) this.#failed(error);
+      return hasCode(error, 'LOCK_LOST') ? LOCK_POLL_MS : CLOCK_POLL_MS;
     }
     return 0;
   }
@@ -112,15 +114,17 @@ export class ScheduledJob implements Job {
   /** Returns the time until the job is next due, in ms; 0 = the job is due now and nobody has started it. */
   async #untilNext(): Promise<number> {
     const { now, last, next } = await this.#times();
-    const row = await withTables(this.#site, TABLES, () =>
-      this.#site.first(BEGUN, [this.#name, last], this.#atLeader),
+    const row = await withTables(this.#database, TABLES, () =>
+      this.#database.first(BEGUN, [this.#name, last], this.#atLeader),
     );
     return Number(row?.begun) === 0 ? 0 : next - now;
   }
 
-  /** Returns the last and next due time by the leader's clock, so that all instances of the program agree on them. */
+  /**
+   * Returns the last and next due time by the leader's clock, so that all instances of the application agree on them.
+   */
   async #times(): Promise<{ now: number; last: number; next: number }> {
-    const row = await this.#site.first(NOW, [], this.#atLeader);
+    const row = await this.#database.first(NOW, [], this.#atLeader);
     const now = Number(row?.now);
     return { now, ...this.#schedule.around(now) };
   }
@@ -137,9 +141,9 @@ export class ScheduledJob implements Job {
       ...prune(this.#schedule.everyMs).map((sql): BatchStatement => [sql, [this.#name]]),
       [NEWEST, [this.#name]],
     ];
-    let results = await lock.batch(statements).catch(unlessUnknown);
+    let results = await lock.batch(statements).catch(ignoreTransient);
     // Retrying an unknown outcome is safe: the newest row has our lock token only if we recorded this run.
-    while (results === undefined) results = await lock.batch(statements).catch(unlessUnknown);
+    while (results === undefined) results = await lock.batch(statements).catch(ignoreTransient);
     const row = results.at(-1)?.rows[0];
     if (row === undefined || Number(row.token) !== lock.token) return false;
     try {
@@ -162,7 +166,7 @@ export class ScheduledJob implements Job {
 
   #warn(what: string, cause: unknown): void {
     const text = `the scheduled job ${this.#name} ${what}: ${messageOf(cause)}`;
-    this.#site.context.warn?.(new QuorateError('JOB_FAILED', text, { cause }));
+    this.#database.context.warn?.(new QuorateError('JOB_FAILED', text, { cause }));
   }
 
   async close(): Promise<void> {
@@ -172,7 +176,10 @@ export class ScheduledJob implements Job {
       hasEnded = true;
     });
     // Wait only `CLOSE_MS` for the running job: if the job itself has called `close`, it would wait for itself.
-    await new Call(this.#site.context.deadlines, Number.POSITIVE_INFINITY).sleep(CLOSE_MS, ended);
+    await new Call(this.#database.context.deadlines, Number.POSITIVE_INFINITY).sleep(
+      CLOSE_MS,
+      ended,
+    );
     if (!hasEnded)
       this.#warn(
         'did not stop in time',
@@ -185,6 +192,6 @@ export class ScheduledJob implements Job {
   }
 }
 
-function unlessUnknown(error: unknown): undefined {
+function ignoreTransient(error: unknown): undefined {
   if (!mayPass(error)) throw error;
 }

@@ -3,29 +3,29 @@ import { NOW_MS } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { closedError, invalidArgument } from '../errors.ts';
 import type { BatchStatement, CallOptions, Database, LockOptions, ResultSet } from '../types.ts';
-import type { News } from './news.ts';
-import { isMissing, mayPass, withTables } from './tables.ts';
+import type { LogWatcher } from './log-watcher.ts';
+import { isMissingInternalTable, mayPass, withTables } from './tables.ts';
 
 /** Interval in ms between the heartbeats by which a holder renews its lock. */
-export const BEAT_MS = 3_000;
+export const HEARTBEAT_MS = 3_000;
 /** A lock becomes free when its holder has sent no heartbeat for this long. */
-const DEAD_MS = 15_000;
+const EXPIRY_MS = 15_000;
 /**
- * Waiting programs add up the time since a lock holder's last heartbeat, but add at most this much per check. A longer
+ * Waiting instances add up the time since a lock holder's last heartbeat, but add at most this much per check. A longer
  * gap between checks does not show that the holder is dead: writes may have been blocked, or the clock has jumped.
  */
 const GAP_MS = 3_000;
 /**
- * Time without a successful heartbeat after which the holder gives up. It is shorter than `DEAD_MS`, so the holder's
- * signal is aborted before another program gets the lock, unless the holder's process was paused.
+ * Time without a successful heartbeat after which the holder gives up. It is shorter than `EXPIRY_MS`, so the holder's
+ * signal is aborted before another instance gets the lock, unless the holder's process was paused.
  */
-export const GIVE_UP_MS = DEAD_MS - GAP_MS;
-/** Interval in ms at which a program that waits for a lock renews its row in the lock's queue. */
-const WAIT_MS = 2_000;
-/** A program that waits for a lock loses its place in the queue if it has not renewed the place for this long. */
-const LEFT_MS = 3 * WAIT_MS;
+export const GIVE_UP_MS = EXPIRY_MS - GAP_MS;
+/** Interval in ms at which an instance that waits for a lock renews its row in the lock's queue. */
+const WAITER_RENEWAL_MS = 2_000;
+/** An instance that waits for a lock loses its place in the queue if it has not renewed the place for this long. */
+const WAITER_EXPIRY_MS = 3 * WAITER_RENEWAL_MS;
 /** Pause in ms between a waiter's checks of a lock, multiplied by the number of waiters ahead of it in the queue. */
-const PLACE_MS = 50;
+const PAUSE_PER_WAITER_MS = 50;
 const CALL_MS = 10_000;
 const AT_LEADER = { consistency: 'linearizable', readFrom: 'leader' } as const;
 const LEAVE_MS = 5_000;
@@ -46,7 +46,7 @@ const TABLES = [
   `create trigger if not exists __quorate_fence_check instead of insert on __quorate_fence
   when not exists (select 1 from __quorate_lock where name = new.name and token = new.token)
   begin select raise(abort, '${LOST}'); end`,
-  // The queue of programs that wait for a lock. Lower numbers are served first.
+  // The queue of instances that wait for a lock. Lower numbers are served first.
   `create table if not exists __quorate_lock_waiter (
     number integer primary key, name text not null, holder text not null unique, seen_ms integer not null
   )`,
@@ -60,18 +60,18 @@ const TABLES = [
  * Updates the holder's silence (time without a heartbeat), measured by the leader's clock. Even if that clock jumps, a
  * live holder's silence stays short, since each update adds at most `GAP_MS` and each heartbeat resets it.
  */
-const LISTEN = `
+const RECORD_SILENCE = `
   insert into __quorate_lock_silence select name, token, beat, 0, ${NOW_MS} from __quorate_lock where name = ?1
   on conflict (name) do update set token = excluded.token, beat = excluded.beat, at_ms = excluded.at_ms, silent_ms = iif(
     token = excluded.token and beat = excluded.beat, silent_ms + max(0, min(excluded.at_ms - at_ms, ${GAP_MS})), 0)`;
-const FREE = `
+const RELEASE_EXPIRED = `
   delete from __quorate_lock where name = ?1 and exists (
     select 1 from __quorate_lock_silence as silence
-    where silence.name = ?1 and silence.token = __quorate_lock.token and silence.beat = __quorate_lock.beat and silent_ms > ${DEAD_MS}
+    where silence.name = ?1 and silence.token = __quorate_lock.token and silence.beat = __quorate_lock.beat and silent_ms > ${EXPIRY_MS}
   )`;
-/** Selects the programs that wait for the lock ?1 and are ahead of the waiter ?2 in the queue. */
+/** Selects the instances that wait for the lock ?1 and are ahead of the waiter ?2 in the queue. */
 const AHEAD = `
-  from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ${LEFT_MS}
+  from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ${WAITER_EXPIRY_MS}
   and number < coalesce((select number from __quorate_lock_waiter where holder = ?2), 9e18)`;
 /**
  * Takes the lock, unless it is held or another waiter is first. The new fencing token is greater than ?3, a recent log
@@ -82,43 +82,43 @@ const TAKE = `
   insert into __quorate_lock (token, name, holder, beat)
   select 1 + max(?3, coalesce((select seq from sqlite_sequence where name = '__quorate_lock'), 0)), ?1, ?2, 0
   where not exists (select 1 from __quorate_lock where name = ?1) and not exists (select 1 ${AHEAD})`;
-const WAIT = `
+const JOIN_QUEUE = `
   insert into __quorate_lock_waiter (name, holder, seen_ms) select ?1, ?2, ${NOW_MS}
   where not exists (select 1 from __quorate_lock where holder = ?2)
   on conflict (holder) do update set seen_ms = excluded.seen_ms`;
-const LEAVE = `
+const LEAVE_QUEUE = `
   delete from __quorate_lock_waiter
-  where holder = ?1 and exists (select 1 from __quorate_lock where holder = ?1) or abs(seen_ms - ${NOW_MS}) > 10 * ${LEFT_MS}`;
+  where holder = ?1 and exists (select 1 from __quorate_lock where holder = ?1) or abs(seen_ms - ${NOW_MS}) > 10 * ${WAITER_EXPIRY_MS}`;
 const TAKEN = 'select token from __quorate_lock where holder = ?';
-const LOOK = `
+const LOCK_STATE = `
   select (select holder from __quorate_lock where name = ?1) as holder, (select count(*) ${AHEAD}) as ahead`;
-const BEAT = 'update __quorate_lock set beat = beat + 1 where token = ?';
-/** Reads how long a lock's holder has sent no heartbeat, as recorded by the programs that wait for the lock. */
-const HEARD = `
+const HEARTBEAT = 'update __quorate_lock set beat = beat + 1 where token = ?';
+/** Reads how long a lock's holder has sent no heartbeat, as recorded by the instances that wait for the lock. */
+const READ_SILENCE = `
   select coalesce((select silent_ms from __quorate_lock_silence where token = lock.token and beat = lock.beat), 0) as silent
   from __quorate_lock as lock where token = ?`;
 /** Lists all held locks. The number of heartbeats (`beat`) gives the time for which each lock has been held. */
 const HELD = `
-  select name, holder, beat * ${BEAT_MS} as held_ms, (
-    select count(*) from __quorate_lock_waiter as waiter where waiter.name = lock.name and abs(seen_ms - ${NOW_MS}) < ${LEFT_MS}
+  select name, holder, beat * ${HEARTBEAT_MS} as held_ms, (
+    select count(*) from __quorate_lock_waiter as waiter where waiter.name = lock.name and abs(seen_ms - ${NOW_MS}) < ${WAITER_EXPIRY_MS}
   ) as waiting from __quorate_lock as lock order by token`;
 const RELEASE = 'delete from __quorate_lock where token = ?';
-const GIVE_BACK = [
+const ABANDON = [
   'delete from __quorate_lock where holder = ?',
   'delete from __quorate_lock_waiter where holder = ?',
 ];
 
 /** A database, with the internals that locks, jobs and change listeners need. */
-export interface Site extends Database {
+export interface CoordinationDatabase extends Database {
   readonly context: {
     readonly deadlines: Deadlines;
     readonly random: Random;
-    readonly news: News;
-    /** Name of this program, which is shown as the holder of its locks. */
+    readonly logWatcher: LogWatcher;
+    /** Name of this instance, which is shown as the holder of its locks. */
     readonly who?: string | undefined;
     readonly warn?: ((error: QuorateError) => void) | undefined;
   };
-  /** What the requests to the database say about the migrations that the program knows. */
+  /** What the requests to the database say about the migrations that the instance knows. */
   readonly declared?: { readonly declaration: string } | undefined;
   /** Calls `run` with a `Call` that carries the time limit and abort signal of `options`. */
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
@@ -127,35 +127,35 @@ export interface Site extends Database {
 /** A lock that is held at the moment. */
 export interface LockReport {
   readonly name: string;
-  /** Name of the program that holds the lock. */
+  /** Name of the instance that holds the lock. */
   readonly holder: string;
   /** Approximate time since the lock was taken, in ms. */
   readonly heldMs: number;
-  /** Number of programs that wait for the lock. */
+  /** Number of instances that wait for the lock. */
   readonly waiting: number;
 }
 
 export interface TakeOptions extends LockOptions {
-  /** Name to show as the lock's holder. Default: the name of this program. */
+  /** Name to show as the lock's holder. Default: the name of this instance. */
   readonly who?: string | undefined;
   /** Returns true if the caller's own database handle holds the lock. Used to explain a timeout. */
   readonly isOurs?: (() => boolean) | undefined;
   /** Minimum pause between two checks of the lock, in ms. Default 0: the next in line checks after each commit. */
-  readonly restMs?: number | undefined;
+  readonly pauseMinMs?: number | undefined;
 }
 
 /**
  * Implements locks as rows of the database, so that a transaction can check that a lock is still held. A token
- * identifies the holder: every program that knows the token can renew and release the lock.
+ * identifies the holder: every instance that knows the token can renew and release the lock.
  */
 export class Leases {
-  readonly site: Site;
+  readonly database: CoordinationDatabase;
   /** Writes in flight that acquire a lock or remove a waiter from its queue. `close` waits for them. */
   readonly #writing = new Set<Promise<unknown>>();
   #closing = false;
 
-  constructor(site: Site) {
-    this.site = site;
+  constructor(database: CoordinationDatabase) {
+    this.database = database;
   }
 
   /** Waits until the lock is acquired, and returns its fencing token. */
@@ -163,19 +163,19 @@ export class Leases {
     if (typeof name !== 'string' || name === '' || name.length > NAME_MAX) {
       throw invalidArgument(`a lock name must be a string of 1 to ${NAME_MAX} characters`);
     }
-    const { random, who = '' } = this.site.context;
+    const { random, who = '' } = this.database.context;
     const { timeoutMs, signal } = options;
     const holder = `${randomId(random).toString(36)} ${options.who ?? who}`;
     // `timeoutMs: 0` means "try once without waiting", so give that one attempt the normal time limit of a request.
     const limitMs = timeoutMs === 0 ? CALL_MS : timeoutMs;
-    return await this.site.within({ timeoutMs: limitMs, signal }, async (call) => {
+    return await this.database.within({ timeoutMs: limitMs, signal }, async (call) => {
       try {
         const token = await this.#wait(name, holder, call, options);
         if (this.#closing) throw closedError('database');
         return token;
       } catch (error) {
         // Leave the queue, and release the lock in case an attempt took it but the answer was lost.
-        const statements = GIVE_BACK.map((sql): BatchStatement => [sql, [holder]]);
+        const statements = ABANDON.map((sql): BatchStatement => [sql, [holder]]);
         this.#write(statements, { timeoutMs: LEAVE_MS }).catch(() => undefined);
         throw error;
       }
@@ -184,7 +184,7 @@ export class Leases {
 
   /** Runs a batch of writes, and tracks it so that `close` can wait for it. */
   #write(statements: readonly BatchStatement[], options: CallOptions): Promise<ResultSet[]> {
-    const writing = this.site.batch(statements, 'write', options);
+    const writing = this.database.batch(statements, 'write', options);
     this.#writing.add(writing);
     const ended = (): unknown => this.#writing.delete(writing);
     writing.then(ended, ended);
@@ -195,31 +195,34 @@ export class Leases {
     name: string,
     holder: string,
     call: Call,
-    { timeoutMs, signal, isOurs, restMs = 0 }: TakeOptions,
+    { timeoutMs, signal, isOurs, pauseMinMs = 0 }: TakeOptions,
   ): Promise<number> {
-    const database = this.site;
-    const { deadlines, news } = database.context;
+    const database = this.database;
+    const { deadlines, logWatcher } = database.context;
     const { clock } = deadlines;
     let waitsSince = Number.NEGATIVE_INFINITY;
     for (let seen = 0; ; ) {
       let ahead = 0;
       try {
         const options = { timeoutMs: Math.min(CALL_MS, call.remainingMs), signal };
-        const look = await withTables(database, TABLES, () =>
-          database.execute(LOOK, [name, holder], { ...options, ...AT_LEADER }),
+        const state = await withTables(database, TABLES, () =>
+          database.execute(LOCK_STATE, [name, holder], { ...options, ...AT_LEADER }),
         );
         if (this.#closing) throw closedError('database');
-        const has = look.rows[0].holder;
-        ahead = Number(look.rows[0].ahead);
-        call.obstacle = () => obstacle(name, has, isOurs?.());
-        if ((has === null && ahead === 0) || clock.now() - waitsSince >= WAIT_MS) {
+        const currentHolder = state.rows[0].holder;
+        ahead = Number(state.rows[0].ahead);
+        call.describeBlocker = () => describeLockBlocker(name, currentHolder, isOurs?.());
+        if (
+          (currentHolder === null && ahead === 0) ||
+          clock.now() - waitsSince >= WAITER_RENEWAL_MS
+        ) {
           waitsSince = clock.now();
           const statements: readonly BatchStatement[] = [
-            [LISTEN, [name]],
-            [FREE, [name]],
-            [TAKE, [name, holder, look.index]],
-            [WAIT, [name, holder]],
-            [LEAVE, [holder]],
+            [RECORD_SILENCE, [name]],
+            [RELEASE_EXPIRED, [name]],
+            [TAKE, [name, holder, state.index]],
+            [JOIN_QUEUE, [name, holder]],
+            [LEAVE_QUEUE, [holder]],
             [TAKEN, [holder]],
           ];
           const results = await this.#write(statements, options);
@@ -229,21 +232,22 @@ export class Leases {
       } catch (error) {
         if (!mayPass(error)) throw error;
         call.lastFailure = error;
-        call.obstacle = undefined;
+        call.describeBlocker = undefined;
       }
       if (timeoutMs === 0) {
-        const text = call.obstacle?.() ?? `could not find out whether the lock ${name} is free`;
+        const text =
+          call.describeBlocker?.() ?? `could not find out whether the lock ${name} is free`;
         throw new QuorateError('TIMEOUT', text, { retryable: true, cause: call.lastFailure });
       }
-      const pauseMs = Math.min(WAIT_MS, restMs + PLACE_MS * ahead);
+      const pauseMs = Math.min(WAITER_RENEWAL_MS, pauseMinMs + PAUSE_PER_WAITER_MS * ahead);
       if (pauseMs > 0) await call.sleep(pauseMs);
-      seen = await news.after(seen, database.name, call, WAIT_MS - pauseMs);
+      seen = await logWatcher.after(seen, database.name, call, WAITER_RENEWAL_MS - pauseMs);
     }
   }
 
   /** Sends a heartbeat. Returns false if the lock is not held with this token any more. */
   renew(token: number): Promise<boolean> {
-    return this.#change(BEAT, token, CALL_MS);
+    return this.#change(HEARTBEAT, token, CALL_MS);
   }
 
   /** Releases the lock. Returns false if it was no longer held with this token. */
@@ -252,13 +256,18 @@ export class Leases {
   }
 
   async #change(sql: string, token: number, timeoutMs: number): Promise<boolean> {
-    const result = await this.site.execute(sql, [token], { timeoutMs }).catch(unlessMissing);
+    const result = await this.database
+      .execute(sql, [token], { timeoutMs })
+      .catch(ignoreMissingTables);
     return result?.rowsAffected === 1;
   }
 
   /** Returns the ms without a heartbeat that waiters have recorded for the holder; undefined = lock not held. */
   async silence(token: number): Promise<number | undefined> {
-    const row = await this.site.first(HEARD, [token], { timeoutMs: BEAT_MS, ...AT_LEADER });
+    const row = await this.database.first(READ_SILENCE, [token], {
+      timeoutMs: HEARTBEAT_MS,
+      ...AT_LEADER,
+    });
     return row && Number(row.silent);
   }
 
@@ -274,29 +283,29 @@ export async function heldLocks(
   database: Pick<Database, 'query'>,
   options?: CallOptions,
 ): Promise<readonly LockReport[]> {
-  const rows = (await database.query(HELD, [], options).catch(unlessMissing)) ?? [];
+  const rows = (await database.query(HELD, [], options).catch(ignoreMissingTables)) ?? [];
   return rows.map(({ name, holder, held_ms: heldMs, waiting }) => ({
     name: String(name),
-    holder: whoOf(holder),
+    holder: holderName(holder),
     heldMs: Number(heldMs),
     waiting: Number(waiting),
   }));
 }
 
 /** Ignores missing lock tables: they are created for the first lock, and the application may have dropped them. */
-function unlessMissing(error: unknown): undefined {
-  if (!isMissing(error)) throw error;
+function ignoreMissingTables(error: unknown): undefined {
+  if (!isMissingInternalTable(error)) throw error;
 }
 
-/** Returns the program name that follows the random id in `holder`. Earlier builds of version 0.1.0 write no name. */
-function whoOf(holder: unknown): string {
+/** Returns the instance name that follows the random id in `holder`. Earlier builds of version 0.1.0 write no name. */
+function holderName(holder: unknown): string {
   return String(holder).replace(/^\S+ ?/, '') || 'another instance';
 }
 
-function obstacle(name: string, holder: unknown, isOurs = false): string {
+function describeLockBlocker(name: string, holder: unknown, isOurs = false): string {
   if (holder === null) return `other callers are ahead in the queue for the lock ${name}`;
   if (isOurs) {
     return `this instance already holds the lock ${name}; a lock is not reentrant, so its callback cannot acquire it again`;
   }
-  return `the lock ${name} is held by ${whoOf(holder)}`;
+  return `the lock ${name} is held by ${holderName(holder)}`;
 }

@@ -6,7 +6,7 @@ import { defineMigrations, operate, sqlMigration } from '../../migrations/index.
 import { createClient } from '../client.ts';
 import type { Database, Lock } from '../types.ts';
 
-/** A program whose process can stand still. */
+/** An instance whose process can stand still. */
 function program(world: World, host: string): { database: Database; clock: ProcessClock } {
   const clock = new ProcessClock(world.scheduler);
   const { fleet, network } = world;
@@ -71,7 +71,7 @@ test('a process that stood still has lost its lock: its writes are refused, and 
     expect(await other.database.query('select who from done')).toHaveLength(1);
   }));
 
-test('a dead holder is noticed even by programs that wait only for a short time', () =>
+test('a dead holder is noticed even by instances that wait only for a short time', () =>
   story(67, async (world) => {
     const [dead, other] = [program(world, 'a'), program(world, 'b').database];
     const never = dead.database.lock('l', {}, () => new Promise<void>(() => undefined));
@@ -204,7 +204,7 @@ test('a lock that is granted while the database is being closed is released at o
     }
   }));
 
-test('programs that start after a holder has died know how long it has sent no heartbeat', () =>
+test('instances that start after a holder has died know how long it has sent no heartbeat', () =>
   story(69, async (world) => {
     const dead = program(world, 'a');
     const never = dead.database.lock('l', {}, () => new Promise<void>(() => undefined));
@@ -224,7 +224,7 @@ test('programs that start after a holder has died know how long it has sent no h
     expect(answers).toEqual(['TIMEOUT', 'free']);
   }));
 
-test('waiting programs are served in order, even if one program takes the lock again at once', () =>
+test('waiting instances are served in order, even if one instance takes the lock again at once', () =>
   story(70, async (world) => {
     const busy = program(world, 'a').database;
     const order: string[] = [];
@@ -253,7 +253,7 @@ test('waiting programs are served in order, even if one program takes the lock a
     expect(order.slice(0, 4)).toEqual(['a', 'b', 'c', 'd']);
   }));
 
-test('a long transaction of another program does not lose the lock, and does not alarm its holder', () =>
+test('a long transaction of another instance does not lose the lock, and does not alarm its holder', () =>
   story(75, async (world) => {
     const [holder, other, third] = ['a', 'b', 'c'].map((host) => program(world, host).database);
     await withTable(holder);
@@ -307,7 +307,7 @@ test.each([
   }),
 );
 
-/** Statements of programs with earlier builds of version 0.1.0. */
+/** Statements of instances with earlier builds of version 0.1.0. */
 const EARLIER = {
   take: `insert into __quorate_lock (name, holder, beat)
     select ?1, ?2, 0 where not exists (select 1 from __quorate_lock where name = ?1)`,
@@ -316,7 +316,7 @@ const EARLIER = {
   release: 'delete from __quorate_lock where token = ?',
 };
 
-test('programs of an earlier release take, keep and release the same locks', () =>
+test('instances of an earlier release take, keep and release the same locks', () =>
   story(77, async (world) => {
     const [now, earlier] = ['a', 'b'].map((host) => program(world, host).database);
     const look = async (): Promise<{ token: number; holder: string; beat: number }> => {

@@ -11,13 +11,13 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../types.ts';
-import { BEAT_MS, GIVE_UP_MS, Leases, LOST } from './lease.ts';
-import { explained, FENCE } from './tables.ts';
+import { GIVE_UP_MS, HEARTBEAT_MS, Leases, LOST } from './lease.ts';
+import { explainOlderLeader, FENCE } from './tables.ts';
 
 /** How long closing a database waits for callbacks that hold locks, in ms. */
 const CLOSE_MS = 5_000;
 /** Pause in ms before a failed heartbeat is retried. */
-const AGAIN_MS = 50;
+const RETRY_MS = 50;
 
 /** The locks that one database object holds. Each lock is held while its callback runs. */
 export class Locks extends Leases {
@@ -27,7 +27,7 @@ export class Locks extends Leases {
     name: string,
     { timeoutMs, signal }: LockOptions,
     run: (lock: Lock) => Promise<T>,
-    restMs?: number,
+    pauseMinMs?: number,
   ): Promise<T> {
     if (typeof run !== 'function') {
       const text =
@@ -35,7 +35,7 @@ export class Locks extends Leases {
       throw invalidArgument(text);
     }
     const isOurs = (): boolean => [...this.#held.keys()].some((held) => held.name === name);
-    const token = await this.take(name, { timeoutMs, signal, restMs, isOurs });
+    const token = await this.take(name, { timeoutMs, signal, pauseMinMs, isOurs });
     const lock = new HeldLock(this, name, token);
     const unlisten = onAbort(signal, () => {
       const cause: unknown = signal?.reason;
@@ -57,7 +57,7 @@ export class Locks extends Leases {
   override async close(): Promise<void> {
     const left = super.close();
     for (const lock of this.#held.keys()) lock.lose(closedError('database'));
-    const waiting = new Call(this.site.context.deadlines, Number.POSITIVE_INFINITY);
+    const waiting = new Call(this.database.context.deadlines, Number.POSITIVE_INFINITY);
     await waiting.sleep(CLOSE_MS, Promise.allSettled([left, ...this.#held.values()]));
   }
 }
@@ -68,14 +68,14 @@ class HeldLock implements Lock {
   readonly #leases: Leases;
   readonly #clock: Clock;
   readonly #controller = new AbortController();
-  #beat: Timer | undefined;
-  #end: Timer | undefined;
-  #isBeating = false;
-  #over = false;
+  #heartbeatTimer: Timer | undefined;
+  #giveUpTimer: Timer | undefined;
+  #isSendingHeartbeat = false;
+  #isReleased = false;
 
   constructor(leases: Leases, name: string, token: number) {
     this.#leases = leases;
-    this.#clock = leases.site.context.deadlines.clock;
+    this.#clock = leases.database.context.deadlines.clock;
     this.name = name;
     this.token = token;
   }
@@ -89,8 +89,8 @@ class HeldLock implements Lock {
   }
 
   async run<T>(work: (lock: Lock) => Promise<T>): Promise<T> {
-    this.#lives(this.#clock.now());
-    this.#beatLater();
+    this.#restartGiveUpTimer(this.#clock.now());
+    this.#scheduleHeartbeat();
     let wasHeld = false;
     let result: T;
     try {
@@ -103,59 +103,59 @@ class HeldLock implements Lock {
   }
 
   /** Restarts the timer that gives the lock up `GIVE_UP_MS` after `at`, the time of the last successful heartbeat. */
-  #lives(at: number): void {
-    if (this.#over) return;
-    this.#end?.cancel();
+  #restartGiveUpTimer(at: number): void {
+    if (this.#isReleased) return;
+    this.#giveUpTimer?.cancel();
     const leftMs = Math.max(0, at + GIVE_UP_MS - this.#clock.now());
-    this.#end = this.#clock.after(leftMs, () => this.lose(lost()));
+    this.#giveUpTimer = this.#clock.after(leftMs, () => this.lose(lost()));
   }
 
-  #beatLater(): void {
-    this.#beat = this.#clock.after(BEAT_MS, () => {
-      this.#beatLater();
-      if (this.#isBeating) void this.#listen().catch(() => undefined);
-      else void this.#giveSignOfLife();
+  #scheduleHeartbeat(): void {
+    this.#heartbeatTimer = this.#clock.after(HEARTBEAT_MS, () => {
+      this.#scheduleHeartbeat();
+      if (this.#isSendingHeartbeat) void this.#checkRecordedSilence().catch(() => undefined);
+      else void this.#sendHeartbeat();
     });
   }
 
-  async #giveSignOfLife(): Promise<void> {
-    this.#isBeating = true;
+  async #sendHeartbeat(): Promise<void> {
+    this.#isSendingHeartbeat = true;
     // Retry a failed heartbeat quickly. If a long transaction blocks the database, the heartbeat is then among the
     // first writes after it.
-    while (!this.#over) {
+    while (!this.#isReleased) {
       const sentAt = this.#clock.now();
       try {
-        if (await this.#leases.renew(this.token)) this.#lives(sentAt);
+        if (await this.#leases.renew(this.token)) this.#restartGiveUpTimer(sentAt);
         else this.lose(lost());
         break;
       } catch {
-        await pause(this.#clock, AGAIN_MS);
+        await pause(this.#clock, RETRY_MS);
       }
     }
-    this.#isBeating = false;
+    this.#isSendingHeartbeat = false;
   }
 
   /**
    * Keeps the lock while a long transaction blocks the holder's heartbeat. Waiters cannot write then either, so the
    * time without a heartbeat that they record stops growing. The holder restarts its give-up timer from that record.
    */
-  async #listen(): Promise<void> {
+  async #checkRecordedSilence(): Promise<void> {
     const sentAt = this.#clock.now();
     const silentMs = await this.#leases.silence(this.token);
     if (silentMs === undefined) this.lose(lost());
-    else this.#lives(sentAt - silentMs);
+    else this.#restartGiveUpTimer(sentAt - silentMs);
   }
 
   /** Aborts the lock's signal, to tell the callback that holds the lock to stop. Does not release the lock. */
   lose(reason: QuorateError): void {
-    if (!this.#over) this.#controller.abort(reason);
+    if (!this.#isReleased) this.#controller.abort(reason);
   }
 
   /** Releases the lock. Returns true if it is certain that nobody else has held the lock meanwhile. */
   async #release(): Promise<boolean> {
-    this.#over = true;
-    this.#beat?.cancel();
-    this.#end?.cancel();
+    this.#isReleased = true;
+    this.#heartbeatTimer?.cancel();
+    this.#giveUpTimer?.cancel();
     try {
       return await this.#leases.release(this.token);
     } catch {
@@ -171,7 +171,7 @@ class HeldLock implements Lock {
   async batch(statements: readonly BatchStatement[], options?: CallOptions): Promise<ResultSet[]> {
     const all = [this.fence, ...statements];
     try {
-      return (await this.#write(() => this.#leases.site.batch(all, 'write', options))).slice(1);
+      return (await this.#write(() => this.#leases.database.batch(all, 'write', options))).slice(1);
     } catch (error) {
       if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
       throw atStatement(error, Math.max(0, error.statementIndex - 1));
@@ -183,7 +183,7 @@ class HeldLock implements Lock {
     options?: TransactionOptions,
   ): Promise<T> {
     return this.#write(() =>
-      this.#leases.site.transaction(async (transaction) => {
+      this.#leases.database.transaction(async (transaction) => {
         await transaction.execute(this.fence);
         return await run(transaction);
       }, options),
@@ -191,14 +191,15 @@ class HeldLock implements Lock {
   }
 
   async #write<T>(write: () => Promise<T>): Promise<T> {
-    if (this.#over)
+    if (this.#isReleased)
       throw lost(
         ' because its callback has already returned: await every call inside the callback',
       );
     try {
       return await write();
     } catch (error) {
-      if (!(error instanceof QuorateError) || !error.message.includes(LOST)) throw explained(error);
+      if (!(error instanceof QuorateError) || !error.message.includes(LOST))
+        throw explainOlderLeader(error);
       const reason = lost();
       this.lose(reason);
       throw reason;

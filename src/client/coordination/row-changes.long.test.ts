@@ -106,7 +106,7 @@ test('a copy built from row changes stays equal to its table through killed lead
     let after = 0;
     let isOver = false;
     const follow = async (): Promise<void> => {
-      // Each round is another run of the program, which goes on where the last one ended.
+      // Each round is another run of the instance, which goes on where the last one ended.
       while (!isOver) {
         let left = 1 + (random.uint32() % 20);
         for await (const change of listener.changes({ rows: ['item'], after })) {

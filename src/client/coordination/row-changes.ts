@@ -8,14 +8,14 @@ import {
 } from '../../common/sql/index.ts';
 import { invalidArgument } from '../errors.ts';
 import type { RowChange, RowChangesOptions, Session } from '../types.ts';
-import { endable, type TableChanges } from './changes.ts';
-import { FeedNames, type Listened } from './feed-names.ts';
-import type { Site } from './lease.ts';
-import { PLAIN, type Position, positionAt, RowReader } from './row-reader.ts';
+import { cancellable, type TableChanges } from './changes.ts';
+import { FeedNames, type WatchedDatabase } from './feed-names.ts';
+import type { CoordinationDatabase } from './lease.ts';
+import { PLAIN, positionAt, type RowLogPosition, RowReader } from './row-reader.ts';
 import { checkTableNames, withoutSchema } from './table-names.ts';
 import { createTables } from './tables.ts';
 
-const FOUND = `
+const FIND_TABLE = `
   select name from sqlite_schema where type = 'table' and rootpage > 0 and lower(name) = lower(?1)`;
 const IS_LOGGED = `select 1 from sqlite_schema where type = 'trigger' and lower(tbl_name) = lower(?1) and name glob '${ROW_LOG}_*'`;
 const FIRST_ENTRY = `
@@ -23,19 +23,25 @@ const FIRST_ENTRY = `
   where not exists (select 1 from ${ROW_LOG})`;
 
 /** Turns on logging of changed rows for these tables. Returns the `after` for the changes that follow from now on. */
-export async function logRows(database: Listened, names: readonly string[]): Promise<number> {
+export async function logRows(
+  database: WatchedDatabase,
+  names: readonly string[],
+): Promise<number> {
   const { anchor } = await startLogging(database, names.map(withoutSchema));
   return anchor;
 }
 
 /** Turns on logging of changed rows for these tables, and returns the position at the end of the log. */
-async function startLogging(database: Listened, given: readonly string[]): Promise<Position> {
+async function startLogging(
+  database: WatchedDatabase,
+  given: readonly string[],
+): Promise<RowLogPosition> {
   const names = await FeedNames.read(database);
   const tables = given.map((table) => names.stored(table));
   for (const table of tables) {
     const isLogged = async () => (await database.first(IS_LOGGED, [table])) !== undefined;
     if (await isLogged()) continue;
-    const found = await database.first<{ name: string }>(FOUND, [table]);
+    const found = await database.first<{ name: string }>(FIND_TABLE, [table]);
     if (found === undefined) {
       throw new QuorateError(
         'NO_SUCH_TABLE',
@@ -59,7 +65,7 @@ async function startLogging(database: Listened, given: readonly string[]): Promi
 
 /** Yields changed rows, which the leader logs in the transactions that change them (`core/engine/row-log.ts`). */
 export function followRows(
-  database: Site,
+  database: CoordinationDatabase,
   changes: TableChanges,
   options: RowChangesOptions,
 ): AsyncIterableIterator<RowChange> {
@@ -74,18 +80,18 @@ export function followRows(
   }
   const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.
-  const started = changes.patiently(options.signal, () => startLogging(database, given));
+  const started = changes.retryRead(options.signal, () => startLogging(database, given));
   started.catch(() => undefined);
 
   async function* follow(signal: AbortSignal): AsyncGenerator<RowChange, void, undefined> {
     let position = await started;
     // Get the current commit index, so that later reads use only replicas that have the entry at the position.
-    const { index } = await changes.patiently(signal, () =>
+    const { index } = await changes.retryRead(signal, () =>
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );
     let session = changes.sessionAt(index);
     const readNames = (): Promise<FeedNames> =>
-      changes.patiently(signal, () => FeedNames.read(database, session, { signal }));
+      changes.retryRead(signal, () => FeedNames.read(database, session, { signal }));
     let names = await readNames();
     const tables = given.map((table) => names.stored(table));
     const shapes = new Set<string>();
@@ -101,13 +107,14 @@ export function followRows(
         yield { index, table: names.nameOf(table, given), ...rows };
       }
     }
-    if (after === 0) yield* translated(present(session, names, tables, position.anchor, signal));
+    if (after === 0)
+      yield* translated(existingRows(session, names, tables, position.anchor, signal));
     else if (after !== undefined) {
-      position = await changes.patiently(signal, () => positionAt(session, tables, after));
+      position = await changes.retryRead(signal, () => positionAt(session, tables, after));
     }
     const reader = new RowReader(tables, position, (warning) => database.context.warn?.(warning));
     for (;;) {
-      const page = await changes.patiently(signal, () => reader.next(session, signal));
+      const page = await changes.retryRead(signal, () => reader.next(session, signal));
       yield* translated(page.changes);
       // Wait for any write, not only for one that changes the pages of these tables: a row that is inserted and deleted
       // again, or updated to the same values, has entries too.
@@ -115,11 +122,11 @@ export function followRows(
     }
   }
 
-  return endable(follow, options.signal);
+  return cancellable(follow, options.signal);
 }
 
 /** Yields all existing rows as inserts. Only the last gets a resume position (`index`): a scan cannot be resumed. */
-async function* present(
+async function* existingRows(
   session: Session,
   names: FeedNames,
   tables: readonly string[],
@@ -129,7 +136,8 @@ async function* present(
   let before: RowChange | undefined;
   for (const wanted of tables) {
     // Report the table's name as the schema spells it, like later changes do, even if the caller used another case.
-    const { name: table = wanted } = (await session.first<{ name: string }>(FOUND, [wanted])) ?? {};
+    const { name: table = wanted } =
+      (await session.first<{ name: string }>(FIND_TABLE, [wanted])) ?? {};
     const all = `select * from ${quoteIdentifier(names.nameOf(table, []))}`;
     for await (const row of session.stream(all, [], { ...PLAIN, signal })) {
       if (before !== undefined) yield before;

@@ -2,7 +2,7 @@ import { fromHexadecimal, QuorateError, type Value } from '../../common/base/ind
 import { LOGGED, ROW_LOG, sameName, TOMBSTONES_VALID } from '../../common/sql/index.ts';
 import { rowsAs } from '../rows/results.ts';
 import type { Database, PlainRow, RowChange, Session } from '../types.ts';
-import { isMissing } from './tables.ts';
+import { isMissingInternalTable } from './tables.ts';
 
 /* Reads the row log, whose entries `common/sql/row-log.ts` describes. */
 
@@ -11,19 +11,19 @@ export const PLAIN = { rows: 'plain', integers: 'auto' } as const;
 const PAGE_ENTRIES = 200;
 
 /** Whether an entry is about one of the listener's tables, which `:tables` lists as JSON. */
-const IS_OURS = `name collate nocase in (
+const IS_WATCHED = `name collate nocase in (
   select value from json_each(:tables) union all select '${LOGGED}' || value from json_each(:tables))`;
 /** The number of the newest deleted entry of the listener's tables, if that is known. */
-const FORGOTTEN = `
-  select -min(number) from ${ROW_LOG} where number < 0 and number > ${TOMBSTONES_VALID} and ${IS_OURS}
+const NEWEST_DELETED = `
+  select -min(number) from ${ROW_LOG} where number < 0 and number > ${TOMBSTONES_VALID} and ${IS_WATCHED}
   and exists (select 1 from ${ROW_LOG} where number = ${TOMBSTONES_VALID})`;
 const NEWEST = `select ifnull(max(number), 0) from ${ROW_LOG}`;
 /** An entry that is not in the log is its own anchor: it may have been lost in a restore, with others before it. */
 const POSITION = `
   with last(number) as (select ifnull(:after, (${NEWEST})))
   select number as cursor, iif(number not in (select number from ${ROW_LOG}), number, coalesce(
-    (select number from ${ROW_LOG} where number between 1 and last.number and ${IS_OURS} order by number desc limit 1),
-    (${FORGOTTEN}),
+    (select number from ${ROW_LOG} where number between 1 and last.number and ${IS_WATCHED} order by number desc limit 1),
+    (${NEWEST_DELETED}),
     number
   )) as anchor from last`;
 /** A table of the listener that no longer exists, unless an unread entry says that it was dropped. */
@@ -43,14 +43,14 @@ const RENAME = `
 /** The next entries, each with the state of the log, so that both are read from the same version of the database. */
 const PAGE = `
   with state as materialized (
-    select :after in (select number from ${ROW_LOG}) or :after is (${FORGOTTEN}) as isKnown,
+    select :after in (select number from ${ROW_LOG}) or :after is (${NEWEST_DELETED}) as isKnown,
       (${NEWEST}) as newest, (${VANISHED}) as vanished, (${REUSED}) as reused)
   select state.*, number, name, columns, old, new from state
-  left join ${ROW_LOG} on isKnown and number > :after and ${IS_OURS}
+  left join ${ROW_LOG} on isKnown and number > :after and ${IS_WATCHED}
   order by number limit ${PAGE_ENTRIES}`;
 
 /** Where a listener is in the log. */
-export interface Position {
+export interface RowLogPosition {
   /** The number of the newest entry that the listener has passed, of any table. */
   readonly cursor: number;
   /**
@@ -100,9 +100,9 @@ export async function positionAt(
   reader: Pick<Database, 'query'>,
   tables: readonly string[],
   after?: number,
-): Promise<Position> {
+): Promise<RowLogPosition> {
   const values = { tables: JSON.stringify(tables), after: after ?? null };
-  const [position] = await reader.query<Position>(POSITION, values, PLAIN);
+  const [position] = await reader.query<RowLogPosition>(POSITION, values, PLAIN);
   return position;
 }
 
@@ -114,12 +114,12 @@ export class RowReader {
   readonly #formerNames = new Map<string, string>();
   /** Numbers of the markers of the renames that were followed. */
   readonly #followed = new Set<number>();
-  #position: Position;
+  #position: RowLogPosition;
   readonly #warn: (warning: QuorateError) => void;
 
   constructor(
     tables: readonly string[],
-    position: Position,
+    position: RowLogPosition,
     warn: (warning: QuorateError) => void,
   ) {
     this.#tables = tables;
@@ -163,7 +163,7 @@ export class RowReader {
       const { rows, index } = await session.execute(PAGE, values, { integers: 'auto', signal });
       return { rows: rowsAs<PageRow>(rows), index };
     } catch (error) {
-      throw isMissing(error)
+      throw isMissingInternalTable(error)
         ? lost(`the table that records row changes (${ROW_LOG}) was dropped`)
         : error;
     }

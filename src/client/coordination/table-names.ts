@@ -28,7 +28,7 @@ export function withoutSchema(name: string): string {
 }
 
 /** Given the tables that have changed, returns which of the tables and views that a listener watches are affected. */
-export type ToldBy = (changed: readonly string[]) => readonly string[];
+export type AffectedBy = (changed: readonly string[]) => readonly string[];
 
 /**
  * Maps the names that a listener gives to the tables that store their rows. The two differ for views, full-text tables
@@ -37,7 +37,7 @@ export type ToldBy = (changed: readonly string[]) => readonly string[];
 export function tableNames(
   wanted: readonly string[],
   rows: readonly Row[],
-): { readonly unknown: readonly string[]; readonly toldBy: ToldBy } {
+): { readonly unknown: readonly string[]; readonly affectedBy: AffectedBy } {
   const definitions = new Map<string, Definition>();
   for (const { name, rootpage, sql } of rows) {
     const text = Number(rootpage) > 0 ? '' : String(sql).toLowerCase();
@@ -45,21 +45,21 @@ export function tableNames(
   }
   definitions.set(SCHEMA, { name: SCHEMA, text: '' });
   const unknown: string[] = [];
-  const listened = wanted.map((given) => {
+  const watched = wanted.map((given) => {
     const name = withoutSchema(given);
     const definition = definitions.get(name.toLowerCase());
     if (definition === undefined) unknown.push(given);
     const sources = definition && sourcesOf(name.toLowerCase(), definitions);
     return { name: definition?.name ?? name, sources };
   });
-  const toldBy: ToldBy = (changed) => {
-    if (changed.includes(SCHEMA)) return listened.map(({ name }) => name);
-    const told = changed.flatMap((table) =>
-      listened.filter(({ sources }) => sources?.has(table.toLowerCase())),
+  const affectedBy: AffectedBy = (changed) => {
+    if (changed.includes(SCHEMA)) return watched.map(({ name }) => name);
+    const affected = changed.flatMap((table) =>
+      watched.filter(({ sources }) => sources?.has(table.toLowerCase())),
     );
-    return [...new Set(told.map(({ name }) => name))];
+    return [...new Set(affected.map(({ name }) => name))];
   };
-  return { unknown, toldBy };
+  return { unknown, affectedBy };
 }
 
 /** Returns a table or view together with all tables that it may read. May include too many, but never too few. */
@@ -69,8 +69,8 @@ function sourcesOf(first: string, definitions: ReadonlyMap<string, Definition>):
     const text = definitions.get(name)?.text ?? '';
     if (text === '') continue;
     for (const other of definitions.keys()) {
-      const isBehind = other.startsWith(`${name}_`) || text.includes(other);
-      if (isBehind && !isInternalName(other)) sources.add(other);
+      const isSource = other.startsWith(`${name}_`) || text.includes(other);
+      if (isSource && !isInternalName(other)) sources.add(other);
     }
   }
   return sources;

@@ -17,7 +17,7 @@ export async function withTables<T>(
   try {
     return await run();
   } catch (error) {
-    if (!isMissing(error)) throw explained(error);
+    if (!isMissingInternalTable(error)) throw explainOlderLeader(error);
   }
   await createTables(database, tables);
   return await run();
@@ -27,16 +27,18 @@ export async function createTables(
   database: Pick<Database, 'batch'>,
   tables: readonly BatchStatement[],
 ): Promise<void> {
-  await database.batch(tables, 'write').catch((error: unknown) => Promise.reject(explained(error)));
+  await database
+    .batch(tables, 'write')
+    .catch((error: unknown) => Promise.reject(explainOlderLeader(error)));
 }
 
 /** Returns whether the error says that an internal table (`__quorate_*`) does not exist. */
-export function isMissing(error: unknown): boolean {
+export function isMissingInternalTable(error: unknown): boolean {
   return error instanceof QuorateError && MISSING.test(error.message);
 }
 
 /** Turns RESERVED_TABLE into NOT_SUPPORTED: a leader of an earlier release refuses writes to `__quorate_*` tables. */
-export function explained(error: unknown): unknown {
+export function explainOlderLeader(error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'RESERVED_TABLE') return error;
   const text =
     'the leader runs an older release of Quorate that does not support locks, scheduled jobs or idempotency keys: upgrade it first';

@@ -24,11 +24,17 @@ import {
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { failureDetails, NotAnswered, transactionAborted, withoutTransaction } from '../errors.ts';
-import type { LinkStream, Place, Run, RunEnd, StreamOptions } from '../links/link.ts';
+import type {
+  Endpoint,
+  LinkStream,
+  RunRequest,
+  RunResponse,
+  StreamOptions,
+} from '../links/link.ts';
 import { isRead } from '../links/statement-effects.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
-import type { InProcessNode, LocalAnswer, LocalTransaction } from './node.ts';
+import type { InProcessNode, LocalStatementResult, LocalTransaction } from './node.ts';
 
 /** A granted write lock, with the log index and the application's schema version at which it was granted. */
 export interface Loan {
@@ -47,7 +53,7 @@ export interface KeptLoan extends Loan {
 export interface Borrower {
   readonly node: InProcessNode;
   /** Whether a request begins a transaction on this thread or, if one is open (`isBorrowed`), runs in it. */
-  takes(run: Run, isBorrowed: boolean): boolean;
+  takes(run: RunRequest, isBorrowed: boolean): boolean;
   keep(database: string, loan: KeptLoan): void;
   take(database: string): KeptLoan | undefined;
   /** Returns a promise if statements have occupied the thread for so long that timers and sockets must run first. */
@@ -69,7 +75,7 @@ export class BorrowingStream implements LinkStream {
   readonly #options: StreamOptions;
   #stream: LinkStream;
   /** True if the leader is this process's node. */
-  readonly #isOwn: boolean;
+  readonly #isLeaderLocal: boolean;
   #state: BorrowState = 'ended';
   /** The open transaction, while it runs on this thread. */
   #transaction: LocalTransaction | undefined;
@@ -77,7 +83,7 @@ export class BorrowingStream implements LinkStream {
   /** Proof that the leader still led after BEGIN (M6). It is owed once the caller has seen that rows were changed. */
   #proof: 'none' | 'owed' | 'given' = 'none';
   /** True if no statement has run outside a transaction, so the next transaction may reuse the leader's connection. */
-  #isPlain = true;
+  #isStateless = true;
   /** True if the write lock was kept for the next transaction, in which case `close` leaves `#stream` open. */
   #isKept = false;
   /** Time of the last message to the leader about the transaction, and the timer for the next one. */
@@ -90,21 +96,21 @@ export class BorrowingStream implements LinkStream {
   #boundary: Promise<void> | undefined;
 
   constructor(borrower: Borrower, stream: LinkStream, options: StreamOptions) {
-    this.#isOwn = sameAddress(stream.place.address, borrower.node.address);
+    this.#isLeaderLocal = sameAddress(stream.endpoint.address, borrower.node.address);
     this.#borrower = borrower;
     this.#stream = stream;
     this.#options = options;
   }
 
-  get place(): Place {
-    return this.#stream.place;
+  get endpoint(): Endpoint {
+    return this.#stream.endpoint;
   }
 
   get closed(): boolean {
     return this.#stream.closed;
   }
 
-  run(run: Run, call: Call): Promise<RunEnd> {
+  run(run: RunRequest, call: Call): Promise<RunResponse> {
     const before = this.#boundary;
     const begins = this.#borrower.takes(run, false);
     const end = run.kind === 'statement' ? plainEnd(run.statements[0].sql) : undefined;
@@ -127,18 +133,18 @@ export class BorrowingStream implements LinkStream {
 
   /** Turns a request into an event of the protocol. */
   async #serve(
-    run: Run,
+    run: RunRequest,
     call: Call,
     begins: boolean,
     end: 'commit' | 'rollback' | undefined,
-  ): Promise<RunEnd> {
+  ): Promise<RunResponse> {
     const transaction = this.#transaction;
     if (transaction === undefined) {
       if (begins) {
         this.#state = 'reading';
         return this.#step('needs-lock', run, call);
       }
-      this.#isPlain = false;
+      this.#isStateless = false;
       return this.#stream.run(run, call);
     }
     call.check();
@@ -152,10 +158,10 @@ export class BorrowingStream implements LinkStream {
 
   #step(
     event: BorrowEvent,
-    run: Run,
+    run: RunRequest,
     call: Call,
     collected?: CollectedChanges,
-  ): RunEnd | Promise<RunEnd> {
+  ): RunResponse | Promise<RunResponse> {
     const { action, state } = nextStep(this.#state, event);
     this.#state = state;
     switch (action) {
@@ -191,7 +197,7 @@ export class BorrowingStream implements LinkStream {
     return error instanceof QuorateError ? withoutTransaction(error) : error;
   }
 
-  #end(inTransaction: boolean, results: RunEnd['results']): RunEnd {
+  #end(inTransaction: boolean, results: RunResponse['results']): RunResponse {
     const { id, address } = this.#borrower.node;
     const { index } = must(this.#loan);
     return { index, executedBy: { id, address }, inTransaction, results };
@@ -199,7 +205,7 @@ export class BorrowingStream implements LinkStream {
 
   // — borrowing the write lock —
 
-  async #borrow(run: Run, call: Call): Promise<RunEnd> {
+  async #borrow(run: RunRequest, call: Call): Promise<RunResponse> {
     this.#proof = 'none';
     this.#reportedAt = call.clock.now();
     if (this.#resumes(run)) return this.#step('granted', run, call);
@@ -216,8 +222,9 @@ export class BorrowingStream implements LinkStream {
   }
 
   /** Begins the transaction with the write lock that the previous one has kept, if there is one. */
-  #resumes({ database, declaration }: Run): boolean {
-    const kept = this.#isPlain && this.#isOwn ? this.#borrower.take(database) : undefined;
+  #resumes({ database, declaration }: RunRequest): boolean {
+    const kept =
+      this.#isStateless && this.#isLeaderLocal ? this.#borrower.take(database) : undefined;
     if (kept === undefined) return false;
     const isSame = kept.declaration === declaration && kept.idleMs === this.#options.idleMs;
     this.#transaction = isSame ? this.#borrower.node.resume(database, kept.grant) : undefined;
@@ -234,11 +241,11 @@ export class BorrowingStream implements LinkStream {
   async #beginOn(
     grant: Grant,
     index: LogIndex,
-    { database }: Run,
+    { database }: RunRequest,
     call: Call,
   ): Promise<LocalTransaction | undefined> {
     const { node } = this.#borrower;
-    if (this.#isOwn) return node.begin(database, grant);
+    if (this.#isLeaderLocal) return node.begin(database, grant);
     const following = node.follow(database, grant, index);
     const followed = await call.race(following).catch((error: unknown) => {
       // The caller has timed out or aborted. If the local transaction still starts later, roll it back.
@@ -251,14 +258,14 @@ export class BorrowingStream implements LinkStream {
 
   // — statements —
 
-  #runHere(run: Run, call: Call): RunEnd | Promise<RunEnd> {
+  #runHere(run: RunRequest, call: Call): RunResponse | Promise<RunResponse> {
     const transaction = must(this.#transaction);
     requireStack();
     // The node reports INTEGER_RANGE, since its error says whether a write with RETURNING has taken effect.
     const accepts = run.integers === INTEGER_READERS.number ? hasNoBigint : undefined;
     const answer = this.#inFork(() => transaction.run(localQuery(run), accepts));
     if (answer === undefined) return this.#step('declined', run, call);
-    if (!this.#isOwn) this.#reportActivity(run, call);
+    if (!this.#isLeaderLocal) this.#reportActivity(run, call);
     if (this.#proof !== 'given') this.#proof = 'owed';
     const mustProve = this.#proof === 'owed' && needsProof(answer.result);
     const wait = mustProve ? this.#prove(run, call) : this.#borrower.giveWay(call);
@@ -266,7 +273,10 @@ export class BorrowingStream implements LinkStream {
     return wait.then(() => this.#deliver(answer, run));
   }
 
-  #deliver({ taken: { columns, rows }, result }: LocalAnswer, run: Run): RunEnd {
+  #deliver(
+    { taken: { columns, rows }, result }: LocalStatementResult,
+    run: RunRequest,
+  ): RunResponse {
     if (columns.length > 0) run.rows?.()(0, columns, rows, NOTHING);
     return this.#end(true, [result]);
   }
@@ -275,14 +285,14 @@ export class BorrowingStream implements LinkStream {
    * Lets a remote leader know that a statement has run, or it would give the write lock to a waiting writer. A message
    * is sent at most a few times within the idle limit. A statement in between is reported when the next one is due.
    */
-  #reportActivity(run: Run, call: Call): void {
+  #reportActivity(run: RunRequest, call: Call): void {
     if (this.#keepAlive !== undefined) return;
     const { grant } = must(this.#loan);
     const idleMs = grant.idleMs || this.#options.idleMs || LIMITS.transactionIdleMs;
     const leftMs = this.#reportedAt + idleMs / KEEP_ALIVES_PER_LIMIT - call.clock.now();
     const report = (): void => {
       this.#keepAlive = undefined;
-      const own = call.outliving(idleMs);
+      const own = call.detached(idleMs);
       this.#askLeader(run, own)
         .catch(NOTHING)
         .finally(() => own.finish());
@@ -291,19 +301,19 @@ export class BorrowingStream implements LinkStream {
     else this.#keepAlive = call.clock.after(leftMs, report);
   }
 
-  async #askLeader(run: Run, call: Call): Promise<void> {
+  async #askLeader(run: RunRequest, call: Call): Promise<void> {
     this.#reportedAt = call.clock.now();
     await this.#send(noChanges(must(this.#loan).grant), 'ask', run, call);
   }
 
   /** Confirms that the node which granted the write lock is still the leader. Throws if that is not certain. */
-  async #prove(run: Run, call: Call): Promise<void> {
-    if (!this.#isOwn) await this.#askLeader(run, call);
+  async #prove(run: RunRequest, call: Call): Promise<void> {
+    if (!this.#isLeaderLocal) await this.#askLeader(run, call);
     else if ((await this.#confirm(run, call)) === undefined) await this.#step('lost', run, call);
     this.#proof = 'given';
   }
 
-  async #confirm(run: Run, call: Call): Promise<LogIndex | undefined> {
+  async #confirm(run: RunRequest, call: Call): Promise<LogIndex | undefined> {
     const { node } = this.#borrower;
     const { epoch } = must(this.#loan).grant;
     try {
@@ -317,11 +327,11 @@ export class BorrowingStream implements LinkStream {
 
   // — the end of the transaction on this thread —
 
-  async #propose(changes: TransactionChanges, run: Run, call: Call): Promise<RunEnd> {
+  async #propose(changes: TransactionChanges, run: RunRequest, call: Call): Promise<RunResponse> {
     const transaction = must(this.#detach());
     let event: BorrowEvent = 'lost';
     try {
-      const end = this.#isPlain && this.#isOwn ? 'commit and keep' : 'commit';
+      const end = this.#isStateless && this.#isLeaderLocal ? 'commit and keep' : 'commit';
       const { grant, ...done } = await this.#send(changes, end, run, call);
       event = 'accepted';
       const { declaration } = run;
@@ -339,9 +349,13 @@ export class BorrowingStream implements LinkStream {
     }
   }
 
-  async #release(run: Run, call: Call, collected: CollectedChanges | undefined): Promise<RunEnd> {
+  async #release(
+    run: RunRequest,
+    call: Call,
+    collected: CollectedChanges | undefined,
+  ): Promise<RunResponse> {
     // A connection that outlives the transaction ends it at the leader, which then proves its leadership by itself.
-    if (!this.#isPlain) return this.#move(run, call, collected);
+    if (!this.#isStateless) return this.#move(run, call, collected);
     try {
       if (this.#proof === 'owed') await this.#prove(run, call);
     } finally {
@@ -354,7 +368,11 @@ export class BorrowingStream implements LinkStream {
    * Hands the pages changed on this thread to the leader, which continues the transaction with the request `run`. The
    * pages and the request are sent back to back, so that no other request comes between them.
    */
-  async #move(run: Run, call: Call, collected: CollectedChanges | undefined): Promise<RunEnd> {
+  async #move(
+    run: RunRequest,
+    call: Call,
+    collected: CollectedChanges | undefined,
+  ): Promise<RunResponse> {
     const transaction = must(this.#transaction);
     const changes = (collected ?? this.#inFork(() => transaction.leave()))?.changes;
     this.#detach()?.end(false);
@@ -367,7 +385,12 @@ export class BorrowingStream implements LinkStream {
   }
 
   /** Sends changes in place of the statements of `run`. Drops the row with which an older leader answers 'go on'. */
-  #send(changes: TransactionChanges, end: ChangesEnd, run: Run, call: Call): Promise<RunEnd> {
+  #send(
+    changes: TransactionChanges,
+    end: ChangesEnd,
+    run: RunRequest,
+    call: Call,
+  ): Promise<RunResponse> {
     const work = { action: 'changes', changes, end } as const;
     return this.#stream.run({ ...run, changes: work, inTransaction: false, rows: undefined }, call);
   }
@@ -390,7 +413,7 @@ export class BorrowingStream implements LinkStream {
   close(): void {
     const transaction = this.#detach();
     transaction?.end(false);
-    const loan = this.#isPlain && this.#isOwn ? this.#loan : undefined;
+    const loan = this.#isStateless && this.#isLeaderLocal ? this.#loan : undefined;
     if (loan !== undefined && transaction?.keepTurn()) this.#keep(loan);
     if (!this.#isKept) this.#stream.close();
   }

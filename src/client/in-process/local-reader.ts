@@ -1,6 +1,6 @@
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { closedError } from '../errors.ts';
-import type { Run, StatementText } from '../links/link.ts';
+import type { RunRequest, StatementText } from '../links/link.ts';
 import { checkOptions, NO_OPTIONS } from '../options.ts';
 import {
   INTEGER_READERS,
@@ -26,9 +26,9 @@ export type LocalMode = 'statement' | 'snapshot';
 
 export interface LocalPages {
   /**
-   * Opens a view of the local replica. Throws DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. `declaration` is the program's
-   * schema version ('' = none), which is checked once in mode 'snapshot' and otherwise for each statement. That check
-   * throws SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED or SCHEMA_UNDECLARED.
+   * Opens a view of the local replica. Throws DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. `declaration` is the
+   * application's schema version ('' = none), which is checked once in mode 'snapshot' and otherwise for each
+   * statement. That check throws SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED or SCHEMA_UNDECLARED.
    */
   open(database: string, mode: LocalMode, declaration: string): LocalView;
 }
@@ -40,7 +40,10 @@ export interface LocalQuery extends StatementText {
 }
 
 /** Converts a single-statement request into a query for the replica in this process. */
-export function localQuery({ statements: [{ sql, parameters }], integers }: Run): LocalQuery {
+export function localQuery({
+  statements: [{ sql, parameters }],
+  integers,
+}: RunRequest): LocalQuery {
   const bigints = integers === INTEGER_READERS.bigint;
   return { sql, parameters, bigints, rowsMax: Number.POSITIVE_INFINITY };
 }

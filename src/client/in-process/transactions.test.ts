@@ -4,37 +4,37 @@ import { TestClock } from '../../../test/fakes/test-clock.ts';
 import { Deadlines, logIndex } from '../../common/base/index.ts';
 import { type Grant, NO_RESULT } from '../../common/wire/index.ts';
 import { Call, pause } from '../call.ts';
-import type { LinkStream, Place, Run, RunEnd } from '../links/link.ts';
+import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';
 import { InProcessTransactions } from './transactions.ts';
 
 const IDLE_MS = 700;
 const GRANT = { turn: 1, epoch: 1, sequence: 1, idleMs: IDLE_MS } as Grant;
-const runOf = (sql: string): Run =>
-  ({ kind: 'statement', statements: [{ sql }] }) as unknown as Run;
+const runOf = (sql: string): RunRequest =>
+  ({ kind: 'statement', statements: [{ sql }] }) as unknown as RunRequest;
 const BEGIN = runOf('begin immediate');
 
 /** Opens a stream from a follower to a leader that grants the write lock. `hear` gets each request that is sent. */
 function openOnFollower(
   follow: InProcessNode['follow'],
-  hear: (run: Run) => void = () => undefined,
+  hear: (run: RunRequest) => void = () => undefined,
 ): LinkStream {
   const node: Partial<InProcessNode> = { address: '127.0.0.1:9002', follow };
   const leader: Partial<LinkStream> = {
     run: async (run) => {
       hear(run);
       const grant = run.borrows === true ? GRANT : undefined;
-      return { index: logIndex(7), inTransaction: true, grant } as RunEnd;
+      return { index: logIndex(7), inTransaction: true, grant } as RunResponse;
     },
     close: () => undefined,
   };
-  const place: Partial<Place> = {
+  const place: Partial<Endpoint> = {
     protocol: 'extension',
     address: '127.0.0.1:9001',
-    openStream: () => ({ ...leader, place }) as LinkStream,
+    openStream: () => ({ ...leader, endpoint: place }) as LinkStream,
   };
   const options = { database: 'app', readOnly: false, idleMs: 0 };
-  return new InProcessTransactions(node as InProcessNode).openStream(place as Place, options);
+  return new InProcessTransactions(node as InProcessNode).openStream(place as Endpoint, options);
 }
 
 test('a cancelled BEGIN whose follower is catching up leaves no transaction behind', async () => {
@@ -72,7 +72,7 @@ test.each([[[50]], [[170, 690]], [[690]]])(
       async () => ({ transaction: transaction as LocalTransaction, isProven: true }),
       () => heardAt.push(clock.now()),
     );
-    const send = (run: Run) => clock.until(stream.run(run, new Call(deadlines, 60_000)));
+    const send = (run: RunRequest) => clock.until(stream.run(run, new Call(deadlines, 60_000)));
     await send(BEGIN);
     const beganAt = clock.now();
     for (let i = 0; i < 40; i++) {

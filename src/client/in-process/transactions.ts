@@ -1,6 +1,6 @@
 import { FastPaths } from '../../common/paths/index.ts';
 import { type Call, pause } from '../call.ts';
-import type { LinkStream, Place, Run, StreamOptions } from '../links/link.ts';
+import type { Endpoint, LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 import { type Borrower, BorrowingStream, type KeptLoan } from './borrowing-stream.ts';
 import { type InProcessNode, statementOf } from './node.ts';
 
@@ -29,13 +29,13 @@ export class InProcessTransactions implements Borrower {
   }
 
   /** Opens a stream (an SQLite connection at the leader). If possible, its write transactions run on this thread. */
-  openStream(place: Place, options: StreamOptions): LinkStream {
-    const stream = place.openStream(options);
-    if (options.readOnly || place.protocol !== 'extension') return stream;
+  openStream(endpoint: Endpoint, options: StreamOptions): LinkStream {
+    const stream = endpoint.openStream(options);
+    if (options.readOnly || endpoint.protocol !== 'extension') return stream;
     return new BorrowingStream(this, stream, options);
   }
 
-  takes(run: Run, isBorrowed: boolean): boolean {
+  takes(run: RunRequest, isBorrowed: boolean): boolean {
     if (run.kind !== 'statement') return false;
     const situation = isBorrowed ? 'borrowed' : 'leader';
     return this.#paths.takes('application-transaction', statementOf(run), situation);

@@ -7,12 +7,12 @@ import {
   NotAnswered,
   notExecuted,
   tlsRefusal,
-  undecided,
   withOutcome,
+  withUnknownOutcome,
 } from '../errors.ts';
 import type { ReadFrom } from '../types.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
-import type { Link, Place } from './link.ts';
+import type { Endpoint, Link } from './link.ts';
 
 /** Number of retries without delay after a redirect to the leader or a failed connection. Later ones back off. */
 const IMMEDIATE_RETRIES = 2;
@@ -27,7 +27,7 @@ export interface Task {
   readonly repeatable?: (() => boolean) | undefined;
 }
 
-export type Attempt<T> = (place: Place) => Promise<T>;
+export type Attempt<T> = (endpoint: Endpoint) => Promise<T>;
 
 /**
  * Runs a request on a suitable node, and retries it on another node after a failure, until the caller's deadline or
@@ -54,7 +54,7 @@ export class Dispatcher {
         link ??= await (address === undefined ? tracker.leader(call) : tracker.link(address, call));
         return await attempt(link);
       } catch (error) {
-        const reason = this.#judge(error, task, link, call);
+        const reason = this.#retryOrThrow(error, task, link, call);
         const tried = link?.address ?? address;
         if (tried !== undefined) failed.push(tried);
         call.lastFailure = reason;
@@ -78,7 +78,7 @@ export class Dispatcher {
   }
 
   /** Decides whether to retry a failed attempt. Returns its error if so, and otherwise throws the caller's error. */
-  #judge(error: unknown, task: Task, link: Link | undefined, call: Call): Error {
+  #retryOrThrow(error: unknown, task: Task, link: Link | undefined, call: Call): Error {
     if (error instanceof NotAnswered) {
       if (link?.closed) this.#tracker.onLost(link.address);
       const refusal = isOneServer(task.readFrom) ? tlsRefusal(error) : undefined;
@@ -92,7 +92,9 @@ export class Dispatcher {
     if (call.ended !== undefined && isInterruption(error)) {
       if (!task.write) throw call.ended;
       const outcome = hasEffects(error) ? 'unknown' : (error.outcome ?? 'unknown');
-      throw outcome === 'unknown' ? undecided(call.ended) : withOutcome(call.ended, outcome, false);
+      throw outcome === 'unknown'
+        ? withUnknownOutcome(call.ended)
+        : withOutcome(call.ended, outcome, false);
     }
     if (error.code === 'NOT_LEADER') this.#tracker.onRefused(link.address, error.leader);
     if (task.repeatable?.() === false || !mayRepeat(error, task.write)) throw error;

@@ -10,7 +10,7 @@ import {
 import { type ExtensionRequest, ExtensionRowsReader } from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { NotAnswered } from '../errors.ts';
-import type { RowsHandler, Run } from './link.ts';
+import type { RowsHandler, RunRequest } from './link.ts';
 import type {
   FinalResponse,
   Pending,
@@ -28,7 +28,7 @@ export class Goodbye extends Error {
 /** Extra wait after a request's deadline for the server's answer, which tells whether a write was committed. */
 const ANSWER_GRACE_MS = 250;
 /** Time in ms that `close` waits for the server's answer to a write that it has cancelled. */
-export const WITHDRAW_MS = 2_000;
+export const CANCEL_ANSWER_MS = 2_000;
 const NOTHING = (): void => undefined;
 
 export interface ExchangePort {
@@ -56,17 +56,17 @@ export class Exchange implements Pending, Waiter, EndListener {
   /** Id of the request on its connection; 0 = not sent yet. */
   request = 0;
   readonly #port: ExchangePort;
-  readonly #run: Run | undefined;
+  readonly #run: RunRequest | undefined;
   readonly #handler: RowsHandler | undefined;
   readonly #readers: ExtensionRowsReader[] = [];
   /** Saves `call.explain` (the text for a TIMEOUT error), which is replaced for as long as the request is queued. */
-  #explainBefore: (() => string) | undefined;
+  #describeWaitBefore: (() => string) | undefined;
   #grace: Timer | undefined;
   /** Number of row batches that were delivered to the caller but not yet consumed. */
-  #untaken = 0;
-  #since = 0;
+  #unreadBatches = 0;
+  #unreadSince = 0;
   /** Whether back-pressure is off: the server may send more batches even if the caller does not consume them. */
-  #isAwaited = false;
+  #buffersAll = false;
   /** Error from decoding the rows, such as INTEGER_RANGE. Once it is set, further rows are dropped. */
   refused: QuorateError | undefined;
 
@@ -75,7 +75,7 @@ export class Exchange implements Pending, Waiter, EndListener {
     call: Call,
     sender: Sender,
     encode: (request: number) => Uint8Array,
-    run?: Run,
+    run?: RunRequest,
   ) {
     this.sender = sender;
     this.senderKind = sender.kind;
@@ -91,16 +91,19 @@ export class Exchange implements Pending, Waiter, EndListener {
     return this.call.deadline + ANSWER_GRACE_MS;
   }
 
-  /** Called when the request is queued because too many are in flight. `explain` gives the text for a TIMEOUT error. */
-  wait(explain: () => string): void {
-    this.#explainBefore = this.call.explain;
-    this.call.explain = explain;
+  /**
+   * Called when the request is queued because too many are in flight. `describeWait` gives the text for a TIMEOUT
+   * error.
+   */
+  wait(describeWait: () => string): void {
+    this.#describeWaitBefore = this.call.describeWait;
+    this.call.describeWait = describeWait;
     this.call.listeners.add(this);
   }
 
   /** Sends a request that was queued because too many requests were in flight on the connection. */
   send(): void {
-    this.call.explain = this.#explainBefore;
+    this.call.describeWait = this.#describeWaitBefore;
     try {
       this.#port.begin(this);
     } catch (error) {
@@ -134,12 +137,12 @@ export class Exchange implements Pending, Waiter, EndListener {
   /** Returns how long to wait for the answer to a cancelled request. Only that answer tells the outcome of a write. */
   #answerWaitMs({ code }: QuorateError): number {
     if (code === 'TIMEOUT') return ANSWER_GRACE_MS;
-    return code === 'CLOSED' && this.#run?.write === true ? WITHDRAW_MS : 0;
+    return code === 'CLOSED' && this.#run?.write === true ? CANCEL_ANSWER_MS : 0;
   }
 
   /** Clock.now() in ms since which the server has been waiting for the caller to consume rows; undefined = no wait. */
-  get untakenSince(): number | undefined {
-    return this.#untaken > 0 ? this.#since : undefined;
+  get unreadSince(): number | undefined {
+    return this.#unreadBatches > 0 ? this.#unreadSince : undefined;
   }
 
   rows({ statementIndex, batch }: RowsResponse): void {
@@ -164,23 +167,23 @@ export class Exchange implements Pending, Waiter, EndListener {
     }
     // Each consumed batch lets the server send another (a credit), except the last batch of the last statement.
     const last = reader.ended && statementIndex === run.statements.length - 1;
-    const taken = last ? NOTHING : (): void => this.#taken();
-    if (!last && this.#untaken++ === 0) this.#since = this.#port.clock.now();
-    if (this.#isAwaited) taken();
+    const taken = last ? NOTHING : (): void => this.#consumed();
+    if (!last && this.#unreadBatches++ === 0) this.#unreadSince = this.#port.clock.now();
+    if (this.#buffersAll) taken();
     if (this.#handler === undefined) taken();
     else this.#handler(statementIndex, reader.columns ?? [], values, taken);
   }
 
   /** Turns back-pressure off and buffers unread rows, since the next request of the transaction waits for this one. */
-  awaited(): void {
-    this.#isAwaited = true;
-    while (this.#untaken > 0) this.#taken();
+  bufferAll(): void {
+    this.#buffersAll = true;
+    while (this.#unreadBatches > 0) this.#consumed();
   }
 
-  #taken(): void {
-    if (this.#untaken === 0) return;
-    this.#untaken--;
-    this.#since = this.#port.clock.now();
+  #consumed(): void {
+    if (this.#unreadBatches === 0) return;
+    this.#unreadBatches--;
+    this.#unreadSince = this.#port.clock.now();
     this.#credit();
   }
 

@@ -22,7 +22,7 @@ const BACKOFF_MAX_MS = 1_000;
 const REFUSAL_MS = 100;
 const REFRESH_MS = 5_000;
 /** After a change of leader, the former leader has this long to answer a probe, or its connection is closed. */
-const SIGN_OF_LIFE_MS = 2_000;
+const FORMER_LEADER_PROBE_MS = 2_000;
 /** Maximum number of known servers: configured ones, plus members learned from the cluster. */
 const SERVERS_MAX = 64;
 
@@ -47,11 +47,11 @@ export class LeaderTracker implements LinkEvents {
   #hint: string | undefined;
   /** Servers that have just answered NOT_LEADER, and the time until which their outdated claims to lead are ignored. */
   readonly #refused = new Map<string, number>();
-  readonly #obstacles = new SearchFailures();
+  readonly #searchFailures = new SearchFailures();
   #round: Promise<string | undefined> | undefined;
   #suspectRound: Promise<string | undefined> | undefined;
   /** Resolves when something new is known of the leader. */
-  #news = withResolvers<void>();
+  #leaderChange = withResolvers<void>();
 
   constructor(options: LinkPoolOptions, random: Random, servers: readonly string[]) {
     this.pool = new LinkPool(options, this);
@@ -62,8 +62,8 @@ export class LeaderTracker implements LinkEvents {
   }
 
   #changed(): void {
-    this.#news.resolve();
-    this.#news = withResolvers<void>();
+    this.#leaderChange.resolve();
+    this.#leaderChange = withResolvers<void>();
   }
 
   /** All servers worth asking: configured ones first. */
@@ -146,10 +146,10 @@ export class LeaderTracker implements LinkEvents {
 
   #setCurrent(address: string): void {
     if (this.#isCurrent(address)) return;
-    if (this.#current !== undefined) void this.#leaveIfDead(this.#current);
+    if (this.#current !== undefined) void this.#closeIfUnresponsive(this.#current);
     this.#follow(address);
     this.#hint = undefined;
-    this.#obstacles.clear();
+    this.#searchFailures.clear();
     this.#changed();
     void this.#refresh(address);
   }
@@ -158,10 +158,10 @@ export class LeaderTracker implements LinkEvents {
    * Closes the connection to a former leader if it has frozen or is partitioned. Otherwise requests on that connection
    * would wait until their deadlines.
    */
-  async #leaveIfDead(address: string): Promise<void> {
+  async #closeIfUnresponsive(address: string): Promise<void> {
     const link = this.pool.ready(address);
     if (link === undefined) return;
-    const call = new Call(this.#deadlines, SIGN_OF_LIFE_MS);
+    const call = new Call(this.#deadlines, FORMER_LEADER_PROBE_MS);
     try {
       await link.members(call);
     } catch {
@@ -200,25 +200,25 @@ export class LeaderTracker implements LinkEvents {
    * all servers refuse the connection.
    */
   async leader(call: Call): Promise<Link> {
-    call.explain = () => this.#obstacles.describe(this.servers);
+    call.describeWait = () => this.#searchFailures.describe(this.servers);
     try {
       for (let attempt = 0; ; attempt++) {
-        const woken = this.#news.promise;
+        const woken = this.#leaderChange.promise;
         const address = this.#current ?? (await call.race(this.#search()));
-        if (address === undefined) this.#obstacles.checkRefusal(this.servers);
+        if (address === undefined) this.#searchFailures.checkRefusal(this.servers);
         else {
           try {
             return await this.link(address, call);
           } catch (error) {
             if (!(error instanceof NotAnswered) || error.ended !== undefined) throw error;
-            this.#obstacles.failed(address, error);
+            this.#searchFailures.failed(address, error);
             this.onLost(address);
           }
         }
         await this.backoff(attempt, call, woken);
       }
     } finally {
-      call.explain = undefined;
+      call.describeWait = undefined;
     }
   }
 
@@ -226,7 +226,7 @@ export class LeaderTracker implements LinkEvents {
   async backoff(
     attempt: number,
     call: Call,
-    woken: Promise<void> = this.#news.promise,
+    woken: Promise<void> = this.#leaderChange.promise,
   ): Promise<void> {
     const limitMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(attempt, 10));
     await call.sleep(limitMs / 2 + this.#random.float() * (limitMs / 2), woken);
@@ -298,11 +298,11 @@ export class LeaderTracker implements LinkEvents {
       const stale =
         link.protocol === 'extension' &&
         this.#deadlines.clock.now() < (this.#refused.get(address) ?? 0);
-      if (!claim.self || stale) this.#obstacles.claimed(address, claim);
+      if (!claim.self || stale) this.#searchFailures.claimed(address, claim);
       return claim.self && stale ? undefined : claim;
     } catch (error) {
       // Unreachable servers are expected during a search. The next search asks them again.
-      this.#obstacles.failed(address, error);
+      this.#searchFailures.failed(address, error);
       return undefined;
     }
   }

@@ -19,7 +19,7 @@ export type RowsHandler = (
 ) => void;
 
 /** Receives the answer to a request that returns one text. */
-export class TextAnswer {
+export class JsonResponse {
   /** First value of the first row; '' if the request has returned no row. */
   text = '';
   readonly rows =
@@ -44,7 +44,7 @@ export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | '
 }
 
 /** A request combined with the caller's options, ready to be sent to a node. */
-export interface Run extends DatabaseRequest, ExtensionWork {
+export interface RunRequest extends DatabaseRequest, ExtensionWork {
   readonly write: boolean;
   /** True if the request runs inside a transaction that is already open. */
   readonly inTransaction: boolean;
@@ -54,7 +54,7 @@ export interface Run extends DatabaseRequest, ExtensionWork {
   readonly form: RowForm;
 }
 
-export interface RunEnd {
+export interface RunResponse {
   readonly index: LogIndex;
   readonly executedBy: ExecutedBy;
   readonly inTransaction: boolean;
@@ -78,11 +78,13 @@ export interface StreamOptions {
   readonly idleMs: number;
 }
 
-/** A dedicated SQLite connection at the server, as for a transaction. It ends with its network connection (`place`). */
+/**
+ * A dedicated SQLite connection at the server, as for a transaction. It ends with its network connection (`endpoint`).
+ */
 export interface LinkStream {
-  readonly place: Place;
+  readonly endpoint: Endpoint;
   readonly closed: boolean;
-  run(run: Run, call: Call): Promise<RunEnd>;
+  run(run: RunRequest, call: Call): Promise<RunResponse>;
   /** Closes the stream and rolls back its open transaction, without waiting for the server. */
   close(): void;
 }
@@ -91,17 +93,17 @@ export interface LinkStream {
  * Where statements run: a node, or a dedicated connection from `Database.connection`. Methods throw QuorateError for
  * errors from the server, and NotAnswered if no answer arrives.
  */
-export interface Place {
+export interface Endpoint {
   readonly address: string;
   readonly protocol: 'extension' | 'plain';
   readonly closed: boolean;
-  run(run: Run, call: Call): Promise<RunEnd>;
+  run(run: RunRequest, call: Call): Promise<RunResponse>;
   openStream(options: StreamOptions): LinkStream;
   describe(database: string, sql: string, call: Call): Promise<StatementInfo>;
 }
 
 /** A connection to one node, using either dqlite's original ("plain") protocol or Quorate's extension of it. */
-export interface Link extends Place {
+export interface Link extends Endpoint {
   readonly nodeId: NodeId;
   /** Returns the leader that the node knows. */
   leaderClaim(call: Call): Promise<LeaderClaim>;

@@ -17,14 +17,14 @@ import type {
   LinkEvents,
   LinkMember,
   LinkStream,
-  Run,
-  RunEnd,
+  RunRequest,
+  RunResponse,
   StreamOptions,
 } from './link.ts';
 import { PlainConnection } from './plain-connection.ts';
 import { execSql, runPlain } from './plain-statement.ts';
 import {
-  checkLone,
+  checkStateless,
   isRead,
   leavesState,
   mayBegin,
@@ -74,7 +74,7 @@ export class PlainLink implements Link {
    * Queues of this client's write transactions, by database. A C node refuses to begin a write transaction while
    * another is open, so without a queue they would all keep retrying, each on its own connection.
    */
-  readonly #turns = new Map<string, Order>();
+  readonly #writeQueues = new Map<string, FifoMutex>();
   readonly #idle: OpenDatabase[] = [];
   readonly #sessions = new Set<PlainConnection>();
   #adminQueue: Promise<unknown> = Promise.resolve();
@@ -91,7 +91,7 @@ export class PlainLink implements Link {
   }
 
   /** Builds the result of a request. Its log index is 0, since plain dqlite's answers have none. */
-  ended(results: RunEnd['results'], inTransaction: boolean): RunEnd {
+  ended(results: RunResponse['results'], inTransaction: boolean): RunResponse {
     const executedBy = { id: this.nodeId, address: this.address };
     return { index: logIndex(0), executedBy, inTransaction, results };
   }
@@ -102,15 +102,15 @@ export class PlainLink implements Link {
     this.#admin.destroy(reason);
     for (const connection of [...this.#sessions]) connection.destroy(reason);
     this.#idle.length = 0;
-    for (const turns of this.#turns.values()) turns.end();
+    for (const writeQueue of this.#writeQueues.values()) writeQueue.end();
     this.#events.onLost(this.address);
   }
 
   /** Waits for this client's earlier write transactions. Returns a function that lets the next one begin. */
-  takeTurn(database: string, call: Call): Promise<() => void> {
-    const turns = this.#turns.get(database) ?? new Order();
-    this.#turns.set(database, turns);
-    return turns.take(call);
+  queueForWriteLock(database: string, call: Call): Promise<() => void> {
+    const writeQueue = this.#writeQueues.get(database) ?? new FifoMutex();
+    this.#writeQueues.set(database, writeQueue);
+    return writeQueue.take(call);
   }
 
   /** Returns a connection on which the database is open, reusing an idle one if possible. */
@@ -151,8 +151,8 @@ export class PlainLink implements Link {
     } else session.connection.destroy();
   }
 
-  async run(run: Run, call: Call): Promise<RunEnd> {
-    if (run.kind === 'statement') checkLone(run.statements[0].sql);
+  async run(run: RunRequest, call: Call): Promise<RunResponse> {
+    if (run.kind === 'statement') checkStateless(run.statements[0].sql);
     return this.#lend(run.database, call, async (session) => {
       session.hasState = mayLeaveState(run);
       return this.ended(await this.watched(runPlain(session, run, call)), false);
@@ -174,11 +174,11 @@ export class PlainLink implements Link {
 
   /** Awaits `answer`, and calls `onSilent` regularly meanwhile, since the node may be frozen and no longer lead. */
   async watched<T>(answer: Promise<T>): Promise<T> {
-    const tell = (): void => {
+    const reportSilence = (): void => {
       this.#events.onSilent(this.address);
-      timer = this.#clock.after(SILENT_MS, tell);
+      timer = this.#clock.after(SILENT_MS, reportSilence);
     };
-    let timer = this.#clock.after(SILENT_MS, tell);
+    let timer = this.#clock.after(SILENT_MS, reportSilence);
     try {
       return await answer;
     } finally {
@@ -217,7 +217,7 @@ export class PlainLink implements Link {
   }
 
   /** Whether the node accepts an invalid member-list request, as only C dqlite 1.11 does (client-protocol.md §8.13). */
-  async refusesNothing(call: Call): Promise<boolean> {
+  async acceptsInvalidRequest(call: Call): Promise<boolean> {
     const request = { type: 'cluster', format: UNKNOWN_FORMAT } as const;
     return (await this.#ask((admin) => admin.exchange(request, call))).type === 'servers';
   }
@@ -228,55 +228,55 @@ export class PlainLink implements Link {
   }
 }
 
-function mayLeaveState({ kind, statements }: Run): boolean {
+function mayLeaveState({ kind, statements }: RunRequest): boolean {
   return kind === 'script' || statements.some(({ sql }) => leavesState(sql));
 }
 
 class PlainStream implements LinkStream {
-  readonly place: PlainLink;
+  readonly endpoint: PlainLink;
   readonly #options: StreamOptions;
   /** The connection that this transaction or dedicated session uses. It is acquired when the first statement runs. */
   #opening: Promise<OpenDatabase> | undefined;
   /** Lets this client's next queued write transaction begin. Set once this transaction may begin itself. */
-  #endTurn: (() => void) | undefined;
+  #leaveWriteQueue: (() => void) | undefined;
   #session: OpenDatabase | undefined;
   #closed = false;
   /** Number of statements that are still running, even if their callers have stopped waiting. */
   #running = 0;
-  readonly #statements = new Order();
+  readonly #statements = new FifoMutex();
 
   constructor(link: PlainLink, options: StreamOptions) {
-    this.place = link;
+    this.endpoint = link;
     this.#options = options;
   }
 
   get closed(): boolean {
-    return this.#closed || this.place.closed || this.#session?.connection.closed === true;
+    return this.#closed || this.endpoint.closed || this.#session?.connection.closed === true;
   }
 
   /** Runs a statement after all earlier ones on this connection have finished. */
-  async run(run: Run, call: Call): Promise<RunEnd> {
+  async run(run: RunRequest, call: Call): Promise<RunResponse> {
     const ended = await this.#statements.take(call);
     // Let a read finish even if its caller gives up: cancelling it would close the connection and its transaction.
-    const patient = isRead(run) ? call.outliving(READ_ON_MS) : undefined;
+    const detachedCall = isRead(run) ? call.detached(DETACHED_READ_MS) : undefined;
     this.#running++;
-    const end = this.#run(run, patient ?? call).finally(() => {
+    const end = this.#run(run, detachedCall ?? call).finally(() => {
       this.#running--;
-      patient?.finish();
-      if (this.#session?.inTransaction !== true) this.#endTurn?.();
+      detachedCall?.finish();
+      if (this.#session?.inTransaction !== true) this.#leaveWriteQueue?.();
       ended();
     });
-    return patient === undefined ? end : call.race(end);
+    return detachedCall === undefined ? end : call.race(end);
   }
 
-  async #run(run: Run, call: Call): Promise<RunEnd> {
+  async #run(run: RunRequest, call: Call): Promise<RunResponse> {
     const { database } = this.#options;
     // BEGIN IMMEDIATE queues behind this client's earlier writers. Other writes fail at once on a locked database.
     if (this.#opening === undefined && run.statements[0].sql === 'begin immediate') {
-      this.#endTurn = await this.place.takeTurn(database, call);
+      this.#leaveWriteQueue = await this.endpoint.queueForWriteLock(database, call);
     }
     if (this.#closed) throw new NotAnswered('the transaction is closed', false);
-    this.#opening ??= this.place.acquire(database, call);
+    this.#opening ??= this.endpoint.acquire(database, call);
     const session = await this.#opening;
     this.#session = session;
     if (this.#closed) throw new NotAnswered('the transaction is closed', false);
@@ -284,22 +284,30 @@ class PlainStream implements LinkStream {
     session.hasState ||= mayLeaveState(run);
     const results = await this.#runInside(session, run, call);
     if (run.kind === 'script') {
-      session.inTransaction = await this.place.watched(isInTransaction(session.connection, call));
+      session.inTransaction = await this.endpoint.watched(
+        isInTransaction(session.connection, call),
+      );
     } else if (mayBegin(run)) session.inTransaction = true;
     else if (transactionEnd(run) !== undefined) session.inTransaction = false;
-    return this.place.ended(results, session.inTransaction);
+    return this.endpoint.ended(results, session.inTransaction);
   }
 
   /**
    * Runs a request and, if it fails, checks whether the transaction is still open. A failure can end the transaction
    * silently, as INSERT OR ROLLBACK does, and the next statement would then run in autocommit mode.
    */
-  async #runInside(session: OpenDatabase, run: Run, call: Call): Promise<RunEnd['results']> {
+  async #runInside(
+    session: OpenDatabase,
+    run: RunRequest,
+    call: Call,
+  ): Promise<RunResponse['results']> {
     try {
-      return await this.place.watched(runPlain(session, run, call));
+      return await this.endpoint.watched(runPlain(session, run, call));
     } catch (error) {
       if (!session.inTransaction || !(error instanceof QuorateError)) throw error;
-      session.inTransaction = await this.place.watched(isInTransaction(session.connection, call));
+      session.inTransaction = await this.endpoint.watched(
+        isInTransaction(session.connection, call),
+      );
       throw session.inTransaction ? error : withoutTransaction(error);
     }
   }
@@ -308,15 +316,15 @@ class PlainStream implements LinkStream {
     if (this.#closed) return;
     this.#closed = true;
     const release = (session: OpenDatabase): void => {
-      this.place.release(session, this.#running === 0);
-      this.#endTurn?.();
+      this.endpoint.release(session, this.#running === 0);
+      this.#leaveWriteQueue?.();
     };
     this.#opening?.then(release, () => undefined);
   }
 }
 
 /** How long a read may keep running after its caller's deadline, to preserve its transaction. Its rows are dropped. */
-const READ_ON_MS = 10_000;
+const DETACHED_READ_MS = 10_000;
 
 /**
  * Finds out whether a connection has an open transaction by sending BEGIN, which is refused only in that case. If the
@@ -335,7 +343,7 @@ async function isInTransaction(connection: PlainConnection, call: Call): Promise
 }
 
 /** A first-in, first-out mutex, which lets asynchronous tasks run one after another. */
-class Order {
+class FifoMutex {
   /** Resolves at the end of the newest task. */
   #last: Promise<void> = Promise.resolve();
   /** Ends the running task, so that the next one can start. */

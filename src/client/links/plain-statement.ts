@@ -9,7 +9,7 @@ import {
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { atStatement, withOutcome } from '../errors.ts';
-import type { RowsHandler, Run, StatementText } from './link.ts';
+import type { RowsHandler, RunRequest, StatementText } from './link.ts';
 import type { PlainConnection } from './plain-connection.ts';
 import { refuseWrites } from './statement-effects.ts';
 
@@ -22,7 +22,7 @@ interface PlainRun {
   /** Whether the node is C dqlite 1.11 or older, to which writes must not be sent as Query (client-protocol.md §13). */
   readonly old: boolean;
   readonly inTransaction: boolean;
-  readonly run: Run;
+  readonly run: RunRequest;
   readonly call: Call;
   readonly rows: RowsHandler | undefined;
 }
@@ -95,7 +95,7 @@ export function execSql(sql: string): ClientRequest {
 
 export async function runPlain(
   { connection, old, inTransaction }: Pick<PlainRun, 'connection' | 'old' | 'inTransaction'>,
-  run: Run,
+  run: RunRequest,
   call: Call,
 ): Promise<readonly StatementResult[]> {
   const plain: PlainRun = { connection, old, inTransaction, run, call, rows: run.rows?.() };

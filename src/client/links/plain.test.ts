@@ -322,7 +322,7 @@ test('a pragma without columns, which C does not allow as a query, is executed',
   expect((await failure(cluster, db.execute('select 1'))).code).toBe('SQLITE_ERROR');
 });
 
-test('a held connection is a single connection with settings of its own', async () => {
+test('a dedicated connection is a single connection with settings of its own', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });
   asC(cluster, cluster.a);
   const db = cluster.client.database('d');

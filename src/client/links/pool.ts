@@ -106,8 +106,8 @@ export class LinkPool {
 
   /**
    * Handles a node that has not answered the Hello handshake: it is C dqlite 1.11, or a busy Quorate node. A Quorate
-   * node must not be used with the original protocol, which cannot carry the program's schema version (M16). So this
-   * sends a request that only 1.11 accepts, and keeps waiting for the answer to Hello if the node refuses it.
+   * node must not be used with the original protocol, which cannot carry the application's schema version (M16). So
+   * this sends a request that only 1.11 accepts, and keeps waiting for the answer to Hello if the node refuses it.
    */
   async #unanswered(address: string, hello: ExtensionLink): Promise<Link> {
     const call = new Call(this.#options.deadlines, DIAL_MS);
@@ -115,7 +115,7 @@ export class LinkPool {
     let link: Link | undefined;
     try {
       old = await this.#plain(address, true);
-      const isOld = await call.race(Promise.race([hello.opened, old.refusesNothing(call)]));
+      const isOld = await call.race(Promise.race([hello.opened, old.acceptsInvalidRequest(call)]));
       link = isOld === true ? old : await call.race(hello.opened);
       return link;
     } catch (error) {

@@ -40,7 +40,7 @@ test('a tenant that waits for its share is in the way of nobody else', () => {
   const { window, submit } = newWindow();
   submit('reader', 'b', 1);
   submit('reader', 'a', 300);
-  const inTheWay = window.all().filter((pending) => window.isInTheWay(pending));
+  const inTheWay = window.all().filter((pending) => window.blocksQueue(pending));
   expect(new Set(inTheWay.map(({ tenant }) => tenant))).toEqual(new Set(['a']));
   expect(window.next()).toBeUndefined();
   window.answered(2);

@@ -95,13 +95,13 @@ export class RequestWindow {
   }
 
   #fits(kind: SenderKind, tenant: string): boolean {
-    const room = this.#room(kind);
-    if (tenant === '' || kind === 'free') return room > 0;
-    return room > (this.#countsOf(kind).get(tenant) ?? 0);
+    const freeSlots = this.#freeSlots(kind);
+    if (tenant === '' || kind === 'free') return freeSlots > 0;
+    return freeSlots > (this.#countsOf(kind).get(tenant) ?? 0);
   }
 
   /** Number of further requests of this priority class that may be sent. */
-  #room(kind: SenderKind): number {
+  #freeSlots(kind: SenderKind): number {
     const { size } = this;
     const left = size - this.#unanswered.size;
     if (kind === 'free') return left;
@@ -111,10 +111,10 @@ export class RequestWindow {
   }
 
   /** Whether a request in flight keeps a queued one from being sent. A tenant at the end of its share blocks itself. */
-  isInTheWay({ tenant }: Pending): boolean {
+  blocksQueue({ tenant }: Pending): boolean {
     return KINDS.some((kind) => {
       const queues = this.#waiting[kind];
-      return queues.has(tenant) || (queues.size > 0 && this.#room(kind) <= 0);
+      return queues.has(tenant) || (queues.size > 0 && this.#freeSlots(kind) <= 0);
     });
   }
 
@@ -169,7 +169,7 @@ export class RequestWindow {
   /** Removes and returns a queued request that may be sent now. */
   next(): Waiter | undefined {
     for (const kind of KINDS) {
-      if (this.#room(kind) <= 0) continue;
+      if (this.#freeSlots(kind) <= 0) continue;
       for (const [tenant, [waiter]] of this.#waiting[kind]) {
         if (!this.#fits(kind, tenant)) continue;
         this.leave(waiter);

@@ -1,33 +1,36 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, isOn, splitStatements } from '../../common/sql/index.ts';
-import type { DatabaseRequest, Run } from './link.ts';
+import type { DatabaseRequest, RunRequest } from './link.ts';
 
 /* Predicts from SQL text what a statement does. Unclear statements count as writes that change connection state. */
 
-type Texts = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
+type RequestStatements = Pick<DatabaseRequest, 'kind' | 'mode' | 'statements'>;
 
 /** Whether a request may change data. Returns true in case of doubt. */
-export function mayWrite({ kind, mode, statements }: Texts): boolean {
+export function mayWrite({ kind, mode, statements }: RequestStatements): boolean {
   if (kind === 'statement') return !classify(statements[0].sql).isRead;
   return kind !== 'dry-run' && mode !== 'read';
 }
 
 /** Throws SQLITE_READONLY unless a request surely changes nothing. For servers that do not enforce read-only mode. */
-export function refuseWrites({ kind, statements: [{ sql }] }: Texts): void {
+export function refuseWrites({ kind, statements: [{ sql }] }: RequestStatements): void {
   const { isRead, control } = classify(sql);
   if (kind === 'statement' && (isRead || control !== undefined)) return;
   throw new QuorateError('SQLITE_READONLY', 'a read-only transaction cannot write');
 }
 
 /** Whether a request is a single statement that only reads, so that abandoning it cannot leave changes behind. */
-export function isRead({ kind, statements: [{ sql }] }: Texts): boolean {
+export function isRead({ kind, statements: [{ sql }] }: RequestStatements): boolean {
   return kind === 'statement' && classify(sql).isRead;
 }
 
 export type TransactionEnd = 'commit' | 'rollback';
 
 /** Whether a request commits or rolls back its transaction; undefined = neither. Doing both counts as a commit. */
-export function transactionEnd({ kind, statements }: Texts): TransactionEnd | undefined {
+export function transactionEnd({
+  kind,
+  statements,
+}: RequestStatements): TransactionEnd | undefined {
   // The only request of kind 'schema' inside a transaction is the one that commits a migration.
   if (kind === 'schema') return 'commit';
   let end: TransactionEnd | undefined;
@@ -40,7 +43,7 @@ export function transactionEnd({ kind, statements }: Texts): TransactionEnd | un
 }
 
 /** Whether a request may leave a transaction open that was not open before. */
-export function mayBegin({ kind, statements }: Texts): boolean {
+export function mayBegin({ kind, statements }: RequestStatements): boolean {
   return kind === 'statement' ? begins(statements[0].sql) : kind === 'script';
 }
 
@@ -55,7 +58,10 @@ function endOf(sql: string): TransactionEnd | undefined {
 }
 
 /** Whether running this request may make its transaction acquire the database's write lock. */
-export function mayTakeTurn({ write, statements }: Pick<Run, 'write' | 'statements'>): boolean {
+export function mayTakeWriteLock({
+  write,
+  statements,
+}: Pick<RunRequest, 'write' | 'statements'>): boolean {
   if (!write) return false;
   return statements.some(({ sql }) => {
     const { kind, control } = classify(sql);
@@ -87,7 +93,7 @@ export function leavesState(sql: string): boolean {
  * Checks a statement for a pooled connection. Throws SESSION_STATE if it sets or reads connection state, which is not
  * kept between API calls. Throws TRANSACTION_OPEN for BEGIN, since other callers' writes would join the transaction.
  */
-export function checkLone(sql: string): void {
+export function checkStateless(sql: string): void {
   if (begins(sql)) {
     throw new QuorateError(
       'TRANSACTION_OPEN',

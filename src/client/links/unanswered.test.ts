@@ -88,7 +88,7 @@ test('a dead connection is left long before the last time limit, however many ca
 });
 
 test('cancelled requests count as in progress until they are answered', async () => {
-  // One of the four places is not for requests that may wait for their turn to write.
+  // One of the four slots is not for requests that may wait for the write lock.
   const { cluster, db, answerAll } = busyCluster(4);
   const long = db.execute(LONG, [], { timeoutMs: 300_000 });
   const outcomes: unknown[] = [];

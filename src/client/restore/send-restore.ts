@@ -14,7 +14,7 @@ import {
 import type { Call } from '../call.ts';
 import { closedError, connectionLost, hasCode, NotAnswered, withOutcome } from '../errors.ts';
 import type { Dispatcher } from '../links/dispatcher.ts';
-import { type LinkStream, type Run, TextAnswer } from '../links/link.ts';
+import { JsonResponse, type LinkStream, type RunRequest } from '../links/link.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import type { CallOptions, CopyOptions, DatabaseRestoreResult } from '../types.ts';
 
@@ -50,7 +50,7 @@ interface RestoreCaller {
   finish(call: Call): void;
 }
 
-export type RestoreAnswer = Omit<DatabaseRestoreResult, 'backup' | 'loggedTo' | 'notes'>;
+export type RestoreOutcome = Omit<DatabaseRestoreResult, 'backup' | 'loggedTo' | 'notes'>;
 
 /**
  * Stages a source at the leader, and commits it as one transaction. If the leader fails before the commit, the restore
@@ -60,13 +60,13 @@ export type RestoreAnswer = Omit<DatabaseRestoreResult, 'backup' | 'loggedTo' | 
 export async function sendRestore(
   caller: RestoreCaller,
   request: RestoreRequest,
-): Promise<RestoreAnswer> {
+): Promise<RestoreOutcome> {
   for (let attempt = 1; ; attempt++) {
     const restore = new RestoreAttempt(caller, request);
     try {
       return await restore.run();
     } catch (error) {
-      const failure = restore.explained(error);
+      const failure = restore.errorForCaller(error);
       const isTemporary = failure.retryable || failure.code === 'NOT_LEADER';
       const mayRepeat = isTemporary && failure.outcome === 'rolled-back' && restore.hasBegun;
       if (!mayRepeat || attempt === ATTEMPTS) throw failure;
@@ -92,7 +92,7 @@ class RestoreAttempt {
     return this.#stream !== undefined;
   }
 
-  async run(): Promise<RestoreAnswer> {
+  async run(): Promise<RestoreOutcome> {
     const { signal } = this.#request;
     // Only the search for a leader has a time limit. After that, the connection notices a silent server by itself.
     const { stream, pages } = await this.#within({ signal }, (call) => this.#begin(call));
@@ -118,16 +118,16 @@ class RestoreAttempt {
         ? { step: 'begin copy', from: source, replaces, tables }
         : { step: 'begin', pages: source.pages, replaces, tables };
     const task = { write: false, readFrom: 'leader' };
-    return this.#caller.context.dispatcher.run(task, call, async (place) => {
-      if (place.protocol === 'plain') throw notSupported(place.address);
-      const stream = place.openStream({ database, readOnly: false, idleMs: 0 });
+    return this.#caller.context.dispatcher.run(task, call, async (endpoint) => {
+      if (endpoint.protocol === 'plain') throw notSupported(endpoint.address);
+      const stream = endpoint.openStream({ database, readOnly: false, idleMs: 0 });
       try {
-        const answer = new TextAnswer();
+        const answer = new JsonResponse();
         await stream.run(this.#runOf(step, answer), call);
         return { stream, pages: Number(JSON.parse(answer.text).pages) };
       } catch (error) {
         stream.close();
-        throw hasCode(error, 'SQLITE_ERROR') ? notSupported(place.address) : error;
+        throw hasCode(error, 'SQLITE_ERROR') ? notSupported(endpoint.address) : error;
       }
     });
   }
@@ -171,16 +171,16 @@ class RestoreAttempt {
     }
   }
 
-  async #commit(stream: LinkStream, call: Call): Promise<RestoreAnswer> {
+  async #commit(stream: LinkStream, call: Call): Promise<RestoreOutcome> {
     const { database, signal } = this.#request;
     // Withdraw the commit as `close` does. Unlike an abort, that waits a moment for the leader to tell the outcome.
-    const withdraw = (): void => call.end(closedError('restore'));
-    if (signal?.aborted) withdraw();
-    const unlisten = onAbort(signal, withdraw);
+    const cancelCommit = (): void => call.end(closedError('restore'));
+    if (signal?.aborted) cancelCommit();
+    const unlisten = onAbort(signal, cancelCommit);
     try {
       call.check();
       this.#isCommitting = true;
-      const answer = new TextAnswer();
+      const answer = new JsonResponse();
       const { index } = await stream.run(this.#runOf({ step: 'commit' }, answer), call);
       // Reads with the consistency 'session' must see the restore, like any other write of this handle.
       this.#caller.position.saw(index);
@@ -190,7 +190,7 @@ class RestoreAttempt {
     }
   }
 
-  #runOf(step: RestoreStep, answer?: TextAnswer): Run {
+  #runOf(step: RestoreStep, answer?: JsonResponse): RunRequest {
     return {
       kind: 'statement',
       restores: true,
@@ -212,7 +212,7 @@ class RestoreAttempt {
   }
 
   /** Returns the error for the caller, which says whether the database has changed. Throws errors that are not ours. */
-  explained(error: unknown): QuorateError {
+  errorForCaller(error: unknown): QuorateError {
     if (!(error instanceof NotAnswered || error instanceof QuorateError)) throw error;
     const { database, signal } = this.#request;
     const isSilence = error instanceof NotAnswered;
@@ -227,11 +227,11 @@ class RestoreAttempt {
       );
     }
     if (!signal?.aborted) return withOutcome(failure, 'rolled-back');
-    const told = { outcome: 'rolled-back', cause: signal.reason } as const;
+    const options = { outcome: 'rolled-back', cause: signal.reason } as const;
     return new QuorateError(
       'ABORTED',
       `the call was aborted, and the database ${database} is unchanged`,
-      told,
+      options,
     );
   }
 

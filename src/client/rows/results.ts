@@ -74,7 +74,7 @@ export function jsonValue(value: Value): string | number | null {
 
 export type RowFactory = (values: Value[]) => Row;
 
-/** Maximum number of column lists for which a row-building function is cached. Programs use few distinct lists. */
+/** Maximum number of column lists for which a row-building function is cached. Applications use few distinct lists. */
 const SHAPES_MAX = 512;
 const shapes = new Map<string, RowFactory>();
 

@@ -14,7 +14,7 @@ afterAll(() => at.close());
 const LONG = 'Zoë €😀\n'.repeat(6_000);
 const BLOB = Uint8Array.from({ length: 70_000 }, (_, i) => (i * 7) % 256);
 
-/** A value, its type in SQLite, and the value that a program reads. */
+/** A value, its type in SQLite, and the value that an application reads. */
 const VALUES: readonly [value: InValue, type: string, read?: unknown][] = [
   [0, 'integer'],
   [-1, 'integer'],

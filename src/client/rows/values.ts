@@ -20,30 +20,30 @@ const RANGE = 25;
 const NO_PARAMETERS: ExtensionParameters = { kind: 'positional', values: [] };
 
 /**
- * Converts a parameter to the value that the database stores. `place` is its position from 0, or its name. Throws
+ * Converts a parameter to the value that the database stores. `parameter` is its position from 0, or its name. Throws
  * INTEGER_RANGE for a bigint beyond 64 bits, and INVALID_ARGUMENT for values that SQL does not have: undefined, NaN, an
  * invalid Date, functions, objects.
  */
-export function toValue(value: unknown, place: number | string): Value {
+export function toValue(value: unknown, parameter: number | string): Value {
   switch (typeof value) {
     case 'string':
       return value;
     case 'number':
       if (Number.isNaN(value))
-        throw refused(place, 'is NaN, which SQLite cannot store; pass null instead');
+        throw refused(parameter, 'is NaN, which SQLite cannot store; pass null instead');
       return value;
     case 'bigint':
       if (!isInt64(value)) {
         throw new QuorateError(
           'INTEGER_RANGE',
-          `${describePlace(place)}, ${value}, does not fit into 64 bits`,
+          `${describeParameter(parameter)}, ${value}, does not fit into 64 bits`,
         );
       }
       return value;
     case 'boolean':
       return value ? 1 : 0;
     case 'undefined':
-      throw refused(place, 'is undefined; pass null for an SQL NULL');
+      throw refused(parameter, 'is undefined; pass null for an SQL NULL');
     case 'object':
       if (value === null || isBytes(value)) return value;
       if (isArrayBuffer(value)) return new Uint8Array(value);
@@ -52,23 +52,23 @@ export function toValue(value: unknown, place: number | string): Value {
       }
       if (isDate(value)) {
         if (Number.isNaN(value.getTime()))
-          throw refused(place, 'is an invalid Date; pass a valid Date or null');
+          throw refused(parameter, 'is an invalid Date; pass a valid Date or null');
         return value.toISOString();
       }
       break;
   }
   throw refused(
-    place,
+    parameter,
     `is of type ${describeType(value)}; pass null or a string, number, bigint, boolean, Date or Uint8Array`,
   );
 }
 
-function refused(place: number | string, why: string): QuorateError {
-  return invalidArgument(`${describePlace(place)} ${why}`);
+function refused(parameter: number | string, why: string): QuorateError {
+  return invalidArgument(`${describeParameter(parameter)} ${why}`);
 }
 
-function describePlace(place: number | string): string {
-  return typeof place === 'number' ? `parameter ${place + 1}` : `parameter "${place}"`;
+function describeParameter(parameter: number | string): string {
+  return typeof parameter === 'number' ? `parameter ${parameter + 1}` : `parameter "${parameter}"`;
 }
 
 function describeType(value: unknown): string {
@@ -184,8 +184,8 @@ function refuseMissing(
     if (hasValue) continue;
     // Allow missing parameter values for EXPLAIN, which does not run the statement.
     if (firstKeyword(sql) === 'EXPLAIN') return;
-    const place = name === '?' ? number : name;
-    const message = `parameter ${place} has no value; pass null for an SQL NULL`;
+    const parameter = name === '?' ? number : name;
+    const message = `parameter ${parameter} has no value; pass null for an SQL NULL`;
     throw new QuorateError('PARAMETERS', message, { rawCode: RANGE });
   }
 }

@@ -2,7 +2,13 @@ import { checkOption, QuorateError } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
-import type { DatabaseRequest, RowsHandler, Run, RunEnd, StatementText } from '../links/link.ts';
+import type {
+  DatabaseRequest,
+  RowsHandler,
+  RunRequest,
+  RunResponse,
+  StatementText,
+} from '../links/link.ts';
 import { MODE, NO_OPTIONS } from '../options.ts';
 import { type RowFactory, rowFactory, rowsAs, StatementResultSet } from '../rows/results.ts';
 import { toScript, toStatement, toStatements, withoutParameters } from '../rows/values.ts';
@@ -20,21 +26,21 @@ import type {
 } from '../types.ts';
 import { prepared } from './prepared.ts';
 import { RowStream } from './row-stream.ts';
-import { announced, STATEMENTS } from './statement-channel.ts';
+import { runAndPublish, STATEMENTS } from './statement-channel.ts';
 
 /** Methods that run SQL, shared by database, session and transaction. Each subclass decides where the SQL runs. */
 export abstract class ExecutorBase implements Executor {
   /** Default options of the database handle, for calls that do not set their own. */
   abstract readonly defaults: CallOptions;
-  abstract runOf(request: DatabaseRequest, options: CallOptions): Run;
-  protected abstract perform(run: Run, call: Call): Promise<RunEnd>;
+  abstract runOf(request: DatabaseRequest, options: CallOptions): RunRequest;
+  protected abstract perform(run: RunRequest, call: Call): Promise<RunResponse>;
   abstract describe(sql: string, options: CallOptions): Promise<StatementInfo>;
   /** Creates the `Call` (deadline and abort signal) of one operation. Closing this executor aborts the operation. */
   abstract begin(options: CallOptions, timeoutMs?: number): Call;
   /** Stops watching the deadline and abort signal of a `Call` from `begin`, once its operation is over. */
   abstract finish(call: Call): void;
   /** Runs a write with an idempotency key. Transactions lack this method, so `begin` refuses their option `key`. */
-  protected keyed?(
+  protected runIdempotent?(
     key: string,
     texts: readonly StatementText[],
     options: CallOptions,
@@ -51,10 +57,10 @@ export abstract class ExecutorBase implements Executor {
     }
   }
 
-  /** Runs a request of the program, and reports it on the diagnostics channel `quorate:statement`. */
-  carryOut(run: Run, call: Call): Promise<RunEnd> {
+  /** Runs a request of the application, and reports it on the diagnostics channel `quorate:statement`. */
+  runReported(run: RunRequest, call: Call): Promise<RunResponse> {
     if (!STATEMENTS.hasSubscribers) return this.perform(run, call);
-    return announced(run, call, (observed) => this.perform(observed, call));
+    return runAndPublish(run, call, (observed) => this.perform(observed, call));
   }
 
   protected async collect(
@@ -63,8 +69,8 @@ export abstract class ExecutorBase implements Executor {
     options: CallOptions = NO_OPTIONS,
     mode?: TransactionMode,
   ): Promise<ResultSet[]> {
-    if (kind !== 'script' && options.key !== undefined && this.keyed !== undefined) {
-      return this.keyed(options.key, statements, options);
+    if (kind !== 'script' && options.key !== undefined && this.runIdempotent !== undefined) {
+      return this.runIdempotent(options.key, statements, options);
     }
     const call = this.begin(options);
     try {
@@ -81,7 +87,7 @@ export abstract class ExecutorBase implements Executor {
         };
       };
       const run = this.runOf({ kind, mode, statements, rows }, options);
-      const end = await this.carryOut(run, call);
+      const end = await this.runReported(run, call);
       if (kind === 'script') return [];
       const results: ResultSet[] = [];
       for (let i = 0; i < statements.length; i++) {
@@ -100,13 +106,15 @@ export abstract class ExecutorBase implements Executor {
     }
   }
 
-  /** Wraps a call whose promise is returned to the program. Transactions override this to detect a missing `await`. */
-  given<T>(_what: Statement, run: () => Promise<T>): Promise<T> {
+  /**
+   * Wraps a call whose promise is returned to the application. Transactions override this to detect a missing `await`.
+   */
+  trackAwait<T>(_what: Statement, run: () => Promise<T>): Promise<T> {
     return run();
   }
 
   execute(statement: Statement, args?: Args, options?: CallOptions): Promise<ResultSet> {
-    return this.given(statement, async () => {
+    return this.trackAwait(statement, async () => {
       return (await this.collect('statement', [toStatement(statement, args)], options))[0];
     });
   }
@@ -116,7 +124,7 @@ export abstract class ExecutorBase implements Executor {
     args?: Args,
     options?: CallOptions,
   ): Promise<R[]> {
-    return this.given(statement, async () => {
+    return this.trackAwait(statement, async () => {
       const texts = [toStatement(statement, args)];
       return rowsAs<R>((await this.collect('statement', texts, options))[0].rows);
     });
@@ -127,7 +135,7 @@ export abstract class ExecutorBase implements Executor {
     args?: Args,
     options?: CallOptions,
   ): Promise<R | undefined> {
-    return this.given(statement, async () => {
+    return this.trackAwait(statement, async () => {
       const texts = [toStatement(statement, args)];
       return rowsAs<R>((await this.collect('statement', texts, options))[0].rows)[0];
     });
@@ -146,7 +154,7 @@ export abstract class ExecutorBase implements Executor {
   }
 
   executeMultiple(sql: string, options?: CallOptions): Promise<void> {
-    return this.given(sql, async () => {
+    return this.trackAwait(sql, async () => {
       await this.collect('script', [toScript(sql)], options);
     });
   }

@@ -3,26 +3,26 @@ import { resultAs } from '../rows/results.ts';
 import type { CallOptions, Executor, Prepared, StatementInfo } from '../types.ts';
 
 interface Owner extends Executor {
-  given<T>(sql: string, run: () => Promise<T>): Promise<T>;
+  trackAwait<T>(sql: string, run: () => Promise<T>): Promise<T>;
   describe(sql: string, options: CallOptions): Promise<StatementInfo>;
 }
 
 /**
  * Returns a prepared statement, which stores only its SQL. Servers cache the compiled form for each connection, so the
  * statement holds nothing open and survives a change of leader. Its methods return the very promises of `owner` (the
- * database or transaction), because a transaction tracks whether the program awaits them. The methods do not use
- * `this`, since programs pass them as callbacks.
+ * database or transaction), because a transaction tracks whether the application awaits them. The methods do not use
+ * `this`, since applications pass them as callbacks.
  */
 export function prepared<R extends object>(sql: string, owner: Owner): Prepared<R> {
   let info: StatementInfo | undefined;
   let isDisposed = false;
   const refuse = (): Promise<never> =>
-    owner.given(sql, () => Promise.reject(closedError('prepared statement')));
+    owner.trackAwait(sql, () => Promise.reject(closedError('prepared statement')));
   return {
     sql,
     describe(options = {}) {
       if (isDisposed) return refuse();
-      return owner.given(sql, async () => {
+      return owner.trackAwait(sql, async () => {
         info ??= await owner.describe(sql, options);
         return info;
       });

@@ -2,7 +2,7 @@ import { QuorateError, type Value, withResolvers } from '../../common/base/index
 import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
-import type { DatabaseRequest, RowsHandler, Run, StatementText } from '../links/link.ts';
+import type { DatabaseRequest, RowsHandler, RunRequest, StatementText } from '../links/link.ts';
 import { rowFactory, rowsAs } from '../rows/results.ts';
 import type { CallOptions, RowForm } from '../types.ts';
 
@@ -11,7 +11,7 @@ const STREAM_MS = 24 * 60 * 60 * 1000;
 /** Shortest time that a reader waits for the next batch of rows if its call has no `timeoutMs`. */
 const STREAM_NEXT_MS = 30_000;
 
-interface Arrived {
+interface RowBatch {
   readonly columns: readonly string[];
   readonly rows: Value[][];
   /** Marks the batch as consumed, which lets the server send another. */
@@ -20,9 +20,9 @@ interface Arrived {
 
 /** Buffers received rows until they are read. The handshake limits how many unread batches the server may send. */
 export class Arrivals {
-  readonly #batches: Arrived[] = [];
+  readonly #batches: RowBatch[] = [];
   #hasDelivered = false;
-  #news = withResolvers<void>();
+  #changed = withResolvers<void>();
   /** Whether nothing more will arrive. */
   isOver = false;
   /** Whether the reader has stopped reading, so that further rows are dropped. */
@@ -42,8 +42,8 @@ export class Arrivals {
   };
 
   #wake(): void {
-    this.#news.resolve();
-    this.#news = withResolvers<void>();
+    this.#changed.resolve();
+    this.#changed = withResolvers<void>();
   }
 
   get isEmpty(): boolean {
@@ -52,11 +52,11 @@ export class Arrivals {
 
   /** Resolves when there are rows, or nothing more will arrive. */
   async ready(): Promise<void> {
-    while (this.isEmpty && !this.isOver) await this.#news.promise;
+    while (this.isEmpty && !this.isOver) await this.#changed.promise;
   }
 
   /** Removes and returns the next batch of rows; undefined if none has arrived. */
-  shift(): Arrived | undefined {
+  shift(): RowBatch | undefined {
     return this.#batches.shift();
   }
 
@@ -78,8 +78,8 @@ interface Source {
   readonly defaults: CallOptions;
   begin(options: CallOptions, timeoutMs: number): Call;
   finish(call: Call): void;
-  runOf(request: DatabaseRequest, options: CallOptions): Run;
-  carryOut(run: Run, call: Call): Promise<unknown>;
+  runOf(request: DatabaseRequest, options: CallOptions): RunRequest;
+  runReported(run: RunRequest, call: Call): Promise<unknown>;
 }
 
 /** The iterator behind `stream()`. If several readers share it, each row goes to exactly one of them, in order. */
@@ -107,7 +107,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     return this;
   }
 
-  /** Limit of each wait for rows. A database's `timeoutMs` can only raise it: programs rely on the 30 seconds. */
+  /** Limit of each wait for rows. A database's `timeoutMs` can only raise it: applications rely on the 30 seconds. */
   get #nextMs(): number {
     return Math.max(STREAM_NEXT_MS, this.#source.defaults.timeoutMs ?? 0);
   }
@@ -120,7 +120,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     const run = source.runOf({ kind: 'statement', statements, ...this.#arrivals.request }, options);
     this.#form = run.form;
     source
-      .carryOut(run, call)
+      .runReported(run, call)
       .catch((error: unknown) => {
         if (!this.#arrivals.isLeft) this.#error = asQuorateError(error);
       })

@@ -1,18 +1,18 @@
 import { channel } from 'node:diagnostics_channel';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../errors.ts';
-import type { RowsHandler, Run, RunEnd } from '../links/link.ts';
+import type { RowsHandler, RunRequest, RunResponse } from '../links/link.ts';
 import type { StatementEvent } from '../types.ts';
 
 export const STATEMENTS = channel('quorate:statement');
 
 /** Runs a request, and reports it on the channel `quorate:statement` when it has ended. */
-export async function announced(
-  run: Run,
+export async function runAndPublish(
+  run: RunRequest,
   call: Call,
-  perform: (run: Run) => Promise<RunEnd>,
-): Promise<RunEnd> {
-  // Schema requests and dry runs are not reported, because they contain none of the program's SQL.
+  perform: (run: RunRequest) => Promise<RunResponse>,
+): Promise<RunResponse> {
+  // Schema requests and dry runs are not reported, because they contain none of the application's SQL.
   if (run.kind === 'schema' || run.kind === 'dry-run') return perform(run);
   const { clock } = call;
   const startedAt = clock.wallMs();
@@ -27,7 +27,7 @@ export async function announced(
       else take(statementIndex, columns, values, taken);
     };
   };
-  const tell = (end: RunEnd | undefined, error: StatementEvent['error']): void => {
+  const publish = (end: RunResponse | undefined, error: StatementEvent['error']): void => {
     const event: StatementEvent = {
       database: run.database,
       sql: run.statements.map(({ sql }) => sql).join('; '),
@@ -45,10 +45,10 @@ export async function announced(
   };
   try {
     const end = await perform({ ...run, rows: counting });
-    tell(end, undefined);
+    publish(end, undefined);
     return end;
   } catch (error) {
-    tell(undefined, asQuorateError(error));
+    publish(undefined, asQuorateError(error));
     throw error;
   }
 }

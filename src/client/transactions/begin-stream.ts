@@ -1,17 +1,17 @@
 import type { Call } from '../call.ts';
 import type { ClientContext } from '../context.ts';
-import type { LinkStream, Run, StreamOptions } from '../links/link.ts';
+import type { LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 
 /** Opens a stream on a suitable node, and sends its first request. A failure leaves the database unchanged. */
 export function beginStream(
   { dispatcher, transactions }: ClientContext,
   options: StreamOptions,
-  first: Run,
+  first: RunRequest,
   call: Call,
 ): Promise<LinkStream> {
   // Nothing is written yet, so the request may be retried on another node.
-  return dispatcher.run({ write: false, readFrom: first.readFrom }, call, async (place) => {
-    const stream = transactions?.openStream(place, options) ?? place.openStream(options);
+  return dispatcher.run({ write: false, readFrom: first.readFrom }, call, async (endpoint) => {
+    const stream = transactions?.openStream(endpoint, options) ?? endpoint.openStream(options);
     try {
       await stream.run(first, call);
       return stream;

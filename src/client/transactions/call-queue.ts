@@ -6,26 +6,26 @@ import { asQuorateError } from '../errors.ts';
 /** Queue of the innermost savepoint whose function is running; undefined outside of savepoints. */
 const innermost = new AsyncLocalStorage<CallQueue>();
 
-interface Turn {
+interface QueuedCall {
   readonly name: () => string;
   /** True if the call needs exclusive use of the connection, as a savepoint does. */
-  readonly alone: boolean;
+  readonly isExclusive: boolean;
   begin: () => void;
 }
 
 /**
- * Orders the calls that a program makes on one connection. Several async tasks of the program may share the connection
- * without knowing of each other. Most calls are sent at once, and the server runs them one after another. A savepoint
- * has the connection to itself, since its rollback would undo the work of other tasks. Once a commit or rollback has
- * begun, later calls are refused.
+ * Orders the calls that an application makes on one connection. Several async tasks of the application may share the
+ * connection without knowing of each other. Most calls are sent at once, and the server runs them one after another. A
+ * savepoint has the connection to itself, since its rollback would undo the work of other tasks. Once a commit or
+ * rollback has begun, later calls are refused.
  *
  * Each savepoint has its own queue for the calls of its function. Those calls are recognised by their async context, so
  * they may also use the handle of the outer transaction.
  */
 export class CallQueue {
   readonly #outer: CallQueue | undefined;
-  readonly #running = new Set<Turn>();
-  readonly #waiting: Turn[] = [];
+  readonly #running = new Set<QueuedCall>();
+  readonly #waiting: QueuedCall[] = [];
   /** Name of the commit or savepoint release that closed the queue, so that later calls are refused; '' = open. */
   #closedBy = '';
   /** Name of the call that rolls back the work. Once set, the queue refuses waiting calls as well as later ones. */
@@ -33,7 +33,7 @@ export class CallQueue {
   /** True once the queue's savepoint is released. Further calls from its function go to the surrounding queue. */
   #released = false;
   /** Why the pending commit must fail with TX_UNFINISHED: describes a call that was not awaited; '' = no reason. */
-  #flaw = '';
+  #failureReason = '';
   #settled: (() => void) | undefined;
 
   constructor(outer?: CallQueue) {
@@ -62,9 +62,9 @@ export class CallQueue {
    * caller is in no savepoint nested inside it.
    */
   get #origin(): CallQueue {
-    const place = innermost.getStore();
-    for (let queue = place; queue !== undefined; queue = queue.#outer) {
-      if (queue === this) return place ?? this;
+    const current = innermost.getStore();
+    for (let queue = current; queue !== undefined; queue = queue.#outer) {
+      if (queue === this) return current ?? this;
     }
     return this;
   }
@@ -86,37 +86,43 @@ export class CallQueue {
    * Runs `work` now if possible, or else after the calls queued before it. If `call` times out or is aborted while
    * queued, `work` never runs. Throws TX_CLOSED if a commit or rollback has already begun.
    */
-  async run<T>(name: () => string, alone: boolean, call: Call, work: () => Promise<T>): Promise<T> {
+  async run<T>(
+    name: () => string,
+    isExclusive: boolean,
+    call: Call,
+    work: () => Promise<T>,
+  ): Promise<T> {
     this.check(name);
-    const turn: Turn = { name, alone, begin: () => undefined };
+    const queued: QueuedCall = { name, isExclusive, begin: () => undefined };
     try {
-      if (this.#waiting.length === 0 && this.#mayBegin(turn)) this.#running.add(turn);
+      if (this.#waiting.length === 0 && this.#mayBegin(queued)) this.#running.add(queued);
       else {
-        await this.#wait(turn, call);
+        await this.#wait(queued, call);
         // Dequeue only here, after the `await`. If the call were dequeued earlier, a new one could overtake it.
         this.#waiting.shift();
-        this.#running.add(turn);
+        this.#running.add(queued);
         this.#wakeFirst();
       }
       return await work();
     } catch (error) {
-      // This call failed, so a commit that is waiting for it must fail too, unless the program itself aborted the call.
+      // This call failed, so a commit that is waiting for it must fail too, unless the application itself aborted the
+      // call.
       const isMissed = this.#closedBy !== '' && call.ended?.code !== 'ABORTED';
-      if (isMissed) this.blame(`${name()} then failed: ${String(error)}`);
+      if (isMissed) this.failCommit(`${name()} then failed: ${String(error)}`);
       throw error;
     } finally {
-      this.#leave(turn);
+      this.#leave(queued);
     }
   }
 
   /**
    * Throws TX_CLOSED for a new call if a commit or rollback has begun. If that commit is still waiting for earlier
-   * calls, it is made to fail as well: the new call shows that the program had not finished its work.
+   * calls, it is made to fail as well: the new call shows that the application had not finished its work.
    */
   check(name: () => string): void {
     this.checkKept(name);
     if (this.#closedBy === '') return;
-    this.blame(`${name()} was called afterwards`);
+    this.failCommit(`${name()} was called afterwards`);
     throw closedBefore(this.#closedBy, name());
   }
 
@@ -132,38 +138,38 @@ export class CallQueue {
   }
 
   /** Records why a pending commit, or release of a savepoint, must fail. Only the first reason counts. */
-  blame(flaw: string): void {
-    if (this.#flaw === '') this.#flaw = flaw;
+  failCommit(reason: string): void {
+    if (this.#failureReason === '') this.#failureReason = reason;
   }
 
-  #mayBegin({ alone }: Turn): boolean {
-    if (alone) return this.#running.size === 0;
-    for (const running of this.#running) return !running.alone;
+  #mayBegin({ isExclusive }: QueuedCall): boolean {
+    if (isExclusive) return this.#running.size === 0;
+    for (const running of this.#running) return !running.isExclusive;
     return true;
   }
 
-  async #wait(turn: Turn, call: Call): Promise<void> {
+  async #wait(queued: QueuedCall, call: Call): Promise<void> {
     const begun = withResolvers<void>();
-    turn.begin = begun.resolve;
-    this.#waiting.push(turn);
+    queued.begin = begun.resolve;
+    this.#waiting.push(queued);
     await this.#within(call, begun.promise);
-    this.#origin.checkKept(turn.name);
+    this.#origin.checkKept(queued.name);
   }
 
   /** Waits for `promise` until `call` times out or is aborted. A timeout's message names the call that blocked it. */
   async #within(call: Call, promise: Promise<void>): Promise<void> {
-    const obstacle = (): string => {
+    const describeBlocker = (): string => {
       const [first] = this.#running;
       return first === undefined ? '' : `the call is waiting for the earlier call ${first.name()}`;
     };
-    await call.waitFor(promise, obstacle).catch((error: unknown) => {
+    await call.waitFor(promise, describeBlocker).catch((error: unknown) => {
       throw asQuorateError(error);
     });
   }
 
-  #leave(turn: Turn): void {
-    if (!this.#running.delete(turn)) {
-      const at = this.#waiting.indexOf(turn);
+  #leave(queued: QueuedCall): void {
+    if (!this.#running.delete(queued)) {
+      const at = this.#waiting.indexOf(queued);
       if (at >= 0) this.#waiting.splice(at, 1);
     }
     this.#wakeFirst();
@@ -177,7 +183,7 @@ export class CallQueue {
 
   close(by: string): void {
     this.#closedBy = by;
-    this.#flaw = '';
+    this.#failureReason = '';
   }
 
   /** Marks this queue's savepoint as released. Later calls from the savepoint's function run in the outer queue. */
@@ -198,8 +204,8 @@ export class CallQueue {
   }
 
   /**
-   * Before a commit or savepoint release, waits for the calls that are still running because the program did not await
-   * them. Throws TX_UNFINISHED if one of them fails, or if the code that made it goes on to make another call.
+   * Before a commit or savepoint release, waits for the calls that are still running because the application did not
+   * await them. Throws TX_UNFINISHED if one of them fails, or if the code that made it goes on to make another call.
    */
   async settle(call: Call): Promise<void> {
     if (this.idle) return;
@@ -208,8 +214,8 @@ export class CallQueue {
     await this.#within(call, settled.promise);
     // Yield once, so that code that awaited those calls can resume. If it makes another call, the commit must fail.
     await call.sleep(0);
-    if (this.#flaw === '') return;
-    const text = `${this.#closedBy} was reached while other calls were still running, and ${this.#flaw}; the changes were rolled back: await every call in a transaction`;
+    if (this.#failureReason === '') return;
+    const text = `${this.#closedBy} was reached while other calls were still running, and ${this.#failureReason}; the changes were rolled back: await every call in a transaction`;
     throw new QuorateError('TX_UNFINISHED', text, { outcome: 'rolled-back' });
   }
 }

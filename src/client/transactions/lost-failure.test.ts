@@ -68,7 +68,7 @@ test.each(FAILING)('%s: an unhandled failure prevents the commit', async (_, nam
   });
   expect(error.message).toContain(name);
   expect(cluster.a.statements).not.toContain('commit');
-  // The program hears of it as of any other promise, once.
+  // The application hears of it as of any other promise, once.
   expect(unhandled).toEqual([{ reason: expect.any(Error), promise: forgotten }]);
   expect(unhandled[0]?.promise).toBe(forgotten);
 });
@@ -138,7 +138,7 @@ test('a failure in a savepoint counts if the savepoint is kept, not if it is und
   expect(cluster.a.statements.at(-1)).toBe('commit');
 });
 
-test('a read that the program cancelled does not prevent the commit', async () => {
+test('a read that the application cancelled does not prevent the commit', async () => {
   const cluster = start();
   const transaction = cluster.client.database('d').transaction(async (tx) => {
     void tx.query('select 1', [], { signal: AbortSignal.abort() });

@@ -7,7 +7,7 @@ import {
   NotAnswered,
   withOutcome,
 } from '../errors.ts';
-import type { DatabaseRequest, Run, RunEnd } from '../links/link.ts';
+import type { DatabaseRequest, RunRequest, RunResponse } from '../links/link.ts';
 import { transactionEnd } from '../links/statement-effects.ts';
 import { NO_OPTIONS } from '../options.ts';
 import { toStatements } from '../rows/values.ts';
@@ -39,7 +39,7 @@ export interface OpenMigration extends Transaction {
   schemaRequest(json: string, options?: CallOptions): Promise<string>;
 }
 
-/** The program's handle of a transaction, or of a savepoint in it. */
+/** The application's handle of a transaction, or of a savepoint in it. */
 export class TransactionHandle extends ExecutorBase implements Transaction {
   readonly #server: ServerTransaction;
   readonly #calls: CallQueue;
@@ -65,7 +65,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     return owner.begin({ signal: defaults.signal, ...Object.fromEntries(given) }, timeoutMs, limit);
   }
 
-  runOf(request: DatabaseRequest, options: CallOptions): Run {
+  runOf(request: DatabaseRequest, options: CallOptions): RunRequest {
     const { settings } = this.#server;
     return settings.owner.runOf(request, options, settings);
   }
@@ -74,7 +74,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     this.#server.settings.owner.finish(call);
   }
 
-  protected async perform(run: Run, call: Call): Promise<RunEnd> {
+  protected async perform(run: RunRequest, call: Call): Promise<RunResponse> {
     const server = this.#server;
     server.checkOpen();
     const end = transactionEnd(run);
@@ -99,15 +99,15 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const { stream, settings } = this.#server;
     return this.within(options, (call) => {
       this.#server.checkOpen();
-      return stream.place.describe(settings.owner.name, sql, call).catch((error: unknown) => {
+      return stream.endpoint.describe(settings.owner.name, sql, call).catch((error: unknown) => {
         throw error instanceof NotAnswered ? (error.ended ?? connectionLost(error)) : error;
       });
     });
   }
 
-  #control(sql: string, options: CallOptions = NO_OPTIONS): Promise<RunEnd> {
+  #control(sql: string, options: CallOptions = NO_OPTIONS): Promise<RunResponse> {
     const run = this.runOf(controlRequest(sql), NO_OPTIONS);
-    return this.within(options, (call) => this.carryOut(run, call));
+    return this.within(options, (call) => this.runReported(run, call));
   }
 
   async commit(): Promise<void> {
@@ -123,7 +123,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     if (ending !== undefined) {
       if (this.#calls.isEnclosed) {
         // The pending commit waits for the caller's savepoint, so awaiting it would deadlock. Fail the commit.
-        server.calls.blame('rollback() was called afterwards');
+        server.calls.failCommit('rollback() was called afterwards');
         return;
       }
       // A commit or rollback that began earlier takes precedence, so wait for it.
@@ -139,7 +139,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     }
   }
 
-  /** Commits after the program's function has returned, unless the function has ended the transaction itself. */
+  /** Commits after the application's function has returned, unless the function has ended the transaction itself. */
   async complete(): Promise<void> {
     const server = this.#server;
     if (server.ending === undefined && !server.givenUp) server.checkOpen();
@@ -151,13 +151,16 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     this.#server.close();
   }
 
-  /** Tracks whether the program awaits a call. Every promise that a statement returns to the program passes here. */
-  #noted<T>(name: () => string, result: Promise<T>): Promise<T> {
-    return this.#server.untaken.note(name, this.#calls.here, result);
+  /**
+   * Tracks whether the application awaits a call. Every promise that a statement returns to the application passes
+   * here.
+   */
+  #track<T>(name: () => string, result: Promise<T>): Promise<T> {
+    return this.#server.unawaited.track(name, this.#calls.here, result);
   }
 
-  override given<T>(what: Statement, run: () => Promise<T>): Promise<T> {
-    return this.#noted(() => quoted(what), run());
+  override trackAwait<T>(what: Statement, run: () => Promise<T>): Promise<T> {
+    return this.#track(() => quoted(what), run());
   }
 
   override stream<R extends object = Row>(
@@ -167,7 +170,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   ): AsyncIterableIterator<R> {
     const stream = super.stream<R>(statement, args, options);
     const next = stream.next.bind(stream);
-    stream.next = () => this.given(statement, next);
+    stream.next = () => this.trackAwait(statement, next);
     return stream;
   }
 
@@ -175,7 +178,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const result = this.#savepoint('savepoint()', NO_OPTIONS, (inner) =>
       inner.#calls.enclose(() => run(inner)),
     );
-    return this.#noted(() => 'savepoint()', result);
+    return this.#track(() => 'savepoint()', result);
   }
 
   override batch(
@@ -183,7 +186,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     _mode?: TransactionMode,
     options?: CallOptions,
   ): Promise<ResultSet[]> {
-    return this.#noted(() => 'batch()', this.#batch(statements, options));
+    return this.#track(() => 'batch()', this.#batch(statements, options));
   }
 
   /** Runs a batch within a transaction. A savepoint undoes all of it after a failure. */
@@ -192,30 +195,30 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     options: CallOptions = NO_OPTIONS,
   ): Promise<ResultSet[]> {
     const texts = toStatements(statements);
-    return this.#savepoint('batch()', options, async (inner, whole) => {
+    return this.#savepoint('batch()', options, async (inner, batchCall) => {
       const results: ResultSet[] = [];
       const parts = new BatchParts(texts);
       while (results.length < texts.length) {
         const first = results.length;
         // Plain dqlite has no batch request, and its emulation would begin a new transaction. Send statements singly.
-        const isAlone = this.#server.stream.place.protocol === 'plain';
+        const isAlone = this.#server.stream.endpoint.protocol === 'plain';
         const part = isAlone ? [texts[first]] : parts.next(first);
-        const timeoutMs = options.timeoutMs === undefined ? undefined : whole.remainingMs;
-        const began = whole.clock.now();
+        const timeoutMs = options.timeoutMs === undefined ? undefined : batchCall.remainingMs;
+        const began = batchCall.clock.now();
         try {
           const kind = part.length === 1 ? 'statement' : 'batch';
           const within = { ...options, timeoutMs };
           results.push(...(await inner.collect(kind, part, within)));
         } catch (error) {
           if (!(error instanceof QuorateError)) throw error;
-          const { ended } = whole;
+          const { ended } = batchCall;
           const isOver = ended !== undefined && isInterruption(error);
           const reason = isOver ? withOutcome(ended, error.outcome, error.retryable) : error;
           // If a request with several statements was cancelled, the error cannot say which of them failed.
           const within = error.statementIndex ?? (part.length === 1 ? 0 : undefined);
           throw within === undefined ? reason : atStatement(reason, first + within);
         }
-        parts.took(part, whole.clock.now() - began);
+        parts.took(part, batchCall.clock.now() - began);
       }
       return results;
     });
@@ -225,7 +228,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   async #savepoint<T>(
     name: string,
     options: CallOptions,
-    run: (inner: TransactionHandle, whole: Call) => Promise<T>,
+    run: (inner: TransactionHandle, batchCall: Call) => Promise<T>,
   ): Promise<T> {
     this.#server.checkOpen();
     const outer = this.#calls.here;
@@ -245,7 +248,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   ): Promise<T> {
     const server = this.#server;
     const savepoint = `quorate_${++server.savepoints}`;
-    const send = (sql: string): Promise<RunEnd> => {
+    const send = (sql: string): Promise<RunResponse> => {
       const control = this.runOf(controlRequest(sql), NO_OPTIONS);
       return this.within(NO_OPTIONS, (call) => server.run(control, call));
     };

@@ -2,8 +2,8 @@
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls `abort` when the signal is aborted, until the returned function is called. All calls share a listener: programs
- * use one signal for many statements, and Node reports more than ten listeners as a leak.
+ * Calls `abort` when the signal is aborted, until the returned function is called. All calls share a listener:
+ * applications use one signal for many statements, and Node reports more than ten listeners as a leak.
  */
 export function onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
   if (signal === undefined) return () => undefined;

@@ -1,6 +1,6 @@
 import { QuorateError } from './error.ts';
 
-/** A broken invariant: the program is wrong, not its input. The node must stop. */
+/** A broken invariant: a bug in Quorate, not bad input. The node must stop. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }

@@ -19,7 +19,7 @@ export class Deadlines {
   readonly #limited: Limited[] = [];
   #timer: Timer | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
-  #slow = false;
+  #stopsWhenIdle = false;
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -33,20 +33,20 @@ export class Deadlines {
   }
 
   remove(limited: Limited): void {
-    const place = limited.deadlineNumber;
-    if (place === 0) return;
+    const position = limited.deadlineNumber;
+    if (position === 0) return;
     limited.deadlineNumber = 0;
     const last = this.#limited.pop();
     if (last !== undefined && last !== limited) {
-      this.#limited[place - 1] = last;
-      last.deadlineNumber = place;
+      this.#limited[position - 1] = last;
+      last.deadlineNumber = position;
     }
-    if (this.#slow) this.rest();
+    if (this.#stopsWhenIdle) this.rest();
   }
 
   /** Switches to a mode in which the timer is cancelled whenever no deadline is pending, so the process can exit. */
   rest(): void {
-    this.#slow = true;
+    this.#stopsWhenIdle = true;
     if (this.#limited.length > 0) return;
     this.#timer?.cancel();
     this.#timerAt = Number.POSITIVE_INFINITY;

@@ -16,8 +16,8 @@ export function ignoreMissing(error: unknown): undefined {
 }
 
 /**
- * Whether a call may have failed only because another program has the file open; it then had no effect. Windows answers
- * EBUSY if that program does not share the file, and EPERM to a rename onto an open file or of a folder that has one.
+ * Whether a call may have failed only because another process has the file open; it then had no effect. Windows answers
+ * EBUSY if that process does not share the file, and EPERM to a rename onto an open file or of a folder that has one.
  */
 export function isHeldFile(error: unknown): boolean {
   const code = codeOf(error);
@@ -87,7 +87,7 @@ export interface Disk {
   /** Returns the names of the subdirectories, which `list` leaves out. A disk that cannot have any lacks this method. */
   folders?(): Promise<string[]>;
   open(name: string, mode: OpenMode): Promise<DiskFile>;
-  /** `waitMs` limits the wait for another program that holds one of the files; default: 30 s. */
+  /** `waitMs` limits the wait for another process that holds one of the files; default: 30 s. */
   rename(from: string, to: string, waitMs?: number): Promise<void>;
   /** Removes a file; no error if it does not exist. `waitMs` is as for `rename`. */
   remove(name: string, waitMs?: number): Promise<void>;

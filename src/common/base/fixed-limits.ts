@@ -31,21 +31,22 @@ export type AdjustableLimit = Exclude<keyof Limits, keyof typeof FIXED_LIMITS>;
 /** Limits whose default is the most that the formats allow, so that an option can only lower them. */
 const CEILINGS: readonly AdjustableLimit[] = ['databasePages', 'databaseNameBytes'];
 
-/** Returns those of the `asked` limits that take effect, and calls `warn` for each of the others. */
+/** Returns those of the `requested` limits that take effect, and calls `warn` for each of the others. */
 export function effectiveLimits(
-  asked: Partial<Limits>,
+  requested: Partial<Limits>,
   warn: (message: string) => void,
 ): Partial<Limits> {
   const reasons: { readonly [Name in keyof Limits]?: string } = FIXED_LIMITS;
   const effective: { -readonly [Name in keyof Limits]?: number } = {};
   for (const name of Object.keys(LIMITS) as (keyof Limits)[]) {
-    const value = asked[name];
+    const value = requested[name];
     if (value === undefined) continue;
-    const usual = LIMITS[name];
+    const defaultValue = LIMITS[name];
     if (reasons[name] !== undefined) {
-      if (value !== usual) warn(`limits.${name} is ignored and stays ${usual}: ${reasons[name]}`);
-    } else if (value > usual && CEILINGS.some((each) => each === name)) {
-      warn(`limits.${name} is ignored and stays ${usual}: it can only be lowered`);
+      if (value !== defaultValue)
+        warn(`limits.${name} is ignored and stays ${defaultValue}: ${reasons[name]}`);
+    } else if (value > defaultValue && CEILINGS.some((each) => each === name)) {
+      warn(`limits.${name} is ignored and stays ${defaultValue}: it can only be lowered`);
     } else effective[name] = value;
   }
   return effective;

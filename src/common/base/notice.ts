@@ -8,7 +8,7 @@ export class Notice {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #logger: Logger;
   readonly #repeatMs: number;
-  readonly #saidAt = new Map<string, number>();
+  readonly #loggedAt = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'now'>, logger: Logger, repeatMs = MINUTE_MS) {
     this.#clock = clock;
@@ -19,19 +19,19 @@ export class Notice {
   /** Logs the message unless it was logged recently. Returns whether it was logged. */
   say(sentence: string, fields?: Parameters<Logger>[2], level: LogLevel = 'warn'): boolean {
     const now = this.#clock.now();
-    for (const [said, at] of this.#saidAt) {
-      if (now - at >= this.#repeatMs) this.#saidAt.delete(said);
+    for (const [logged, at] of this.#loggedAt) {
+      if (now - at >= this.#repeatMs) this.#loggedAt.delete(logged);
     }
-    if (this.#saidAt.has(sentence)) return false;
-    this.#saidAt.set(sentence, now);
+    if (this.#loggedAt.has(sentence)) return false;
+    this.#loggedAt.set(sentence, now);
     this.#logger(level, sentence, fields);
     return true;
   }
 
   /** Logs that the condition has ended, but only if the condition itself was logged. */
   over(sentence: string): void {
-    if (this.#saidAt.size === 0) return;
-    this.#saidAt.clear();
+    if (this.#loggedAt.size === 0) return;
+    this.#loggedAt.clear();
     this.#logger('info', sentence);
   }
 }

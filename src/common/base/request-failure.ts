@@ -12,9 +12,9 @@ export interface RequestFailure extends Omit<QuorateErrorOptions, 'cause'> {
 export function failure(
   code: string,
   message: string,
-  told: Partial<RequestFailure> = {},
+  details: Partial<RequestFailure> = {},
 ): RequestFailure {
-  return { code, message, rawCode: 0, retryable: false, outcome: undefined, ...told };
+  return { code, message, rawCode: 0, retryable: false, outcome: undefined, ...details };
 }
 
 /** Returns the failure for a QuorateError. Any other error is a defect of Quorate and is thrown again. */

@@ -23,7 +23,7 @@ const newProgram = wasmProgram({
 let descend: ((frames: number) => number) | undefined;
 
 /**
- * Throws a stack overflow RangeError unless the stack has room for the work that follows. A program may catch that
+ * Throws a stack overflow RangeError unless the stack has room for the work that follows. An application may catch that
  * error and continue, so call this before any change to shared state that must not be interrupted.
  */
 export function requireStack(): void {

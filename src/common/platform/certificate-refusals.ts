@@ -2,9 +2,9 @@ import { QuorateError } from '../base/index.ts';
 import { tlsReason } from './credentials.ts';
 
 /** Servers check our certificate at once, so a connection that lasted longer than this closed for another reason. */
-const LOOK_MS = 5_000;
+const REFUSAL_WITHIN_MS = 5_000;
 /** A server that closes this many connections in a row has refused our certificate. One may just mean a shutdown. */
-const ENDS = 3;
+const CLOSES_FOR_REFUSAL = 3;
 /** Matches the error codes of TLS alerts with which a server rejects our certificate. */
 const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
 
@@ -17,11 +17,11 @@ export class CertificateRefusals {
   /** By server: number of consecutive connections that it ended without sending anything. */
   readonly #counts = new Map<string, number>();
   /** Servers that accepted our certificate before. If one closes without a TLS alert, a proxy may be the cause. */
-  readonly #heard = new Set<string>();
+  readonly #accepting = new Set<string>();
 
   /** Records that the server has sent data, and so has accepted the certificate. */
-  heard(address: string): undefined {
-    this.#heard.add(address);
+  accepted(address: string): undefined {
+    this.#accepting.add(address);
     this.forget(address);
   }
 
@@ -32,15 +32,15 @@ export class CertificateRefusals {
 
   /** Explains a closed connection: QuorateError TLS_REFUSED if the certificate is surely the cause, else `reason`. */
   explain(address: string, reason: Error | undefined, afterMs: number): Error | undefined {
-    if (afterMs > LOOK_MS) return reason;
-    const isTold = reason !== undefined && 'code' in reason && ALERT.test(String(reason.code));
+    if (afterMs > REFUSAL_WITHIN_MS) return reason;
+    const hasAlert = reason !== undefined && 'code' in reason && ALERT.test(String(reason.code));
     const count = (this.#counts.get(address) ?? 0) + 1;
     this.#counts.set(address, count);
-    if (!isTold && (count < ENDS || this.#heard.has(address))) return reason;
-    const told = isTold
+    if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return reason;
+    const detail = hasAlert
       ? tlsReason(reason)
       : 'it closes each connection after it has received the certificate';
-    const text = `${address} does not accept this side's certificate (tls.cert, --cert): ${told}`;
+    const text = `${address} does not accept this side's certificate (tls.cert, --cert): ${detail}`;
     return new QuorateError('TLS_REFUSED', text, { cause: reason });
   }
 }

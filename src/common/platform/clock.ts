@@ -37,7 +37,7 @@ function soon(run: () => void): Timer {
   return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };
 }
 
-/** The clock of this computer. */
+/** The clock of this host. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   wallMs: () => Date.now(),

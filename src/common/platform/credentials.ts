@@ -10,7 +10,7 @@ import { isBytes, isError, QuorateError } from '../base/index.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions } from './tls-options.ts';
 
-/** Many computers have a certificate for `localhost`, so sharing this name does not identify a server. */
+/** Many hosts have a certificate for `localhost`, so sharing this name does not identify a server. */
 const LOCALHOST = 'localhost';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
@@ -22,7 +22,7 @@ const ENCRYPTED = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED
 const ONE_LINE = /-----BEGIN [A-Z ]+-----[ \t]*[^\s]/;
 const DNS_NAME = /(?:^|, )DNS:([^,"]+)/;
 
-/** `TlsOptions` that were parsed, and whose certificate, key and authorities were checked to match. */
+/** `TlsOptions` that were parsed, and whose certificate, key and CAs were checked to match. */
 export class Credentials {
   readonly options: SecureContextOptions;
   /** TLS context built from `options`, shared by all outgoing connections. */
@@ -37,7 +37,7 @@ export class Credentials {
   /** First DNS name of this side's certificate. */
   readonly #name: string | undefined;
 
-  /** Parses and checks the certificate, key and authorities. Throws QuorateError BAD_CERTIFICATE. */
+  /** Parses and checks the certificate, key and CAs. Throws QuorateError BAD_CERTIFICATE. */
   constructor(options: TlsOptions) {
     const cert = pem(options.cert, 'cert');
     const [own] = certificates(cert, 'cert');
@@ -66,7 +66,7 @@ export class Credentials {
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     };
     this.#name = own.subjectAltName?.match(DNS_NAME)?.[1];
-    const chain = vouching(own, [...certificates(cert, 'cert'), ...trusted]);
+    const chain = issuerChain(own, [...certificates(cert, 'cert'), ...trusted]);
     this.#chain = chain;
     this.#authorities = trusted;
     this.validFrom = Math.max(...chain.map(({ validFrom }) => Date.parse(validFrom)));
@@ -83,7 +83,7 @@ export class Credentials {
     return this.#trustsChain(this.#chain);
   }
 
-  /** Whether every certificate and authority that `other` trusts is trusted here too. */
+  /** Whether every certificate and CA that `other` trusts is trusted here too. */
   trustsAllOf(other: Credentials): boolean {
     return [...other.#trusted].every((fingerprint) => this.#trusted.has(fingerprint));
   }
@@ -140,7 +140,7 @@ function isIssuedBy(certificate: X509Certificate, other: X509Certificate): boole
 }
 
 /** Returns a certificate, its issuer, the issuer of that, and so on, as far as they are known. */
-function vouching(own: X509Certificate, known: readonly X509Certificate[]): X509Certificate[] {
+function issuerChain(own: X509Certificate, known: readonly X509Certificate[]): X509Certificate[] {
   const chain = [own];
   for (const each of chain) {
     const issuer = known.find((other) => isIssuedBy(each, other));

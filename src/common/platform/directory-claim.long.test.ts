@@ -29,7 +29,7 @@ function take(lost: (error: DiskError) => void = () => undefined, isLocked = fal
 
 const ELSEWHERE = 'quorate-lock-ffffffff-flock-ffffffffffff';
 
-/** A claim on a computer that this one cannot ask. Its process has left it, or still renews it. */
+/** A claim on a host that this one cannot ask. Its process has left it, or still renews it. */
 async function claimElsewhere(): Promise<string> {
   const path = join(root, ELSEWHERE);
   await writeFile(path, 'process 7 on far-away\n');
@@ -51,7 +51,7 @@ describe('a claim on a directory', () => {
   });
 
   it('goes to one of several processes that start at the same moment (S9)', async () => {
-    // The winner waits one second for the others to give way. A busy computer may take longer, so time is slowed down.
+    // The winner waits one second for the others to give way. A busy host may take longer, so time is slowed down.
     const now = performance.now.bind(performance);
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() / 10);
     onTestFinished(() => clock.mockRestore());
@@ -63,7 +63,7 @@ describe('a claim on a directory', () => {
     }
   });
 
-  it('of a killed process delays nobody on the same computer', async () => {
+  it('of a killed process delays nobody on the same host', async () => {
     const claim = await take();
     const [name = ''] = (await readdir(root)).filter((each) => !each.endsWith('.live'));
     const socket = createServer().listen(join(root, 'socket'));

@@ -9,27 +9,27 @@ import { programName } from './program-name.ts';
 import { clearInterval, performance, setInterval } from './real-timers.ts';
 
 /**
- * Name of a claim file, which marks the directory as in use: the computer's boot id, whether the owner holds the flock,
+ * Name of a claim file, which marks the directory as in use: the host's boot id, whether the owner holds the flock,
  * and a random number. With all data in the name, a claim is never half written. The content is only for humans.
  */
 const CLAIM = /^quorate-lock-([0-9a-f]{8})-(flock|alone)-[0-9a-f]{12}$/;
 /** Suffix of a Unix socket beside a claim (lock) file. It accepts connections as long as the file's owner is alive. */
 const SOCKET_SUFFIX = '.live';
-/** Identifies a boot of a computer, and is the same in all its containers. */
+/** Identifies a boot of a host, and is the same in all its containers. */
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const UNKNOWN_BOOT = '00000000';
 
 const FIRST_BYTE = 'p';
 
 /** Interval at which the process that uses a directory touches its claim (lock) file, to show that it is alive. */
-const BEAT_MS = 1_000;
+const RENEWAL_MS = 1_000;
 /** For this long after touching its claim (lock) file, a process may write without checking that it still exists. */
 const TRUST_MS = 2_000;
 /** Another process may remove a claim (lock) file that was not touched for this long. Longer than `TRUST_MS`. */
 const SILENCE_MS = 5_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** If two processes claim the directory at once, one of them backs off. The other waits this long for it to do so. */
-const GIVE_WAY_MS = 1_000;
+const BACK_OFF_MS = 1_000;
 
 export interface ClaimOptions {
   /** Whether this process has the operating system's lock on the directory. */
@@ -41,12 +41,12 @@ export interface ClaimOptions {
 
 /**
  * A file that marks a data directory as used by this process. The operating system's lock is not enough: the `flock`
- * program may be missing in a container, and on some network file systems a lock is visible to one computer only.
+ * command may be missing in a container, and on some network file systems a lock is visible to one host only.
  * Claims work on any file system, without a common clock.
  *
  * Every process first writes its claim and then looks for others, so that of two processes at least one sees the other.
- * A socket shows at once whether an owner on the same computer is alive, even in another container. An owner on another
- * computer must keep renewing its claim. An owner that was frozen too long finds its claim gone before its next write.
+ * A socket shows at once whether an owner on the same host is alive, even in another container. An owner on another
+ * host must keep renewing its claim. An owner that was frozen too long finds its claim gone before its next write.
  */
 export class DirectoryClaim {
   readonly #directory: string;
@@ -75,9 +75,12 @@ export class DirectoryClaim {
     );
     try {
       await create(join(directory, name), `${programName()}\n`);
-      claim.#timer = setInterval(() => void claim.#renew().catch(() => undefined), BEAT_MS).unref();
+      claim.#timer = setInterval(
+        () => void claim.#renew().catch(() => undefined),
+        RENEWAL_MS,
+      ).unref();
       const rivals = (await listClaims(directory)).filter((other) => other !== name);
-      await Promise.all(rivals.map((rival) => claim.#outlive(rival)));
+      await Promise.all(rivals.map((rival) => claim.#removeOnceDead(rival)));
     } catch (error) {
       await claim.release();
       throw error;
@@ -90,7 +93,7 @@ export class DirectoryClaim {
     if (this.#loss !== undefined) return Promise.reject(this.#loss);
     const { running, wall } = this.#renewedAt;
     // Measure the time since the last renewal on both clocks, and take the larger: the monotonic clock may stop while
-    // the computer sleeps, and the wall clock may have been adjusted.
+    // the host sleeps, and the wall clock may have been adjusted.
     const ageMs = Math.max(performance.now() - running, Math.abs(Date.now() - wall));
     return ageMs < TRUST_MS ? undefined : this.#renew();
   }
@@ -127,23 +130,23 @@ export class DirectoryClaim {
   }
 
   /** Removes another process's claim (lock) file once that process is certainly gone. Throws ELOCKED if it lives. */
-  async #outlive(rival: string): Promise<void> {
+  async #removeOnceDead(rival: string): Promise<void> {
     const owner = await ownerName(this.#directory, rival);
-    const deadline = performance.now() + GIVE_WAY_MS;
-    while (await this.#lives(rival, owner)) {
+    const deadline = performance.now() + BACK_OFF_MS;
+    while (await this.#isAlive(rival, owner)) {
       if (rival < this.#name || performance.now() > deadline) {
         throw lockedError(this.#directory, owner);
       }
-      await sleep(LOOK_MS);
+      await sleep(POLL_MS);
     }
     await removeClaim(this.#directory, rival);
   }
 
-  async #lives(rival: string, owner: string): Promise<boolean> {
+  async #isAlive(rival: string, owner: string): Promise<boolean> {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
     const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
     if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
-      // The claim's owner held the flock on this same computer. This process holds it now, so the owner has exited.
+      // The claim's owner held the flock on this same host. This process holds it now, so the owner has exited.
       if (lock === 'flock' && this.#options.isLocked) return false;
       const answer = await withSocket(this.#directory, rival, isHeld);
       if (answer !== undefined) return answer;
@@ -158,7 +161,7 @@ export class DirectoryClaim {
     );
     const until = performance.now() + SILENCE_MS;
     while (performance.now() < until) {
-      await sleep(LOOK_MS);
+      await sleep(POLL_MS);
       const renewal = await renewalOf(this.#directory, rival);
       if (renewal !== before) return renewal !== undefined;
     }
@@ -169,7 +172,7 @@ export class DirectoryClaim {
   }
 }
 
-/** Returns the name of the live process on this computer that uses a data directory; undefined if there is none. */
+/** Returns the name of the live process on this host that uses a data directory; undefined if there is none. */
 export async function ownerOf(directory: string): Promise<string | undefined> {
   const boot = await bootId();
   for (const name of await listClaims(directory)) {
@@ -255,7 +258,7 @@ async function withSocket<T>(
   );
 }
 
-/** A network file system reports ESTALE for a file that another computer has removed. */
+/** A network file system reports ESTALE for a file that another host has removed. */
 function isGone(error: unknown): boolean {
   const code = codeOf(error);
   return code === 'ENOENT' || code === 'ESTALE';

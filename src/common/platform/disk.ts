@@ -27,7 +27,7 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
 
 export interface DiskOptions {
-  /** Receives warnings, such as about a lock that C dqlite does not see, or a file that another program holds. */
+  /** Receives warnings, such as about a lock that C dqlite does not see, or a file that another process holds. */
   readonly log?: Logger;
   /**
    * Set by tools that open a node's existing directory. A missing directory is then not created, and the files are not
@@ -44,7 +44,7 @@ export interface DiskOptions {
  */
 export async function openDisk(path: string, options: DiskOptions = {}): Promise<Disk> {
   if (options.existing !== true) await makeDirectory(path);
-  const info = await lookAt(path);
+  const info = await statPath(path);
   if (!info.isDirectory()) throw new DiskError('ENOTDIR', `${path} is not a directory`);
   const { log = silent } = options;
   const disk = new RetryingDisk(new RealDisk(path, log), systemClock, log);
@@ -57,18 +57,18 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
  */
 async function makeDirectory(path: string): Promise<void> {
   const parent = dirname(path);
-  if (parent !== path) await lookAt(parent).catch(() => makeDirectory(parent));
+  if (parent !== path) await statPath(parent).catch(() => makeDirectory(parent));
   try {
     await mkdir(path, { mode: 0o700 });
   } catch (error) {
     // Another process that started at the same moment may have created the directory.
-    if ((await lookAt(path).catch(() => undefined))?.isDirectory()) return;
+    if ((await statPath(path).catch(() => undefined))?.isDirectory()) return;
     throw diskError(error, `create the directory ${path}`);
   }
   await syncDirectoryAt(parent);
 }
 
-function lookAt(path: string): Promise<fs.Stats> {
+function statPath(path: string): Promise<fs.Stats> {
   return call(`stat ${path}`, (done) => fs.stat(path, done));
 }
 
@@ -97,7 +97,7 @@ class RealDisk implements Disk {
     const files: FileInfo[] = [];
     for (const entry of await this.#entries()) {
       if (!entry.isFile()) continue;
-      const info = await lookAt(this.#at(entry.name)).catch(ignoreMissing);
+      const info = await statPath(this.#at(entry.name)).catch(ignoreMissing);
       if (info !== undefined) files.push({ name: entry.name, sizeBytes: info.size });
     }
     return files;

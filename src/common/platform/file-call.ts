@@ -21,22 +21,22 @@ const SLOW_MS = 20;
 /** An idle I/O thread answers a trivial call within this time. */
 const IDLE_MS = 5;
 /** How often a busy I/O thread pool is checked. Once idle, the pool is preferred to the costlier `FileThread`. */
-const LOOK_AGAIN_MS = 1_000;
+const POOL_CHECK_MS = 1_000;
 
 /** Thread for file calls while Node's I/O pool is busy. Started on demand, as it costs memory and time per call. */
 let thread: FileThread | undefined;
-let isLooking = false;
+let isCheckingPool = false;
 let isPoolBusy = false;
-let lookedAt = 0;
+let poolCheckedAt = 0;
 
-function lookAtPool(): void {
-  if (isLooking) return;
-  isLooking = true;
+function checkPool(): void {
+  if (isCheckingPool) return;
+  isCheckingPool = true;
   const begun = performance.now();
   fs.stat('/', () => {
-    isLooking = false;
-    lookedAt = performance.now();
-    isPoolBusy = lookedAt - begun > IDLE_MS;
+    isCheckingPool = false;
+    poolCheckedAt = performance.now();
+    isPoolBusy = poolCheckedAt - begun > IDLE_MS;
     if (isPoolBusy && isNode) thread ??= new FileThread();
   });
 }
@@ -67,10 +67,10 @@ export function closeFile(path: string, descriptor: number): Promise<void> {
 /** Runs a latency-critical file system call, on a dedicated thread if Node's I/O thread pool is busy. */
 export function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
   const begun = performance.now();
-  if (isPoolBusy && begun - lookedAt > LOOK_AGAIN_MS) lookAtPool();
+  if (isPoolBusy && begun - poolCheckedAt > POOL_CHECK_MS) checkPool();
   return call<T>(what, (done) => {
     const timed: Done<unknown> = (error, value) => {
-      if (performance.now() - begun > SLOW_MS) lookAtPool();
+      if (performance.now() - begun > SLOW_MS) checkPool();
       done(error, value as T);
     };
     if (isPoolBusy && thread?.isReady) thread.run(task, timed);

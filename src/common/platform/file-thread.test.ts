@@ -11,7 +11,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const QUEUED = 60;
 
-/** Passwords that a program hashes, enough to keep the runtime's threads busy for seconds. */
+/** Passwords that an application hashes, enough to keep the runtime's threads busy for seconds. */
 class Hashing {
   finished = 0;
   #isOver = false;
@@ -32,7 +32,7 @@ class Hashing {
   }
 }
 
-test('durable writes do not wait behind hashes that a program computes', async () => {
+test('durable writes do not wait behind hashes that an application computes', async () => {
   const disk = await openDisk(directory);
   const file = await disk.open('log', 'create');
   await file.writeDurable(0, [new Uint8Array(10)]);

@@ -13,7 +13,7 @@ export type FileTask =
   | readonly ['syncDirectory', path: string];
 
 type Done = (error: NodeJS.ErrnoException | null, value?: unknown) => void;
-type Answer = readonly [error: { code?: string; message: string } | null, value?: unknown];
+type FileTaskResult = readonly [error: { code?: string; message: string } | null, value?: unknown];
 
 /** Main function of the worker thread. It is sent as source text, so it must not refer to anything outside itself. */
 function serve(port: MessagePort, fs: typeof FileSystem): void {
@@ -30,10 +30,12 @@ function serve(port: MessagePort, fs: typeof FileSystem): void {
     try {
       // The cast is safe because `FileTask` pairs each function name with that function's arguments.
       const run = calls[`${name}Sync`] as (...args: unknown[]) => unknown;
-      port.postMessage([null, run(...args)] satisfies Answer);
+      port.postMessage([null, run(...args)] satisfies FileTaskResult);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      port.postMessage([code === undefined ? { message } : { code, message }] satisfies Answer);
+      port.postMessage([
+        code === undefined ? { message } : { code, message },
+      ] satisfies FileTaskResult);
     }
   });
 }
@@ -68,7 +70,7 @@ export class FileThread {
     });
     worker.on('error', (error) => this.#end(error));
     worker.on('exit', () => this.#end(new Error('the file I/O thread has exited')));
-    port1.on('message', ([error, value]: Answer) => {
+    port1.on('message', ([error, value]: FileTaskResult) => {
       this.#finish(error === null ? null : Object.assign(new Error(error.message), error), value);
     });
     port1.unref();

@@ -6,7 +6,7 @@ import { collectGarbage, limitGarbage } from './garbage.ts';
 
 const MB = 2 ** 20;
 
-test('garbage is collected without exposing a global gc() to the program', async () => {
+test('garbage is collected without exposing a global gc() to the application', async () => {
   const forgotten = new WeakRef(new Uint8Array(MB));
   // A WeakRef keeps its target until the turn ends.
   await new Promise((resolve) => setTimeout(resolve, 0));

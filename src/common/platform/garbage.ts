@@ -4,17 +4,17 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 /** A thread counts as idle if it was busy for less than 10 % of the last three seconds. */
-const REST_MS = 3_000;
-const RESTING_PART = 0.1;
+const IDLE_MS = 3_000;
+const IDLE_FRACTION = 0.1;
 /** An idle thread collects garbage above this size. Less is not worth the tens of milliseconds that it takes. */
-const RESTING_BYTES = 24 * 1024 * 1024;
+const IDLE_BYTES = 24 * 1024 * 1024;
 /**
  * A memory check takes as long as a message between threads. So a busy thread checks only when it can have allocated its
  * limit since the last check, at this rate, and within these bounds.
  */
 const BYTES_PER_MS = 2 * 1024 * 1024;
-const LOOK_MS_MIN = 4;
-const LOOK_MS_MAX = 50;
+const CHECK_MS_MIN = 4;
+const CHECK_MS_MAX = 50;
 const ATTEMPTS = 10;
 
 /**
@@ -47,18 +47,18 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
   // Bun has no V8, and walks its whole heap for these statistics: a query would spend all its time on them.
   if (process.versions.bun !== undefined) return () => undefined;
   const whileWorking = collector(workingBytes, thread);
-  const atRest = collector(RESTING_BYTES, thread);
+  const whileIdle = collector(IDLE_BYTES, thread);
   let workedMs = thread.workedMs();
   setInterval(() => {
-    if (thread.workedMs() - workedMs < RESTING_PART * REST_MS) atRest();
+    if (thread.workedMs() - workedMs < IDLE_FRACTION * IDLE_MS) whileIdle();
     workedMs = thread.workedMs();
-  }, REST_MS).unref();
-  const lookMs = Math.min(Math.max(workingBytes / BYTES_PER_MS, LOOK_MS_MIN), LOOK_MS_MAX);
-  let lookedAt = 0;
+  }, IDLE_MS).unref();
+  const checkMs = Math.min(Math.max(workingBytes / BYTES_PER_MS, CHECK_MS_MIN), CHECK_MS_MAX);
+  let checkedAt = 0;
   return () => {
     const now = thread.now();
-    if (now - lookedAt < lookMs) return;
-    lookedAt = now;
+    if (now - checkedAt < checkMs) return;
+    checkedAt = now;
     whileWorking();
   };
 }
@@ -70,15 +70,15 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
 function collector(limitBytes: number, { collect, memory }: typeof THIS_THREAD): () => void {
   /** Heap and buffer memory after the last collection, or the lowest value seen since. */
   let keptBytes = Number.POSITIVE_INFINITY;
-  const look = (): void => {
+  const check = (): void => {
     const { external_memory: bufferBytes, total_heap_size: heapBytes } = memory();
     const bytes = bufferBytes + heapBytes;
     keptBytes = Math.min(keptBytes, bytes);
     if (bytes < keptBytes + Math.max(limitBytes, heapBytes / 4)) return;
     collect();
     keptBytes = Number.POSITIVE_INFINITY;
-    look();
+    check();
   };
-  look();
-  return look;
+  check();
+  return check;
 }

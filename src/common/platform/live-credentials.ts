@@ -16,7 +16,7 @@ export class LiveCredentials {
   readonly #servers = new Set<Server>();
   /** Open connections whose peer has shown a certificate. */
   readonly #sockets = new Set<TLSSocket>();
-  /** When a certificate or authority last lost its trust. */
+  /** When a certificate or CA last lost its trust. */
   #revokedAt = Number.NEGATIVE_INFINITY;
 
   /** Throws QuorateError BAD_CERTIFICATE. */

@@ -2,7 +2,7 @@ import { rename, rm, unlink } from 'node:fs/promises';
 import { systemClock as clock } from './clock.ts';
 import { retryWhileHeld } from './retrying-disk.ts';
 
-/* Renames and removals outside a `Disk`. Each waits while another program holds the file, and throws Node's errors. */
+/* Renames and removals outside a `Disk`. Each waits while another process holds the file, and throws Node's errors. */
 
 export function renamePath(from: string, to: string): Promise<void> {
   return retryWhileHeld(() => rename(from, to), { clock });

@@ -44,10 +44,10 @@ export class PageFileReader {
     }
     let reason = 'it has a wrong checksum';
     try {
-      if (this.#holds(place, checksum, image)) return;
+      if (this.#readChecked(place, checksum, image)) return;
       // Wrong checksum: reopen and retry, because another node may have replaced the file since it was opened.
       this.close();
-      if (this.#holds(place, checksum, image)) return;
+      if (this.#readChecked(place, checksum, image)) return;
     } catch (error) {
       reason = messageOf(error);
       // Running out of file descriptors does not mean that the page is damaged.
@@ -67,7 +67,7 @@ export class PageFileReader {
     );
   };
 
-  #holds(place: number, checksum: number, image: Uint8Array): boolean {
+  #readChecked(place: number, checksum: number, image: Uint8Array): boolean {
     this.#file ??= this.#open();
     this.#file.read(place * PAGE_SIZE_BYTES, image);
     return crc32(image) === checksum;

@@ -11,7 +11,7 @@ import {
   silent,
 } from '../base/index.ts';
 
-/** How long a call waits for a file that another program holds. Virus scanners need a few seconds at most. */
+/** How long a call waits for a file that another process holds. Virus scanners need a few seconds at most. */
 const WAIT_MS = 30_000;
 /** A wait that lasts longer than this is logged, since writes may stall meanwhile. */
 const QUIET_MS = 1_000;
@@ -25,7 +25,7 @@ export interface RetryOptions {
   readonly log?: Logger;
 }
 
-/** Repeats a file system call while another program holds its file. After `waitMs`, throws the last error. */
+/** Repeats a file system call while another process holds its file. After `waitMs`, throws the last error. */
 export async function retryWhileHeld<T>(call: () => Promise<T>, options: RetryOptions): Promise<T> {
   const { clock, waitMs = WAIT_MS, log = silent } = options;
   let waitedMs = 0;
@@ -50,7 +50,7 @@ function withRemedy(error: unknown): unknown {
   return new DiskError(error.code, `${error.message}. ${remedy}`, error);
 }
 
-/** A directory whose calls wait while another program, such as a virus scanner on Windows, holds their file. */
+/** A directory whose calls wait while another process, such as a virus scanner on Windows, holds their file. */
 export class RetryingDisk extends DiskLayer {
   readonly #options: RetryOptions;
 

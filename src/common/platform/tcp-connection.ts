@@ -11,7 +11,7 @@ const LINGER_MS = 5_000;
 const COPY_BYTES = 16 * 1024;
 
 /** Examines a connection's first bytes. Returns a reason to close it and an optional reply; undefined = continue. */
-export type FirstLook = (
+export type FirstBytesCheck = (
   first: Uint8Array,
 ) => { readonly reason: Error; readonly answer?: Uint8Array } | undefined;
 
@@ -162,11 +162,15 @@ export class TcpConnection implements Connection {
   #reason: Error | undefined;
   #linger: ReturnType<typeof setTimeout> | undefined;
   /** Function that checks the first bytes received; undefined once they have arrived. */
-  #look: FirstLook | undefined;
+  #checkFirstBytes: FirstBytesCheck | undefined;
 
   /** Takes over a connected socket. */
-  constructor(reading: SocketReading, look?: FirstLook, explain?: ExplainSilentEnd) {
-    this.#look = look;
+  constructor(
+    reading: SocketReading,
+    checkFirstBytes?: FirstBytesCheck,
+    explain?: ExplainSilentEnd,
+  ) {
+    this.#checkFirstBytes = checkFirstBytes;
     const { socket } = reading;
     this.#isPlain = !('encrypted' in socket);
     this.#socket = socket;
@@ -181,7 +185,7 @@ export class TcpConnection implements Connection {
       this.#closed = true;
       this.#chunks = [];
       clearTimeout(this.#linger);
-      if (this.#look !== undefined && !this.#ended && explain !== undefined) {
+      if (this.#checkFirstBytes !== undefined && !this.#ended && explain !== undefined) {
         this.#reason = explain(this.#reason);
       }
       this.#events?.close(this.#reason);
@@ -210,12 +214,13 @@ export class TcpConnection implements Connection {
 
   readonly #receive = (bytes: Uint8Array): void => {
     if (this.#ended) return;
-    if (this.#look === undefined || this.#passes(this.#look, bytes)) this.#events?.data(bytes);
+    if (this.#checkFirstBytes === undefined || this.#passes(this.#checkFirstBytes, bytes))
+      this.#events?.data(bytes);
   };
 
-  #passes(look: FirstLook, first: Uint8Array): boolean {
-    this.#look = undefined;
-    const refusal = look(first);
+  #passes(checkFirstBytes: FirstBytesCheck, first: Uint8Array): boolean {
+    this.#checkFirstBytes = undefined;
+    const refusal = checkFirstBytes(first);
     if (refusal === undefined) return true;
     const { reason, answer } = refusal;
     if (answer === undefined) this.destroy(reason);

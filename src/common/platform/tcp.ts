@@ -13,7 +13,7 @@ import { clearTimeout, setImmediate, setTimeout } from './real-timers.ts';
 import { SocketReading, TcpConnection } from './tcp-connection.ts';
 import { isTlsHandshake, isWrongProtocolAlert, WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
 
-/** Makes a server listen on this computer. Rejects with the system's error. */
+/** Makes a server listen on this host. Rejects with the system's error. */
 export async function listenOn(server: Server, address: string): Promise<Listener> {
   const { host, port } = parseAddress(address);
   await once(server.listen({ host, port, exclusive: true }), 'listening');

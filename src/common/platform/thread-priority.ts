@@ -3,8 +3,8 @@ import { getPriority, setPriority } from 'node:os';
 import process from 'node:process';
 
 /**
- * Nice levels by which the priority is lowered. With 5, a thread gets a quarter of a contended processor. With more,
- * queries on a busy computer would miss their deadlines.
+ * Nice levels by which the priority is lowered. With 5, a thread gets a quarter of a contended CPU. With more,
+ * queries on a busy host would miss their deadlines.
  */
 const LOWER = 5;
 const LOWEST = 19;

@@ -78,7 +78,7 @@ describe('who may connect', () => {
     expect(refusals).toEqual([]);
   });
 
-  test('members with certificates of one authority, which name their hosts', async () => {
+  test('members with certificates of one CA, which name their hosts', async () => {
     const { address } = await serve(node);
     expect(await hear(openNetwork(elsewhere), address)).toBe('hello');
     const { port } = parseAddress(address);
@@ -94,7 +94,7 @@ describe('who may connect', () => {
     expect(await hear(openNetwork(pinned), address)).toBe('hello');
   });
 
-  test('members with certificates of one authority that have a common name instead', async () => {
+  test('members with certificates of one CA that have a common name instead', async () => {
     const [one, two] = ['member-1', 'member-2'].map((name) => ({ ...pair(name), ca: authority }));
     const { address } = await serve(one);
     expect(await hear(openNetwork(two), address)).toBe('hello');
@@ -185,7 +185,7 @@ describe('who may connect', () => {
   test('a server that has once answered does not count as refusing later: a proxy closes connections while a node restarts', () => {
     const ends = new CertificateRefusals();
     const address = '127.0.0.1:1';
-    ends.heard(address);
+    ends.accepted(address);
     for (let i = 0; i < 9; i++) expect(ends.explain(address, undefined, 1)).toBeUndefined();
   });
 
@@ -410,7 +410,7 @@ test('a name with only silent addresses fails with a reason, encrypted or not', 
   }
 });
 
-test('a certificate is valid no longer than its authority', () => {
+test('a certificate is valid no longer than its CA', () => {
   const { validTo } = new Credentials(node);
   const end = (name: string): number => Date.parse(new X509Certificate(file(name)).validTo);
   expect(validTo).toBe(Math.min(end('node.crt'), end('authority.crt')));

@@ -25,7 +25,7 @@ import type { TlsOptions } from './tls-options.ts';
 /** Limits for connections that have not shown a certificate yet. */
 export type HandshakeLimits = Pick<Limits, 'connections' | 'handshakeMs'>;
 
-/** Returns the network of this computer, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
+/** Returns the network of this host, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
 export function openNetwork(
   tls: TlsOptions | LiveCredentials | undefined,
   refused: Refused = () => undefined,
@@ -62,7 +62,7 @@ class TlsNetwork implements Network {
       accept(new TcpConnection(new SocketReading(socket)));
     });
     secure.on('tlsClientError', (error, socket) => {
-      this.#tellRefused(error, socket, handshakes);
+      this.#reportRefusal(error, socket, handshakes);
       // After a handshake timeout Node only reports the error and leaves the socket open, so close it here.
       if (!speaksNoTls(error)) socket.destroy();
       else socketBelow(socket).end(WRONG_PROTOCOL_ALERT, () => socket.destroy());
@@ -110,16 +110,16 @@ class TlsNetwork implements Network {
   }
 
   #dialled(socket: TLSSocket, address: string): Connection {
-    const heard = (): undefined => this.#refusals.heard(address);
+    const accepted = (): undefined => this.#refusals.accepted(address);
     // A TLS session ticket proves that the server has accepted our certificate, since it sends none before that.
-    socket.once('session', heard);
+    socket.once('session', accepted);
     const sinceMs = performance.now();
-    return new TcpConnection(new SocketReading(socket), heard, (reason) =>
+    return new TcpConnection(new SocketReading(socket), accepted, (reason) =>
       this.#refusals.explain(address, reason, performance.now() - sinceMs),
     );
   }
 
-  #tellRefused(error: Error, socket: TLSSocket, handshakes: Handshakes): void {
+  #reportRefusal(error: Error, socket: TLSSocket, handshakes: Handshakes): void {
     // The error code of a rejected certificate. Only `authorized`, which is derived from this field, is documented.
     const code: unknown = socket.authorizationError;
     const below = socketBelow(socket);

@@ -233,7 +233,7 @@ function decisive(seen: readonly Action[]): readonly [StatementKind, Action | un
   return ['vacuum', undefined];
 }
 
-/** The mode of a BEGIN, read from the lock that its program takes. */
+/** The mode of a BEGIN, read from the lock that its bytecode takes. */
 function modeOf(begin: string): string {
   const program = db.selectArrays(`EXPLAIN ${begin.slice(statementStart(begin))}`);
   const lock = program.find(([, opcode]) => opcode === 'Transaction')?.[3];

@@ -31,9 +31,9 @@ export function pragmaMakesState(name: string, argument: string | undefined): bo
 }
 
 /**
- * Returns the result of a pragma that Quorate only pretends to run, or undefined to let SQLite run it. Programs often
- * send these at startup, but the settings are fixed, or meaningless where writes wait in a queue and are made durable
- * by a replicated log. The name is in lower case.
+ * Returns the result of a pragma that Quorate only pretends to run, or undefined to let SQLite run it. Applications
+ * often send these at startup, but the settings are fixed, or meaningless where writes wait in a queue and are made
+ * durable by a replicated log. The name is in lower case.
  */
 export function answerPragma(name: string, argument: string | undefined): PragmaAnswer | undefined {
   switch (name) {

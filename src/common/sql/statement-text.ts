@@ -16,7 +16,9 @@ export interface Placeholders {
 }
 
 const NONE: Placeholders = { count: 0, names: new Map() };
-/** Limits of the cache of placeholders by SQL text: entries, and length of a text. Programs repeat few texts often. */
+/**
+ * Limits of the cache of placeholders by SQL text: entries, and length of a text. Applications repeat few texts often.
+ */
 const TEXTS_MAX = 512;
 const TEXT_LENGTH_MAX = 8192;
 const known = new Map<string, Placeholders>();

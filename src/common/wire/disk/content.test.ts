@@ -80,7 +80,7 @@ describe('commands', () => {
   it('ignores the unused bytes of old leaders (W4)', () => {
     const bytes = sample.slice();
     bytes.set([0x7f, 0xaa, 0xbb], 29);
-    // Old programs had a transaction id here.
+    // Old implementations had a transaction id here.
     bytes[16] = 9;
     expect(decodeCommand(bytes)).toEqual(decodeCommand(sample));
   });

@@ -88,14 +88,14 @@ export function readIdentifier(reader: ByteReader): string {
 
 export const IDENTIFIER: Field<string> = { write: writeIdentifier, read: readIdentifier };
 
-const PLACES = 256;
+const CACHE_SLOTS = 256;
 /** Maximum length of a string in the cache of recently decoded strings. Longer ones are decoded each time. */
 const KNOWN_BYTES = 512;
-const knownBytes = new Array<Uint8Array | undefined>(PLACES).fill(undefined);
-const knownTexts = new Array<string>(PLACES).fill('');
+const knownBytes = new Array<Uint8Array | undefined>(CACHE_SLOTS).fill(undefined);
+const knownTexts = new Array<string>(CACHE_SLOTS).fill('');
 
 /**
- * Reads a string that programs send repeatedly, such as SQL or a name. The bytes are looked up in a cache (256 strings
+ * Reads a string that clients send repeatedly, such as SQL or a name. The bytes are looked up in a cache (256 strings
  * of up to 512 bytes), so a repeat yields the same string object, whose hash V8 has already computed.
  */
 export function readName(reader: ByteReader): string {
@@ -107,16 +107,16 @@ export function readName(reader: ByteReader): string {
   let hash = length;
   const step = (length >> 4) + 1;
   for (let i = length - 1; i >= 0; i -= step) hash = (hash * 31 + bytes[i]) | 0;
-  const place = (hash ^ (hash >>> 8) ^ (hash >>> 16)) & (PLACES - 1);
-  const known = knownBytes[place];
+  const slot = (hash ^ (hash >>> 8) ^ (hash >>> 16)) & (CACHE_SLOTS - 1);
+  const known = knownBytes[slot];
   if (known?.length === length) {
     let same = 0;
     while (same < length && known[same] === bytes[same]) same++;
-    if (same === length) return knownTexts[place];
+    if (same === length) return knownTexts[slot];
   }
   const text = fromUtf8(bytes);
-  knownBytes[place] = bytes.slice();
-  knownTexts[place] = text;
+  knownBytes[slot] = bytes.slice();
+  knownTexts[slot] = text;
   return text;
 }
 

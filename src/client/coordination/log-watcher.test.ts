@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { Scheduler } from '../../../proof/sim/twins/scheduler.ts';
 import { Deadlines, type LogIndex, logIndex } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
-import type { Link, RunEnd } from '../links/link.ts';
-import { News } from './news.ts';
+import type { Link, RunResponse } from '../links/link.ts';
+import { LogWatcher } from './log-watcher.ts';
 
 test('all waiters share one request at the node, and its answer wakes them', async () => {
   const asked: LogIndex[] = [];
-  let answer = (_: Pick<RunEnd, 'index'>): void => undefined;
+  let answer = (_: Pick<RunResponse, 'index'>): void => undefined;
   const run: Link['run'] = ({ minimumIndex }) => {
     asked.push(minimumIndex);
     return new Promise((resolve) => {
@@ -15,7 +15,9 @@ test('all waiters share one request at the node, and its answer wakes them', asy
     });
   };
   const deadlines = new Deadlines(new Scheduler());
-  const news = new News(deadlines, { run: (_task, _call, attempt) => attempt({ run } as Link) });
+  const news = new LogWatcher(deadlines, {
+    run: (_task, _call, attempt) => attempt({ run } as Link),
+  });
   const call = new Call(deadlines, 60_000);
   const waiting = ['a', 'a', 'b'].map((database) => news.after(0, database, call));
   answer({ index: logIndex(7) });

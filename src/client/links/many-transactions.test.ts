@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/fakes/fake-cluster.ts';
 import type { FakeServer, Peer } from '../../../test/fakes/fake-server.ts';
 
-/** Gives the turn to write to one stream after another, as a server does. Other statements are answered at once. */
+/** Gives the write lock to one stream after another, as a server does. Other statements are answered at once. */
 function takeTurns(server: FakeServer): { inFlightMax: number } {
   const seen = { inFlightMax: 0 };
   const waiting: { readonly stream: number; readonly begin: () => void }[] = [];
@@ -85,7 +85,7 @@ test('a BEGIN that times out does not blame a queue of writers if only read tran
   });
 });
 
-test('transactions on many held connections all finish, even if their BEGIN is not awaited', async () => {
+test('transactions on many dedicated connections all finish, even if their BEGIN is not awaited', async () => {
   const cluster = new FakeCluster({ requestsInFlight: 8 });
   takeTurns(cluster.a);
   const db = cluster.client.database('d');

@@ -23,12 +23,12 @@ import type {
 } from '../types.ts';
 import { FENCE, mayPass, withTables } from './tables.ts';
 
-/** The newest `KEPT` idempotency keys are always kept, regardless of their age. At most `KEPT_MAX` are kept. */
-const KEPT = 10_000;
-const KEPT_MAX = 1_000_000;
-const KEPT_MS = 24 * 3_600_000;
-const AGAIN_MS = 50;
-const KEY_MAX = 255;
+/** The newest `KEYS_MIN` idempotency keys are always kept, regardless of their age. At most `KEYS_MAX` are kept. */
+const KEYS_MIN = 10_000;
+const KEYS_MAX = 1_000_000;
+const KEY_RETENTION_MS = 24 * 3_600_000;
+const RETRY_MS = 50;
+const KEY_LENGTH_MAX = 255;
 
 const TABLES = [
   `create table if not exists __quorate_key (
@@ -36,13 +36,13 @@ const TABLES = [
   )`,
   `create trigger if not exists __quorate_key_limit after insert on __quorate_key begin
     delete from __quorate_key where number in (select number from __quorate_key order by number limit 4)
-    and (number <= new.number - ${KEPT_MAX} or (number <= new.number - ${KEPT} and at_ms < new.at_ms - ${KEPT_MS}));
+    and (number <= new.number - ${KEYS_MAX} or (number <= new.number - ${KEYS_MIN} and at_ms < new.at_ms - ${KEY_RETENTION_MS}));
   end`,
 ];
-const KNOWN = 'select write, answer from __quorate_key where key = ?';
-const KEEP = `insert into __quorate_key (key, write, answer, at_ms) values (?, ?, ?, ${NOW_MS})`;
-/** Stores an idempotency key with its write's `changes()` and `last_insert_rowid()`, as the JSON of `KeptResult`. */
-const KEEP_COUNTERS = KEEP.replace(
+const FIND_KEY = 'select write, answer from __quorate_key where key = ?';
+const STORE_KEY = `insert into __quorate_key (key, write, answer, at_ms) values (?, ?, ?, ${NOW_MS})`;
+/** Stores an idempotency key with its write's `changes()` and `last_insert_rowid()`, as the JSON of `StoredResult`. */
+const STORE_KEY_WITH_COUNTERS = STORE_KEY.replace(
   '?, ?, ?',
   `?, ?, json_array(json_object('columns', json_array(), 'columnTypes', json_array(), 'rows', json_array(),
     'rowsAffected', changes(), 'lastInsertRowid', cast(last_insert_rowid() as text)))`,
@@ -55,13 +55,13 @@ function returnsOnlyCounters(sql: string): boolean {
 }
 
 /** The part of a statement's result that is stored as JSON with the idempotency key, to be returned on a retry. */
-interface KeptResult extends Omit<StatementResult, 'lastInsertRowid'> {
+interface StoredResult extends Omit<StatementResult, 'lastInsertRowid'> {
   readonly rows: Packed[][];
   readonly lastInsertRowid: string;
 }
 
 /** An empty result, which stands in for that of the statement that checks whether a lock is still held (`FENCE`). */
-const NOTHING: KeptResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
+const FENCE_RESULT: StoredResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
 
 /** An SQL value in JSON. JSON has no 64-bit integers, blobs or infinite numbers, so these are wrapped in objects. */
 type Packed =
@@ -73,8 +73,8 @@ type Packed =
   | { readonly blob: string };
 
 /** The results of a write that has an idempotency key, and the node that executed the write. */
-interface Answered {
-  readonly results: readonly KeptResult[];
+interface WriteResults {
+  readonly results: readonly StoredResult[];
   readonly executedBy: ResultSet['executedBy'];
 }
 
@@ -83,16 +83,16 @@ interface Answered {
  * and later attempts return that result. So an attempt with an unknown outcome can be retried until the deadline of
  * `call`. Throws KEY_REUSED if the key was used for a different write.
  */
-export async function keyedWrite(
+export async function idempotentWrite(
   database: Transactional,
   key: string,
   texts: readonly StatementText[],
   call: Call,
   signal: AbortSignal | undefined,
-): Promise<Answered> {
-  if (typeof key !== 'string' || key === '' || key.length > KEY_MAX) {
+): Promise<WriteResults> {
+  if (typeof key !== 'string' || key === '' || key.length > KEY_LENGTH_MAX) {
     throw invalidArgument(
-      `key (the idempotency key) must be a string of 1 to ${KEY_MAX} characters`,
+      `key (the idempotency key) must be a string of 1 to ${KEY_LENGTH_MAX} characters`,
     );
   }
   // A hash of the statements detects a key that is reused for a different write. It omits the check that a lock is held
@@ -100,67 +100,73 @@ export async function keyedWrite(
   const fence = texts[0].sql === FENCE ? texts[0] : undefined;
   const statements = fence === undefined ? texts : texts.slice(1);
   const write = digestOf(JSON.stringify(statements.map(packStatement)));
-  const earlier = digestOf(JSON.stringify(texts.map(packAsEarlier)));
-  const inTransaction = async (tx: Transaction): Promise<Answered> => {
+  const earlier = digestOf(JSON.stringify(texts.map(packAsOlderRelease)));
+  const inTransaction = async (tx: Transaction): Promise<WriteResults> => {
     if (fence !== undefined) await tx.execute(statementOf(fence));
-    return (await known(tx, key, [write, earlier])) ?? (await thorough(tx, key, write, statements));
+    return (
+      (await findStoredResults(tx, key, [write, earlier])) ??
+      (await runAndStoreResults(tx, key, write, statements))
+    );
   };
   // An idempotency key is usually new, so first send the write and the key as one batch, in one round trip. If that
   // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
-  let isBrief = texts.length === 1 && fence === undefined && returnsOnlyCounters(texts[0].sql);
-  let doubt: QuorateError | undefined;
+  let usesBatch = texts.length === 1 && fence === undefined && returnsOnlyCounters(texts[0].sql);
+  let unknownAttempt: QuorateError | undefined;
   for (;;) {
     const options = { signal, timeoutMs: call.remainingMs };
-    const attempt = (): Promise<Answered> =>
-      isBrief
-        ? brief(database, key, write, texts[0], options)
+    const attempt = (): Promise<WriteResults> =>
+      usesBatch
+        ? runAsBatch(database, key, write, texts[0], options)
         : database.transaction(inTransaction, options);
     try {
       const { results, executedBy } = await withTables(database, TABLES, attempt);
-      return { results: fence === undefined ? results : [NOTHING, ...results], executedBy };
+      return { results: fence === undefined ? results : [FENCE_RESULT, ...results], executedBy };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      if (!isBrief && !mayPass(error)) throw ofWholeWrite(error, doubt);
-      if (error.outcome === 'unknown') doubt ??= error;
-      if (call.ended !== undefined) throw doubt ?? ofWholeWrite(error, doubt);
+      if (!usesBatch && !mayPass(error)) throw withWriteOutcome(error, unknownAttempt);
+      if (error.outcome === 'unknown') unknownAttempt ??= error;
+      if (call.ended !== undefined) throw unknownAttempt ?? withWriteOutcome(error, unknownAttempt);
     }
-    if (!isBrief)
-      await call.sleep(AGAIN_MS).catch((ended: unknown) => Promise.reject(doubt ?? ended));
-    isBrief = false;
+    if (!usesBatch)
+      await call.sleep(RETRY_MS).catch((ended: unknown) => Promise.reject(unknownAttempt ?? ended));
+    usesBatch = false;
   }
 }
 
 /**
  * Adds an `outcome` to an error that has none, such as the error of a statement inside a transaction: 'unknown' if an
- * earlier attempt of the write may have committed (`doubt` is that attempt's error), otherwise 'rolled-back'.
+ * earlier attempt of the write may have committed (`unknownAttempt` is that attempt's error), otherwise 'rolled-back'.
  */
-function ofWholeWrite(error: QuorateError, doubt: QuorateError | undefined): QuorateError {
+function withWriteOutcome(
+  error: QuorateError,
+  unknownAttempt: QuorateError | undefined,
+): QuorateError {
   // The outcome of CLOSED is only that of the last attempt, which has not looked the key up.
   if (error.outcome === 'unknown' || (error.outcome !== undefined && error.code !== 'CLOSED')) {
     return error;
   }
-  return withOutcome(error, doubt === undefined ? 'rolled-back' : 'unknown');
+  return withOutcome(error, unknownAttempt === undefined ? 'rolled-back' : 'unknown');
 }
 
-async function brief(
+async function runAsBatch(
   database: Transactional,
   key: string,
   write: string,
   text: StatementText,
   options: CallOptions,
-): Promise<Answered> {
-  const statements = [statementOf(text), { sql: KEEP_COUNTERS, args: [key, write] }];
+): Promise<WriteResults> {
+  const statements = [statementOf(text), { sql: STORE_KEY_WITH_COUNTERS, args: [key, write] }];
   const [result] = await database.batch(statements, 'write', options);
   return { results: [pack(result)], executedBy: result.executedBy };
 }
 
 /** Returns the result stored for an idempotency key; undefined if the key is unused. Throws KEY_REUSED. */
-async function known(
+async function findStoredResults(
   transaction: Transaction,
   key: string,
   digests: readonly unknown[],
-): Promise<Answered | undefined> {
-  const { rows, executedBy } = await transaction.execute(KNOWN, [key], { rows: 'indexed' });
+): Promise<WriteResults | undefined> {
+  const { rows, executedBy } = await transaction.execute(FIND_KEY, [key], { rows: 'indexed' });
   if (rows.length === 0) return undefined;
   const [{ write, answer }] = rows;
   if (digests.includes(write)) return { results: JSON.parse(String(answer)), executedBy };
@@ -172,12 +178,12 @@ async function known(
  * Runs the statements and stores their results with the idempotency key, in one transaction. So a retry finds either
  * both the changes and the key, or neither (ONCE).
  */
-async function thorough(
+async function runAndStoreResults(
   transaction: Transaction,
   key: string,
   write: string,
   texts: readonly StatementText[],
-): Promise<Answered> {
+): Promise<WriteResults> {
   const options = { rows: 'indexed', integers: 'bigint' } as const;
   const statements = texts.map(statementOf);
   const done =
@@ -185,7 +191,7 @@ async function thorough(
       ? [await transaction.execute(statements[0].sql, statements[0].args, options)]
       : await transaction.batch(statements, 'write', options);
   const answer = JSON.stringify(done.map(pack));
-  const { executedBy } = await transaction.execute(KEEP, [key, write, answer]);
+  const { executedBy } = await transaction.execute(STORE_KEY, [key, write, answer]);
   return { results: JSON.parse(answer), executedBy };
 }
 
@@ -207,7 +213,7 @@ function packEqual(value: Value): Packed {
 }
 
 /** Serialises a statement for hashing as earlier builds of 0.1.0 did, so that their stored hashes still match. */
-function packAsEarlier({ sql, parameters: { kind, values } }: StatementText): unknown {
+function packAsOlderRelease({ sql, parameters: { kind, values } }: StatementText): unknown {
   if (kind === 'positional') return [sql, values.map(packValue)];
   return [sql, values.map(([name, value]) => [name, packValue(value)])];
 }
@@ -218,7 +224,7 @@ function packValue(value: Value): Packed {
   return typeof value === 'number' && !Number.isFinite(value) ? { float: `${value}` } : value;
 }
 
-function pack(result: ResultSet): KeptResult {
+function pack(result: ResultSet): StoredResult {
   const { columns, columnTypes, rowsAffected, lastInsertRowid = 0n } = result;
   const rows = result.rows.map((row) => [...row].map(packValue));
   return { columns, columnTypes, rows, rowsAffected, lastInsertRowid: `${lastInsertRowid}` };
@@ -226,7 +232,7 @@ function pack(result: ResultSet): KeptResult {
 
 /** Rebuilds a write's stored result, with the row format and integer type that the caller has asked for. */
 export function unpack(
-  kept: KeptResult,
+  kept: StoredResult,
   form: RowForm,
   integers: Integers,
   end: Pick<ResultSet, 'index' | 'executedBy'>,

@@ -8,11 +8,17 @@ import {
   withOutcome,
 } from '../errors.ts';
 import type { Attempt, Dispatcher, Task } from '../links/dispatcher.ts';
-import type { LinkStream, Place, Run, RunEnd, StreamOptions } from '../links/link.ts';
+import type {
+  Endpoint,
+  LinkStream,
+  RunRequest,
+  RunResponse,
+  StreamOptions,
+} from '../links/link.ts';
 import { mayBegin, refuseWrites, transactionEnd } from '../links/statement-effects.ts';
 import type { StatementInfo } from '../types.ts';
 
-const GONE =
+const LOST =
   'the dedicated connection was lost, along with its settings, temporary tables and counters: open a new connection and set it up again';
 const WAITS_FOR_TRANSACTION =
   'a transaction is open on this connection, and other calls wait until it ends: inside a transaction, call tx.execute instead of connection.execute';
@@ -26,18 +32,18 @@ const WAITS_FOR_ROLLBACK = 'an earlier transaction on this connection is still b
  * Each answer of the server says whether a transaction is open. If a call gets no answer, any transaction that it may
  * have begun is rolled back, and nothing else runs until the server has confirmed the rollback.
  */
-export class HeldConnection implements Place {
+export class DedicatedConnection implements Endpoint {
   readonly address: string;
-  readonly protocol: Place['protocol'];
+  readonly protocol: Endpoint['protocol'];
   readonly #stream: LinkStream;
   readonly #deadlines: Deadlines;
   readonly #idleMs: number;
-  readonly #rollback: Run;
+  readonly #rollback: RunRequest;
   /** Runs every task on this connection. Used instead of the client's dispatcher, which would choose a node. */
   readonly dispatcher: Pick<Dispatcher, 'run'> = {
     run: (task, call, attempt) => this.#perform(task, call, attempt),
   };
-  /** True if the program has begun a transaction and not ended it. The server may have rolled it back meanwhile. */
+  /** True if the application has begun a transaction and not ended it. The server may have rolled it back meanwhile. */
   #begun = false;
   /** Number of calls that the server has not answered. */
   #running = 0;
@@ -45,12 +51,12 @@ export class HeldConnection implements Place {
    * Transactions and rollbacks in progress, which other calls must wait for. Each key is a promise of the end, and its
    * value is the message for a call that times out while waiting.
    */
-  readonly #holders = new Map<Promise<void>, string>();
+  readonly #blockers = new Map<Promise<void>, string>();
   #lost: QuorateError | undefined;
 
-  constructor(stream: LinkStream, deadlines: Deadlines, idleMs: number, rollback: Run) {
-    this.address = stream.place.address;
-    this.protocol = stream.place.protocol;
+  constructor(stream: LinkStream, deadlines: Deadlines, idleMs: number, rollback: RunRequest) {
+    this.address = stream.endpoint.address;
+    this.protocol = stream.endpoint.protocol;
     this.#stream = stream;
     this.#deadlines = deadlines;
     this.#idleMs = idleMs;
@@ -62,41 +68,41 @@ export class HeldConnection implements Place {
   }
 
   get inTransaction(): boolean {
-    return this.#begun || this.#holders.size > 0;
+    return this.#begun || this.#blockers.size > 0;
   }
 
   /** Runs a task on this connection, without retries. */
   async #perform<T>(task: Task, call: Call, attempt: Attempt<T>): Promise<T> {
     try {
-      for (const [ended, obstacle] of this.#holders) await call.waitFor(ended, () => obstacle);
-      if (this.closed) throw this.#gone();
+      for (const [ended, message] of this.#blockers) await call.waitFor(ended, () => message);
+      if (this.closed) throw this.#lostError();
       return await attempt(this);
     } catch (error) {
-      if (error instanceof NotAnswered) throw error.final(task.write) ?? this.#gone(error);
+      if (error instanceof NotAnswered) throw error.final(task.write) ?? this.#lostError(error);
       const isOfCall = error instanceof QuorateError && isInterruption(error);
       if (call.ended === undefined || !isOfCall) throw error;
       throw task.write ? withOutcome(call.ended, error.outcome ?? 'unknown', false) : call.ended;
     }
   }
 
-  async run(run: Run, call: Call): Promise<RunEnd> {
+  async run(run: RunRequest, call: Call): Promise<RunResponse> {
     try {
       return await this.#send(run, call);
     } catch (error) {
-      const judged = this.#judge(error, run);
+      const reported = this.#errorForCaller(error, run);
       this.#failed(error, run);
-      throw judged;
+      throw reported;
     }
   }
 
-  async #send(run: Run, call: Call): Promise<RunEnd> {
+  async #send(run: RunRequest, call: Call): Promise<RunResponse> {
     this.#running++;
     try {
       const end = await this.#stream.run(run, call);
       // If the connection has closed meanwhile, the open transaction was rolled back, so the call must fail.
       if (end.inTransaction && this.closed) {
         // For a multi-statement script the outcome is unknown, since it may have committed some of its changes.
-        throw run.kind === 'script' ? withOutcome(this.#gone(), 'unknown') : this.#gone();
+        throw run.kind === 'script' ? withOutcome(this.#lostError(), 'unknown') : this.#lostError();
       }
       this.#begun = end.inTransaction;
       return end;
@@ -105,17 +111,17 @@ export class HeldConnection implements Place {
     }
   }
 
-  #judge(error: unknown, run: Run): unknown {
+  #errorForCaller(error: unknown, run: RunRequest): unknown {
     if (!(error instanceof QuorateError)) return error;
     if (this.#isLoss(error, run)) {
       this.#lost = error;
-      return this.#gone();
+      return this.#lostError();
     }
     return error.code === 'TX_ABORTED' ? withOutcome(error, 'rolled-back') : error;
   }
 
   /** Cleans up after a failed call: if the call began a transaction but had no other effect, rolls that back. */
-  #failed(error: unknown, run: Run): void {
+  #failed(error: unknown, run: RunRequest): void {
     if (error instanceof NotAnswered) {
       if (error.sent && !this.#begun && mayBegin(run)) this.#undo();
       return;
@@ -124,7 +130,7 @@ export class HeldConnection implements Place {
     if (details === undefined) return;
     const { inTransaction, statementsInEffect } = details;
     if (inTransaction && !this.#begun && statementsInEffect === 0) this.#undo();
-    // If the server has aborted the transaction, it counts as open until the program sends COMMIT or ROLLBACK.
+    // If the server has aborted the transaction, it counts as open until the application sends COMMIT or ROLLBACK.
     else if (inTransaction || transactionEnd(run) !== undefined) this.#begun = inTransaction;
   }
 
@@ -134,24 +140,25 @@ export class HeldConnection implements Place {
     else this.#rollBack();
   }
 
-  #isLoss({ code, retryable }: QuorateError, run: Run): boolean {
+  #isLoss({ code, retryable }: QuorateError, run: RunRequest): boolean {
     if (code !== 'TX_ABORTED') return code === 'NOT_LEADER' || code === 'STREAM_NOT_FOUND';
     // TX_ABORTED outside a transaction means that the connection is lost. Inside a transaction it means that only if it
-    // is the answer to the program's COMMIT or ROLLBACK and is retryable, which shows that the node lost leadership.
+    // is the answer to the application's COMMIT or ROLLBACK and is retryable, which shows that the node lost
+    // leadership.
     return !this.#begun || (retryable && transactionEnd(run) !== undefined);
   }
 
   /** Returns CONNECTION_LOST. It is not retryable, because a new connection would lack the settings of this one. */
-  #gone(cause: unknown = this.#lost): QuorateError {
-    return new QuorateError('CONNECTION_LOST', GONE, { outcome: 'rolled-back', cause });
+  #lostError(cause: unknown = this.#lost): QuorateError {
+    return new QuorateError('CONNECTION_LOST', LOST, { outcome: 'rolled-back', cause });
   }
 
   /** Makes other calls wait until the returned function is called. */
-  #hold(obstacle: string): () => void {
+  #hold(message: string): () => void {
     const { promise, resolve } = withResolvers<void>();
-    this.#holders.set(promise, obstacle);
+    this.#blockers.set(promise, message);
     return () => {
-      this.#holders.delete(promise);
+      this.#blockers.delete(promise);
       resolve();
     };
   }
@@ -174,7 +181,7 @@ export class HeldConnection implements Place {
     let hasBegun = false;
     let isOver = false;
     return {
-      place: this,
+      endpoint: this,
       get closed() {
         return isOver || isLost();
       },
@@ -218,7 +225,7 @@ export class HeldConnection implements Place {
   }
 
   describe(database: string, sql: string, call: Call): Promise<StatementInfo> {
-    return this.#stream.place.describe(database, sql, call);
+    return this.#stream.endpoint.describe(database, sql, call);
   }
 
   /** Ends the connection; an open transaction is rolled back. */

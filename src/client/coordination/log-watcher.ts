@@ -2,7 +2,7 @@ import { type Deadlines, logIndex } from '../../common/base/index.ts';
 import { Call, pause } from '../call.ts';
 import { closedError } from '../errors.ts';
 import type { Dispatcher } from '../links/dispatcher.ts';
-import type { Run } from '../links/link.ts';
+import type { RunRequest } from '../links/link.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { withoutParameters } from '../rows/values.ts';
 
@@ -15,13 +15,13 @@ const LIMIT_MS = 60_000;
  * Wakes a client's lock waiters and change listeners when a node has applied a new log entry. All waiters share one
  * long-polling request, since a connection allows only 256 requests at a time.
  */
-export class News {
+export class LogWatcher {
   readonly #deadlines: Deadlines;
   readonly #dispatcher: Pick<Dispatcher, 'run'>;
   /** Highest log index that any node has reported so far. */
   #newest = 0;
-  #toldAt = Number.NEGATIVE_INFINITY;
-  #asking: Promise<void> | undefined;
+  #polledAt = Number.NEGATIVE_INFINITY;
+  #polling: Promise<void> | undefined;
   #call: Call | undefined;
 
   constructor(deadlines: Deadlines, dispatcher: Pick<Dispatcher, 'run'>) {
@@ -35,15 +35,15 @@ export class News {
    */
   async after(index: number, database: string, call: Call, limitMs = LIMIT_MS): Promise<number> {
     if (index >= this.#newest) {
-      this.#asking ??= this.#ask(database);
-      await call.sleep(limitMs, this.#asking);
+      this.#polling ??= this.#poll(database);
+      await call.sleep(limitMs, this.#polling);
     }
     return this.#newest;
   }
 
-  async #ask(database: string): Promise<void> {
+  async #poll(database: string): Promise<void> {
     const { clock } = this.#deadlines;
-    const run = newsBehind(this.#newest, database);
+    const run = pollRequest(this.#newest, database);
     const call = new Call(this.#deadlines, CALL_MS);
     this.#call = call;
     try {
@@ -53,10 +53,10 @@ export class News {
       // Ignore a failed poll. The lock waiters and listeners wake anyway, and their own queries report a lasting error.
     }
     call.finish();
-    const restMs = this.#toldAt + PACE_MS - clock.now();
+    const restMs = this.#polledAt + PACE_MS - clock.now();
     if (restMs > 0) await pause(clock, restMs);
-    this.#toldAt = clock.now();
-    this.#asking = undefined;
+    this.#polledAt = clock.now();
+    this.#polling = undefined;
   }
 
   close(): void {
@@ -65,7 +65,7 @@ export class News {
 }
 
 /** Builds a long-polling query that returns once an entry after `index` is applied. Older nodes answer at once. */
-function newsBehind(index: number, database: string): Run {
+function pollRequest(index: number, database: string): RunRequest {
   return {
     kind: 'statement',
     statements: [withoutParameters('select 1')],

@@ -3,9 +3,9 @@ import type { Call } from '../call.ts';
 import { hasCode } from '../errors.ts';
 import type { CallQueue } from './call-queue.ts';
 
-interface UntakenCall {
+interface UnawaitedCall {
   readonly name: () => string;
-  readonly place: CallQueue;
+  readonly queue: CallQueue;
   failure: { readonly error: unknown } | undefined;
 }
 
@@ -13,8 +13,8 @@ interface UntakenCall {
  * A promise that records whether it is awaited. It must be a subclass: `await`, Promise.all and similar functions call
  * `then` on instances of a subclass, but bypass it on a native Promise.
  */
-class NotingPromise<T> extends Promise<T> {
-  taken: (() => void) | undefined;
+class TrackedPromise<T> extends Promise<T> {
+  onAwaited: (() => void) | undefined;
 
   static override get [Symbol.species](): PromiseConstructor {
     return Promise;
@@ -25,53 +25,53 @@ class NotingPromise<T> extends Promise<T> {
     fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    this.taken?.();
+    this.onAwaited?.();
     return super.then(fulfilled, rejected);
   }
 }
 
 /**
- * Tracks the calls of a transaction that the program has not awaited. If one of them fails, the program would commit
- * without knowing that a statement is missing.
+ * Tracks the calls of a transaction that the application has not awaited. If one of them fails, the application would
+ * commit without knowing that a statement is missing.
  */
-export class UntakenCalls {
-  readonly #calls = new Set<UntakenCall>();
+export class UnawaitedCalls {
+  readonly #calls = new Set<UnawaitedCall>();
 
   get size(): number {
     return this.#calls.size;
   }
 
-  /** Tracks a call made in the queue `place`. Returns a promise like `result` that records whether it is awaited. */
-  note<T>(name: () => string, place: CallQueue, result: Promise<T>): Promise<T> {
-    const call: UntakenCall = { name, place, failure: undefined };
-    const taken = (): void => {
+  /** Tracks a call made in `queue`. Returns a promise like `result` that records whether it is awaited. */
+  track<T>(name: () => string, queue: CallQueue, result: Promise<T>): Promise<T> {
+    const call: UnawaitedCall = { name, queue, failure: undefined };
+    const onAwaited = (): void => {
       this.#calls.delete(call);
     };
     this.#calls.add(call);
-    const promise = new NotingPromise<T>((resolve, reject) => {
+    const promise = new TrackedPromise<T>((resolve, reject) => {
       const failed = (error: unknown): void => {
         call.failure = { error };
         reject(error);
       };
       // V8's async stack traces reach the caller only if `resolve` is passed directly, as the sole listener.
       void result.then(resolve, failed).then(() => {
-        if (call.failure === undefined) taken();
+        if (call.failure === undefined) onAwaited();
       });
     });
-    promise.taken = taken;
+    promise.onAwaited = onAwaited;
     return promise;
   }
 
   /**
-   * Throws TX_UNFINISHED if a call has failed and the program has not awaited it. Calls that the program aborted, and
-   * calls in a savepoint that was rolled back, are exempt.
+   * Throws TX_UNFINISHED if a call has failed and the application has not awaited it. Calls that the application
+   * aborted, and calls in a savepoint that was rolled back, are exempt.
    */
   async check(end: string, call: Call): Promise<void> {
     // Yield once, so that a call made just before the commit has time to fail if it cannot even be sent. If the
     // commit's deadline passes during this pause, ignore that here: the commit reports its own timeout.
     await call.sleep(0).catch(() => undefined);
-    for (const { name, place, failure } of this.#calls) {
-      if (failure === undefined || place.undoneBy !== '') continue;
+    for (const { name, queue, failure } of this.#calls) {
+      if (failure === undefined || queue.undoneBy !== '') continue;
       const { error } = failure;
       if (hasCode(error, 'ABORTED')) continue;
       const text = `${end} was refused, because ${name()} had failed and was not awaited: ${String(error)}. The transaction was rolled back: await every call`;
