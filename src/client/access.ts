@@ -1,9 +1,10 @@
 import { QuorateError } from '../common/base/index.ts';
 import type { StatementResult } from '../common/wire/index.ts';
-import { DatabaseHandle, TransactionalHandle } from './database.ts';
+import { DatabaseHandle } from './database.ts';
 import type { DatabaseRequest } from './links/link.ts';
 import { NO_OPTIONS } from './options.ts';
 import { ExecutorBase } from './statements/executor.ts';
+import { TransactionalHandle } from './transactional-handle.ts';
 import type {
   AnyDatabase,
   CallOptions,
@@ -42,7 +43,8 @@ export async function runRaw(
 
 /** Returns the database handle behind a session or connection, for example to take a lock (`Database.lock`). */
 export function wholeDatabase(handle: Transactional): DatabaseHandle {
-  return requireInstance(handle, TransactionalHandle).databaseHandle;
+  const { databaseHandle } = requireInstance(handle, TransactionalHandle);
+  return requireInstance(databaseHandle, DatabaseHandle);
 }
 
 function requireInstance<T>(handle: object, type: abstract new (...args: never[]) => T): T {
