@@ -72,7 +72,7 @@ export function atStatement(error: QuorateError, statementIndex: number): Quorat
 /** Gives the outcome 'unknown' to the timeout or abort error of a call that may have changed data. */
 export function withUnknownOutcome(ended: QuorateError): QuorateError {
   const changes = { outcome: 'unknown', retryable: false } as const;
-  const text = 'it may be in effect all the same: look before you repeat it';
+  const text = 'the write may still have taken effect: check the data before you retry it';
   return changed(ended, changes, `${ended.message}; ${text}`);
 }
 
@@ -85,7 +85,7 @@ export function notExecuted(ended: QuorateError, write: boolean): QuorateError {
 export function outcomeUnknown(cause: Error): QuorateError {
   return new QuorateError(
     'OUTCOME_UNKNOWN',
-    `the connection was lost before the result arrived (${cause.message}); the write may or may not be in effect: read what it would have written before you write it again`,
+    `the connection was lost before the result arrived (${cause.message}); the write may or may not have been committed: check the data before you retry it`,
     { outcome: 'unknown', cause },
   );
 }

@@ -37,7 +37,7 @@ import type {
 const TIMEOUT_MS = 30_000;
 
 const BLOCKED_BY_OWN_TRANSACTION =
-  'a transaction that was begun here is open, and other writes wait until it has ended: inside it, use its own methods (tx.execute for db.execute)';
+  'this client has an open write transaction, and other writes wait until it ends: inside a transaction, call tx.execute instead of db.execute';
 
 /** The part of a database handle that its sessions and connections need. */
 interface ParentDatabase {
@@ -94,7 +94,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
     const ownMs = timeoutMs ?? options.timeoutMs ?? this.defaults.timeoutMs ?? TIMEOUT_MS;
     const limitMs = Math.min(ownMs, limit?.remainingMs ?? ownMs);
     const call = new Call(this.context.deadlines, limitMs, options.signal);
-    if (limitMs < ownMs) call.describeWait = () => 'the time of the whole transaction is over';
+    if (limitMs < ownMs)
+      call.describeWait = () => 'the timeoutMs of the whole transaction has expired';
     call.giveUp = this.declaration.giveUp;
     call.tenant = this.context.tenant;
     call.number = this.#calls.add(call);
@@ -181,8 +182,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
     const ended = this.#transactionsEnded;
     return () => {
       if (this.#transactionsEnded === ended) return this.#describeBlocker();
-      const text = `${this.#transactionsBeginning} transactions of this client wait for their turn to write, one after another`;
-      return `${text}: begin fewer at a time, or send what needs no answers in between as one batch()`;
+      const text = `${this.#transactionsBeginning} transactions of this client are queued for the write lock`;
+      return `${text}: start fewer transactions at a time, or use batch() for statements that do not depend on each other's results`;
     };
   }
 

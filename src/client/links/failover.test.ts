@@ -90,7 +90,7 @@ test('a write whose connection is lost is never repeated; its outcome is unknown
   const db = cluster.client.database('d');
   const error = await failure(cluster, db.execute(INSERT));
   expect(error).toMatchObject({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown', retryable: false });
-  expect(error.message).toContain('read what it would have written before you write it again');
+  expect(error.message).toContain('check the data before you retry it');
   expect(cluster.statements).toEqual([INSERT]);
 });
 
@@ -214,11 +214,11 @@ test('a call that finds no leader reports for each server why it did not help', 
   const db = cluster.client.database('d');
   const early = await failure(cluster, db.execute(INSERT, [], { timeoutMs: 300 }));
   expect(early.message).toContain(
-    'a:1: knows no leader; b:1: connection refused (ECONNREFUSED); c:1: no answer yet',
+    'a:1: knows of no leader; b:1: connection refused (ECONNREFUSED); c:1: no answer yet',
   );
   const late = await failure(cluster, db.execute(INSERT, [], { timeoutMs: 9_000 }));
   expect(late.message).toContain(
-    'a:1: knows no leader; b:1: connection refused (ECONNREFUSED); c:1: no answer',
+    'a:1: knows of no leader; b:1: connection refused (ECONNREFUSED); c:1: no answer',
   );
   cluster.lead(cluster.a);
   await cluster.clock.until(db.execute(INSERT));
@@ -261,13 +261,13 @@ test('a write that waits for a transaction of its own caller says so at its time
   const message = async () =>
     (await failure(cluster, db.execute(INSERT, [], { timeoutMs: 1_000 }))).message;
   expect(await message()).toBe(
-    'no result within 1000 ms; it may be in effect all the same: look before you repeat it',
+    'no result within 1000 ms; the write may still have taken effect: check the data before you retry it',
   );
   cluster.a.onRequest = answer;
   await cluster.clock.until(reading.rollback());
   const transaction = await cluster.clock.until(db.transaction());
   cluster.a.onRequest = () => undefined;
-  expect(await message()).toContain('inside it, use its own methods (tx.execute for db.execute)');
+  expect(await message()).toContain('inside a transaction, call tx.execute instead of db.execute');
   cluster.a.onRequest = answer;
   await cluster.clock.until(transaction.rollback());
 });

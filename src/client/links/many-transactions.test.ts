@@ -66,7 +66,9 @@ test('transactions that time out in a long queue of writers get an error with ad
   for (const error of failed) {
     expect(error).toMatchObject({
       code: 'TIMEOUT',
-      message: expect.stringMatching(/\d+ transactions of this client wait .* as one batch\(\)$/),
+      message: expect.stringMatching(
+        /\d+ transactions of this client are queued .* use batch\(\) for /,
+      ),
     });
   }
 });
@@ -81,7 +83,7 @@ test('a BEGIN that times out does not blame a queue of writers if only read tran
   (await clock.until(db.transaction('read'))).close();
   expect(await clock.until(blocked)).toMatchObject({
     code: 'TIMEOUT',
-    message: expect.stringContaining('a transaction that was begun here is open'),
+    message: expect.stringContaining('this client has an open write transaction'),
   });
 });
 

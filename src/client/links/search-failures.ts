@@ -6,10 +6,10 @@ const SYSTEM: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection reset',
   ENOTFOUND: 'no such host',
-  EAI_AGAIN: 'the name cannot be resolved at present',
+  EAI_AGAIN: 'temporary failure in name resolution',
   EHOSTUNREACH: 'host unreachable',
   ENETUNREACH: 'network unreachable',
-  ETIMEDOUT: 'no connection in time',
+  ETIMEDOUT: 'connection timed out',
 };
 
 /** Records for each server why the search for a leader failed there, for the message of a TIMEOUT error. */
@@ -24,7 +24,8 @@ export class SearchFailures {
 
   /** Records that a server has answered, but is not the leader or not ready to lead. */
   claimed(address: string, claim: LeaderClaim): void {
-    const known = claim.address === '' ? 'knows no leader' : `takes ${claim.address} for it`;
+    const known =
+      claim.address === '' ? 'knows of no leader' : `reports ${claim.address} as the leader`;
     this.#failures.set(address, { reason: claim.self ? 'is not ready to lead yet' : known });
   }
 
@@ -53,7 +54,7 @@ function describeFailure(error: unknown): string {
   const cause = error instanceof NotAnswered ? (error.cause ?? error) : error;
   if (cause instanceof NotAnswered && cause.ended !== undefined) return 'no answer';
   if (cause instanceof QuorateError && cause.code === 'MALFORMED') {
-    return 'answers, but not as a node does; does another program use this port?';
+    return 'responds, but not with the Quorate or dqlite protocol; is another service using this port?';
   }
   if (!isError(cause)) return String(cause);
   const code = codeOf(cause);
