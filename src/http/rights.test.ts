@@ -204,6 +204,14 @@ test('a revoked token opens nothing any more, also on a WebSocket', async () => 
   await expect(port.cluster.tokens.remove(`token ${made}`)).rejects.toThrow('there is no token');
 });
 
+test('a refused WebSocket is closed even if the reason is long and not ASCII', async () => {
+  const socket = await TestSocket.open(`${port.url}/${encodeURIComponent('数'.repeat(60))}`);
+  const closed = socket.closed();
+  socket.send({ type: 'hello', jwt: await add({ databases: 'app' }) });
+  expect((await socket.hear(({ type }) => type === 'hello_error')).error.code).toBe('FORBIDDEN');
+  expect(await closed).toBe(1008);
+});
+
 test('an open WebSocket writes nothing after its token was revoked', async () => {
   const socket = await TestSocket.open(`${port.url}/app`);
   socket.send({ type: 'hello', jwt: await add({ databases: 'app' }) });

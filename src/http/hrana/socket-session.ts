@@ -14,6 +14,8 @@ import { type Caller, SqlStream } from './stream.ts';
 
 /** Codes for closing a WebSocket (RFC 6455 §7.4.1). */
 const CLOSE = { goingAway: 1001, protocol: 1002, binary: 1003, refused: 1008 } as const;
+/** Maximum size of the reason in a close frame (RFC 6455 §5.5). `ws` throws if it is longer. */
+const REASON_BYTES = 123;
 /** Back-pressure: the server stops reading requests while more than this many characters of responses are unsent. */
 const OUTPUT_CHARACTERS = 1024 * 1024;
 /**
@@ -93,7 +95,7 @@ export class SocketSession {
       this.#take(parseRecord(text, 'a message'), text.length);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#socket.close(CLOSE.protocol, error.message.slice(0, 100));
+      this.#socket.close(CLOSE.protocol, closeReason(error.message));
     }
   }
 
@@ -150,7 +152,7 @@ export class SocketSession {
       const failure = failureOf(error);
       this.#isRefused = true;
       const sent = this.#send(JSON.stringify({ type: 'hello_error', error: failure }));
-      void sent.finally(() => this.#socket.close(CLOSE.refused, failure.message.slice(0, 100)));
+      void sent.finally(() => this.#socket.close(CLOSE.refused, closeReason(failure.message)));
       return;
     }
     this.#timer.cancel();
@@ -169,7 +171,7 @@ export class SocketSession {
   }
 
   #revoke({ message }: HttpError): void {
-    this.#socket.close(CLOSE.refused, message);
+    this.#socket.close(CLOSE.refused, closeReason(message));
     this.#ended();
     this.#timer = this.#options.context.clock.after(REVOKED_MS, () => this.#socket.terminate());
   }
@@ -291,6 +293,12 @@ export class SocketSession {
     for (const { sql } of this.#streams.values()) sql.close();
     this.#streams.clear();
   }
+}
+
+/** Shortens a message to fit into a close frame, without splitting a character. */
+function closeReason(message: string): string {
+  const { read } = new TextEncoder().encodeInto(message, new Uint8Array(REASON_BYTES));
+  return message.slice(0, read);
 }
 
 function taken<T>(entries: Map<number, T>, id: number): T | undefined {
