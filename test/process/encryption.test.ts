@@ -241,12 +241,12 @@ test('errors about keys say how to fix them', async () => {
     quorate(['start', '--dir', directory, '--address', address, ...args]);
   expect((await start()).stderr).toMatch(/with key [0-9a-f]{16}, but no key was given/);
   expect((await start('--key-file', OTHER)).stderr).toMatch(
-    /but the given key is [0-9a-f]{16}: pass the right one/,
+    /but the given key is [0-9a-f]{16}: pass the right key/,
   );
   for (const [text, message] of [
-    ['', /this text is empty. Make one: openssl rand -hex 32/],
-    ['secret', /a line of 6 characters is not one/],
-    ['ab'.repeat(31), /a line of 62 characters is not one/],
+    ['', /the given key is empty. To create a key, run: openssl rand -hex 32/],
+    ['secret', /a line of 6 characters\) is not/],
+    ['ab'.repeat(31), /a line of 62 characters\) is not/],
   ] as const) {
     const found = await start('--key-file', keyFile('bad', text));
     expect(found).toMatchObject({ code: 2 });

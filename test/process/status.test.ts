@@ -52,7 +52,7 @@ test('names who holds a lock, and how many wait for it', async () => {
     (await quorateInProcess(['status', '-s', address])).stdout;
   await database.lock('stock report', {}, async () => {
     expect(await status()).toContain(
-      `lock "stock report" in app: held by process ${process.pid} on ${hostname()} for some seconds`,
+      `lock "stock report" in app: held by process ${process.pid} on ${hostname()} for less than a minute`,
     );
     const next = database.lock('stock report', { timeoutMs: 60_000 }, async () => 'next');
     await eventually('one who waits', async () =>

@@ -59,9 +59,15 @@ test('a client without the certificate is refused, and the log says who tried', 
     key: readFileSync(path('stranger.key')),
   };
   for (const [wrong, message] of [
-    [undefined, /requires the certificate of its cluster: pass tls, or --cert and --key/],
-    [other, /^no secure connection to .*: self-signed certificate/],
-    [{ ...other, ca: tls.cert }, /does not accept this side's certificate \(tls.cert, --cert\)/],
+    [
+      undefined,
+      /requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key/,
+    ],
+    [other, /^cannot establish a TLS connection to .*: self-signed certificate/],
+    [
+      { ...other, ca: tls.cert },
+      /does not accept the certificate of this client or node \(tls.cert, --cert\)/,
+    ],
   ] as const) {
     const client = connect({ servers, database: 'app', tls: wrong, timeoutMs: 600_000 });
     const thrown = { code: 'TLS_REFUSED', message: expect.stringMatching(message) };
@@ -84,7 +90,7 @@ test('a client with a certificate gets a clear error from a node without one', a
   const client = connect({ servers: [address], database: 'app', tls, timeoutMs: 600_000 });
   await expect(client.query('SELECT 1')).rejects.toMatchObject({
     code: 'TLS_REFUSED',
-    message: `${address} does not speak TLS: it runs without certificates`,
+    message: `${address} does not use TLS: that node was started without a certificate`,
   });
   await client.close();
   await node.close({ handover: false });

@@ -23,7 +23,7 @@ const UNITS = [
 
 /** Formats a duration coarsely, as "3 hours". Omits seconds, so that a repeated log message keeps its text. */
 export function roughDuration(ms: number): string {
-  if (ms < 60_000) return 'some seconds';
+  if (ms < 60_000) return 'less than a minute';
   const [unit, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? UNITS[2];
   return `${Math.floor(ms / unitMs)} ${unit}`;
 }

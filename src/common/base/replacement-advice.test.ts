@@ -19,7 +19,9 @@ test('no text tells anybody to destroy a data directory without saying in the sa
     const text = readFileSync(file, 'utf8').replaceAll(/'\s*\+\s*['`]|`\s*\+\s*['`]/g, '');
     const sentences = text.split(/[.:;]\s|\n\n/).filter((sentence) => sentence.match(DESTROYS));
     return sentences
-      .filter((sentence) => !/only when|when you miss nothing|\bnever\b/i.test(sentence))
+      .filter(
+        (sentence) => !/only when|when you miss nothing|\bnever\b|do not delete/i.test(sentence),
+      )
       .map((sentence) => `${file}: ${sentence.trim()}`);
   });
   expect(found).toEqual([]);

@@ -39,8 +39,8 @@ export class CertificateRefusals {
     if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return reason;
     const detail = hasAlert
       ? tlsReason(reason)
-      : 'it closes each connection after it has received the certificate';
-    const text = `${address} does not accept this side's certificate (tls.cert, --cert): ${detail}`;
+      : 'it closes every connection right after receiving the certificate';
+    const text = `${address} does not accept the certificate of this client or node (tls.cert, --cert): ${detail}`;
     return new QuorateError('TLS_REFUSED', text, { cause: reason });
   }
 }

@@ -44,8 +44,8 @@ export class Credentials {
     if (own === undefined) throw bad('tls.cert (--cert) contains no PEM certificate');
     if (options.ca === undefined && !isIssuedBy(own, own)) {
       throw bad(
-        'the certificate was issued by an authority: add that authority to tls.ca (--ca). Only a self-signed ' +
-          'certificate works without',
+        "the certificate was issued by a CA: add that CA's certificate to tls.ca (--ca). Only a self-signed " +
+          'certificate works without tls.ca',
       );
     }
     const ca = options.ca === undefined ? cert : pem(options.ca, 'ca');
@@ -54,7 +54,7 @@ export class Credentials {
     for (const each of trusted) {
       if (trusted.some((other) => isIssuedBy(each, other))) continue;
       const subject = each.subject.replaceAll('\n', ', ');
-      throw bad(`tls.ca (--ca) lacks the authority that issued ${subject}: add its certificate`);
+      throw bad(`tls.ca (--ca) lacks the CA that issued ${subject}: add that CA's certificate`);
     }
     this.#trusted = new Set(trusted.map(({ fingerprint256 }) => fingerprint256));
     this.options = {
@@ -74,7 +74,7 @@ export class Credentials {
     try {
       this.context = platformTls().createSecureContext(this.options);
     } catch (cause) {
-      throw bad(`certificate and key cannot be used: ${tlsReason(cause)}`, cause);
+      throw bad(`the TLS certificate and key cannot be used: ${tlsReason(cause)}`, cause);
     }
   }
 
@@ -152,13 +152,13 @@ function issuerChain(own: X509Certificate, known: readonly X509Certificate[]): X
 
 function pem(value: unknown, name: string): string {
   if (typeof value !== 'string' && !isBytes(value)) {
-    throw bad(`tls.${name} must be PEM, as a text or as the bytes of a file`);
+    throw bad(`tls.${name} must be in PEM format, as a string or as the bytes of a file`);
   }
   const text = typeof value === 'string' ? value : new TextDecoder().decode(value);
   if (!ONE_LINE.test(text)) return text;
   throw bad(
-    `tls.${name} (--${name}) has lost its line breaks, as happens in environment variables: restore them, ` +
-      "in a program with text.replaceAll('\\\\n', '\\n')",
+    `tls.${name} (--${name}) has lost its line breaks, which often happens in environment variables: restore them, ` +
+      "for example with text.replaceAll('\\\\n', '\\n')",
   );
 }
 
@@ -166,8 +166,8 @@ function privateKey(value: unknown): string {
   const key = pem(value, 'key');
   if (ENCRYPTED.test(key)) {
     throw bad(
-      'tls.key (--key) needs a passphrase, which nobody can enter when a node restarts: remove it with ' +
-        '"openssl pkey -in OLD -out NEW", and make the file readable only for its user',
+      'tls.key (--key) is protected by a passphrase, which nobody can enter when a node restarts: remove the passphrase with ' +
+        '"openssl pkey -in OLD -out NEW", and make the file readable only by its owner',
     );
   }
   if (!PRIVATE_KEY.test(key)) {

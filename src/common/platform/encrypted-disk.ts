@@ -120,7 +120,7 @@ export async function withKeys(
   const marker = await readHeader(disk, ENCRYPTION_NAME).catch(ignoreMissing);
   // A node finishes an interrupted encryption when it takes the lock. A tool would read the unencrypted files as noise.
   if (keepsKey && marker !== undefined && (await copiesIn(disk)).length > 0) {
-    const remedy = 'start its node with the same key to finish that';
+    const remedy = 'start the node with the same key to complete it';
     throw new DiskError('ENOKEY', `the encryption of ${disk.path} was interrupted: ${remedy}`);
   }
   // A copied directory may lack the file that marks it as encrypted, so fall back to the header of info.yaml.
@@ -130,9 +130,9 @@ export async function withKeys(
     if (!isGiven) return disk;
     if (!(await disk.list()).some(({ name }) => DATA.test(name)))
       return new EncryptedDisk(disk, keys);
-    const cure =
+    const remedy =
       'omit the key, or start the node with --encrypt (encrypt: true) to encrypt its data';
-    throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${cure}`);
+    throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${remedy}`);
   }
   // If the directory's encryption marker file is damaged, accept the key: opening the other files will check it.
   const fits = needed === undefined || FileCipher.open(header, keys) !== undefined;
@@ -162,8 +162,8 @@ function missingKey(path: string, needed: string | undefined, keys: readonly Fil
   const given = keys.map(({ id }) => id).join(' and ');
   return new DiskError(
     'ENOKEY',
-    `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right one (--key-file, or encryptionKey). If it is lost, nobody ` +
-      'can read this directory; a member of a cluster can get all data from the others in a new directory',
+    `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right key (--key-file, or encryptionKey). If the key is lost, nobody ` +
+      'can read this directory, but a cluster member can rejoin with a new directory and copy all data from the other members',
   );
 }
 

@@ -17,12 +17,15 @@ export interface FileKey {
  */
 export function parseFileKeys(text: string): readonly FileKey[] {
   if (!isNode) {
-    const cure = 'use Node.js, or omit the key';
-    throw new QuorateError('OPTIONS', `this runtime lacks the cipher for encrypted files: ${cure}`);
+    const remedy = 'use Node.js, or omit the key';
+    throw new QuorateError(
+      'OPTIONS',
+      `this JavaScript runtime lacks the cipher that encryption at rest needs: ${remedy}`,
+    );
   }
   const lines = text.split('\n').map((line) => line.trim());
   const keys = lines.filter((line) => line !== '').map(keyOf);
-  if (keys.length === 0) throw badKey('this text is empty');
+  if (keys.length === 0) throw badKey('the given key is empty');
   return keys;
 }
 
@@ -30,12 +33,16 @@ function keyOf(line: string): FileKey {
   const secret = Buffer.from(line, /^[0-9a-f]{64}$/i.test(line) ? 'hex' : 'base64');
   // Buffer.from ignores characters that are not base64.
   if (secret.length !== KEY_BYTES || !/^[\w+/=-]+$/.test(line)) {
-    throw badKey(`a line of ${line.length} characters is not one`);
+    throw badKey(`the given key (a line of ${line.length} characters) is not`);
   }
   return { id: createHmac('sha256', secret).update('id').digest('hex').slice(0, 16), secret };
 }
 
 function badKey(why: string): QuorateError {
-  const form = 'an encryption key is 32 random bytes, as 64 hexadecimal digits or base64';
-  return new QuorateError('OPTIONS', `${form}, and ${why}. Make one: openssl rand -hex 32 > FILE`);
+  const form =
+    'an encryption key must be 32 random bytes, written as 64 hexadecimal digits or in base64';
+  return new QuorateError(
+    'OPTIONS',
+    `${form}, but ${why}. To create a key, run: openssl rand -hex 32 > FILE`,
+  );
 }

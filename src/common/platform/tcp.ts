@@ -48,7 +48,7 @@ export function dialled(
       reject(withText(error));
     };
     const timer = setTimeout(
-      () => fail(new Error(`no connection to ${address} within ${timeoutMs} ms`)),
+      () => fail(new Error(`could not connect to ${address} within ${timeoutMs} ms`)),
       timeoutMs,
     );
     socket.once('error', fail);
@@ -88,7 +88,7 @@ export class TcpNetwork implements Network {
       if (!this.#keepsAlive) reading.socket.unref();
       const connection: Connection = new TcpConnection(reading, (first) => {
         if (!isTlsHandshake(first)) return undefined;
-        const reason = 'it uses TLS, but this node runs without certificates';
+        const reason = 'the client uses TLS, but this node runs without TLS';
         this.#refused(connection.remoteAddress, reason);
         return { reason: new Error(reason), answer: WRONG_PROTOCOL_ALERT };
       });
@@ -106,7 +106,7 @@ export class TcpNetwork implements Network {
       if (!this.#keepsAlive) reading.socket.unref();
       return new TcpConnection(reading, (first) => {
         if (!isWrongProtocolAlert(first)) return undefined;
-        const text = `${address} requires the certificate of its cluster: pass tls, or --cert and --key`;
+        const text = `${address} requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key`;
         return { reason: new QuorateError('TLS_REFUSED', text) };
       });
     });

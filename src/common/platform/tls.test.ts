@@ -110,7 +110,7 @@ describe('who may connect', () => {
     const { address, refusals } = await serve(limited);
     expect(await hear(openNetwork(limited), address)).toBe('hello');
     expect(refusals).toEqual([]);
-    expect(await hear(openNetwork(shared), address)).toMatch(/^no secure connection/);
+    expect(await hear(openNetwork(shared), address)).toMatch(/^cannot establish a TLS connection/);
     const both = `${shared.cert}\n${limited.cert}`;
     const during = await serve({ ...shared, ca: both });
     expect(await hear(openNetwork({ ...limited, ca: both }), during.address)).toBe('hello');
@@ -132,7 +132,9 @@ describe('who may connect', () => {
     const { address, refusals } = await serve(shared);
     expect(await hear(openNetwork(tls), address)).toMatch(/^closed/);
     await until(() => refusals.length > 0);
-    expect(refusals).toEqual([expect.stringMatching(/^127\.0\.0\.1 its certificate: /)]);
+    expect(refusals).toEqual([
+      expect.stringMatching(/^127\.0\.0\.1 the client's certificate was rejected: /),
+    ]);
     expect(refusals[0]).toMatch(reason);
   });
 
@@ -141,7 +143,9 @@ describe('who may connect', () => {
     const heard = await hear(openNetwork(pair('stranger')), address);
     expect(heard).toContain('self-signed certificate');
     await until(() => refusals.length > 0);
-    expect(refusals).toEqual(['127.0.0.1 its certificate: DEPTH_ZERO_SELF_SIGNED_CERT']);
+    expect(refusals).toEqual([
+      "127.0.0.1 the client's certificate was rejected: DEPTH_ZERO_SELF_SIGNED_CERT",
+    ]);
   });
 
   test('a peer that always closes the connection is reported; one that only checks the port is not', async () => {
@@ -156,7 +160,7 @@ describe('who may connect', () => {
     }
     await until(() => refusals.length > 0);
     expect(refusals).toEqual([
-      expect.stringContaining('it always closes the connection before it shows a certificate'),
+      expect.stringContaining('keeps closing the connection before it presents a certificate'),
     ]);
   });
 
@@ -178,7 +182,9 @@ describe('who may connect', () => {
     expect(heard).toEqual([
       // The server may only be about to stop.
       ...[1, 2].map(() => expect.stringMatching(/^closed: (?:undefined|.*ECONNRESET)$/)),
-      ...[3, 4].map(() => expect.stringMatching(/does not accept this side's certificate/)),
+      ...[3, 4].map(() =>
+        expect.stringMatching(/does not accept the certificate of this client or node/),
+      ),
     ]);
   });
 
@@ -247,9 +253,9 @@ describe('who may connect', () => {
     connection.write(new Uint8Array(64).fill(1));
     expect(await closed).toMatchObject({
       code: 'TLS_REFUSED',
-      message: expect.stringMatching(/requires the certificate of its cluster/),
+      message: expect.stringMatching(/requires TLS with a certificate that its cluster trusts/),
     });
-    expect(refusals).toEqual(['127.0.0.1 it does not speak TLS']);
+    expect(refusals).toEqual(['127.0.0.1 the client does not use TLS']);
   });
 });
 
@@ -257,7 +263,7 @@ describe('which servers a client trusts', () => {
   test('no server with another certificate', async () => {
     const { address } = await serve(pair('stranger'));
     expect(await hear(openNetwork(shared), address)).toBe(
-      `no secure connection to ${address}: self-signed certificate`,
+      `cannot establish a TLS connection to ${address}: self-signed certificate`,
     );
   });
 
@@ -265,13 +271,13 @@ describe('which servers a client trusts', () => {
     for (const server of ['ended', 'stranger']) {
       const { address } = await serve(pair(server));
       expect(await hear(openNetwork(pair('ended')), address)).toBe(
-        `no secure connection to ${address}: this side's certificate has expired`,
+        `cannot establish a TLS connection to ${address}: the certificate of this client or node has expired`,
       );
     }
     const { address } = await serve(pair('ended'));
     const trusting = { ...shared, ca: `${shared.cert}${pair('ended').cert}` };
     expect(await hear(openNetwork(trusting), address)).toBe(
-      `no secure connection to ${address}: certificate has expired`,
+      `cannot establish a TLS connection to ${address}: certificate has expired`,
     );
   });
 
@@ -286,9 +292,9 @@ describe('which servers a client trusts', () => {
     cleanups.push(() => listener.close());
     await expect(openNetwork(shared).dial(listener.address, DIAL_MS)).rejects.toMatchObject({
       code: 'TLS_REFUSED',
-      message: `${listener.address} does not speak TLS: it runs without certificates`,
+      message: `${listener.address} does not use TLS: that node was started without a certificate`,
     });
-    const reason = 'it uses TLS, but this node runs without certificates';
+    const reason = 'the client uses TLS, but this node runs without TLS';
     await until(() => heard.length > 0);
     expect([refusals, heard]).toEqual([[reason], [reason]]);
   });
@@ -299,7 +305,7 @@ describe('which servers a client trusts', () => {
     cleanups.push(() => server.close());
     const { port } = server.address() as AddressInfo;
     expect(await hear(openNetwork(shared), `127.0.0.1:${port}`)).toBe(
-      `127.0.0.1:${port} closed the connection during the TLS handshake: it runs without certificates, or is stopping`,
+      `127.0.0.1:${port} closed the connection during the TLS handshake: either that node runs without TLS, or it is stopping`,
     );
   });
 
@@ -315,7 +321,7 @@ describe('which servers a client trusts', () => {
     const listener = await new TcpNetwork().listen('127.0.0.1:0', () => undefined);
     cleanups.push(() => listener.close());
     expect(await hear({ ...openNetwork(shared), dial: short }, listener.address)).toMatch(
-      /^no connection to .* within 50 ms$/,
+      /^could not connect to .* within 50 ms$/,
     );
     function short(address: string): Promise<Connection> {
       return openNetwork(shared).dial(address, 50);
@@ -419,7 +425,7 @@ test('a certificate is valid no longer than its CA', () => {
 describe('credentials that cannot be used are refused with the reason', () => {
   test.each<[string, unknown, RegExp]>([
     ['no certificate', { cert: 'cert.pem', key: shared.key }, /--cert\) contains no PEM/],
-    ['nothing at all', {}, /tls\.cert must be PEM/],
+    ['nothing at all', {}, /tls\.cert must be in PEM format/],
     ['another key', { ...shared, key: pair('stranger').key }, /key values mismatch/],
     ['no key', { ...shared, key: 'none' }, /tls\.key \(--key\) contains no PEM private key/],
     [
@@ -438,11 +444,11 @@ describe('credentials that cannot be used are refused with the reason', () => {
       { ...shared, key: file('shared.key').replaceAll('\n', ' ') },
       /tls\.key \(--key\) has lost its line breaks/,
     ],
-    ['an authority that is missing', pair('node'), /add that authority to tls\.ca/],
+    ['an authority that is missing', pair('node'), /add that CA's certificate to tls\.ca/],
     [
       'a certificate to trust without its authority',
       { ...shared, ca: shared.cert + file('elsewhere.crt') },
-      /lacks the authority that issued CN=elsewhere/,
+      /lacks the CA that issued CN=elsewhere/,
     ],
     ['an empty authority', { ...shared, ca: '' }, /tls\.ca \(--ca\) contains no PEM certificate/],
     [

@@ -105,7 +105,11 @@ class TlsNetwork implements Network {
     } catch (error) {
       this.#refusals.forget(address);
       const isOver = Date.now() >= credentials.validTo;
-      throw explained(error, address, isOver ? "this side's certificate has expired" : undefined);
+      throw explained(
+        error,
+        address,
+        isOver ? 'the certificate of this client or node has expired' : undefined,
+      );
     }
   }
 
@@ -126,8 +130,8 @@ class TlsNetwork implements Network {
     const hasHungUp = !code && codeOf(error) === 'ECONNRESET';
     // Do not report a client that hung up without sending anything, or only a few times: it was just probing the port.
     if (hasHungUp && (below.bytesRead === 0 || !handshakes.hungUp(below))) return;
-    const reason = speaksNoTls(error) ? 'it does not speak TLS' : tlsReason(error);
-    const certificate = code ? `its certificate: ${String(code)}` : reason;
+    const reason = speaksNoTls(error) ? 'the client does not use TLS' : tlsReason(error);
+    const certificate = code ? `the client's certificate was rejected: ${String(code)}` : reason;
     this.#refused(addressOf(below), hasHungUp ? HUNG_UP : certificate);
   }
 }
@@ -149,8 +153,8 @@ function endAfterHandshake(socket: TLSSocket): () => void {
 
 /** In TLS 1.3 a client that does not trust the server sends no alert and just closes the connection. */
 const HUNG_UP =
-  "it always closes the connection before it shows a certificate: it does not trust this node's certificate, " +
-  'or is too slow';
+  "the client keeps closing the connection before it presents a certificate: either it does not trust this node's certificate, " +
+  'or it is too slow';
 
 function speaksNoTls(error: Error): boolean {
   return codeOf(error) === 'ERR_SSL_WRONG_VERSION_NUMBER';
@@ -180,12 +184,12 @@ function explained(cause: unknown, address: string, own: string | undefined): un
   if (code === 'ECONNRESET') {
     // A reset during the handshake has two causes: an older node that runs without TLS, or a node that is stopping.
     const text =
-      `${address} closed the connection during the TLS handshake: it runs without certificates, or ` +
-      'is stopping';
+      `${address} closed the connection during the TLS handshake: either that node runs without TLS, or ` +
+      'it is stopping';
     return Object.assign(new Error(text, { cause }), { code });
   }
   const text = WRONG_PROTOCOL.has(code)
-    ? `${address} does not speak TLS: it runs without certificates`
-    : `no secure connection to ${address}: ${own ?? tlsReason(cause)}`;
+    ? `${address} does not use TLS: that node was started without a certificate`
+    : `cannot establish a TLS connection to ${address}: ${own ?? tlsReason(cause)}`;
   return new QuorateError('TLS_REFUSED', text, { cause });
 }
