@@ -230,8 +230,8 @@ export const raft = [
     patches: [
       [
         'core/raft/leadership.ts',
-        'if (index <= raft.commit || index < leadership.firstIndex) return;\n  assert(raft.log.termOf(index) === raft.term,',
-        'if (index <= raft.commit) return;\n  assert(raft.log.termOf(index) !== undefined,',
+        'if (index <= raft.commit || index < leadership.firstIndex) return;\n  assert(\n    raft.log.termOf(index) === raft.term,',
+        'if (index <= raft.commit) return;\n  assert(\n    raft.log.termOf(index) !== undefined,',
       ],
     ],
     fallback: ['core/raft/transcript.test.ts', 'figure-8.txt'],
@@ -338,8 +338,8 @@ export const raft = [
       ['core/raft/membership.ts', '    !raft.configurations.committed ||\n', ''],
       [
         'core/raft/membership.ts',
-        "assert(raft.configurations.committed, 'two configuration changes at once');",
-        '',
+        'assert(\n    raft.configurations.committed,',
+        'assert(\n    true,',
       ],
     ],
   },
@@ -377,11 +377,7 @@ export const raft = [
     rule: 'R8',
     patches: [
       ['core/raft/read-rounds.ts', 'if (raft.commit < leadership.firstIndex) return;', ''],
-      [
-        'core/raft/read-rounds.ts',
-        "assert(round.index >= leadership.firstIndex, 'a read before the own term committed');",
-        '',
-      ],
+      ['core/raft/read-rounds.ts', 'round.index >= leadership.firstIndex,', 'true,'],
     ],
   },
   {

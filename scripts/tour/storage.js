@@ -57,7 +57,7 @@ export async function heldFiles(site) {
   setTimeout(() => closeSync(needed), 2_000);
   await site.withNode('data', options, async (db, warnings) => {
     const held = hold(old);
-    const isKept = () => warnings.some((text) => text.includes('could not be removed'));
+    const isKept = () => warnings.some((text) => text.includes('could not delete a file'));
     const isGone = () => !existsSync(site.path('data', old));
     await writeUntil(db, 'an attempt to remove it', UNSHARED === 0 ? isGone : isKept);
     closeSync(held);

@@ -63,10 +63,10 @@ test('members elect a leader even while clients hold all connections', async () 
   expect(refused).toMatchObject({
     code: 'TIMEOUT',
     outcome: 'rolled-back',
-    message: expect.stringContaining('close idle ones'),
+    message: expect.stringContaining('Close idle connections'),
   });
   const { program } = nodes.find(({ address }) => address === next.address) ?? first;
-  await program.says('clients hold 10 connections, 10 from 127.0.0.1');
+  await program.says('Clients hold 10 connections: 10 from 127.0.0.1');
   for (const each of idle) each.close();
   await eventually('a place', () => client.execute('CREATE TABLE IF NOT EXISTS t (a)'));
   await client.close();

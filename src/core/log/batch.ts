@@ -21,7 +21,7 @@ const CHECKSUM_BYTES = 8;
 const MARK_OFFSET = CHECKSUM_BYTES + 8 + 9;
 /** Offset of the length of the data in an entry header. */
 const LENGTH_OFFSET = 12;
-const BAD_DATA = 'the data of a batch is damaged';
+const BAD_DATA = 'a batch of log entries has a wrong data checksum';
 
 /** Consecutive log entries to append. They are written as one batch, or several above `BATCH_ENTRIES_MAX`. */
 export interface AppendBatch {
@@ -52,8 +52,11 @@ export function batchBytes(entries: readonly Entry[]): number {
  * It goes into three unused bytes of the first entry header, which dqlite ignores.
  */
 export function encodeBatch(entries: readonly Entry[], mark = 0): Uint8Array[] {
-  assert(entries.length > 0 && entries.length <= BATCH_ENTRIES_MAX, 'a batch has a bad count');
-  assert(mark >= 0 && mark < 2 ** 24, 'a mark has 24 bits');
+  assert(
+    entries.length > 0 && entries.length <= BATCH_ENTRIES_MAX,
+    'a batch of log entries must have between 1 and BATCH_ENTRIES_MAX entries',
+  );
+  assert(mark >= 0 && mark < 2 ** 24, 'the mark of a batch of log entries must fit in 24 bits');
   const writer = ByteWriter.pooled()
     .expect(CHECKSUM_BYTES + batchHeaderBytes(entries.length))
     .safe(0);
@@ -96,19 +99,26 @@ export type FoundBatch =
   /** The batch's checksums are right, but it has entries of an unknown type, written by a newer release. */
   | { readonly kind: 'unknown'; readonly what: string };
 
-const PAST_END: FoundBatch = { kind: 'past-end', what: 'a batch runs past the end of the file' };
+const PAST_END: FoundBatch = {
+  kind: 'past-end',
+  what: 'a batch of log entries runs past the end of the file',
+};
 
 /** Reads the batch at `offset`. Its entries share memory with `bytes`. Never throws. */
 export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
   const bad = (what: string): FoundBatch => ({ kind: 'bad-header', what });
   if (bytes.length - offset < CHECKSUM_BYTES + batchHeaderBytes(1)) {
-    return { kind: 'past-end', what: `only ${bytes.length - offset} bytes are left for a batch` };
+    return {
+      kind: 'past-end',
+      what: `only ${bytes.length - offset} bytes are left, too few for a batch of log entries`,
+    };
   }
   const reader = new ByteReader(bytes, offset);
   const headerSum = reader.u32();
   const dataSum = reader.u32();
   const low = reader.u32();
-  if (reader.u32() !== 0 || low === 0 || low > BATCH_ENTRIES_MAX) return bad('the count is wrong');
+  if (reader.u32() !== 0 || low === 0 || low > BATCH_ENTRIES_MAX)
+    return bad('a batch of log entries has an invalid entry count');
   const start = offset + CHECKSUM_BYTES;
   const dataStart = start + batchHeaderBytes(low);
   if (dataStart > bytes.length) return PAST_END;
@@ -118,10 +128,11 @@ export function readBatch(bytes: Uint8Array, offset: number): FoundBatch {
     reader.offset = at + LENGTH_OFFSET;
     const length = reader.u32();
     end += length;
-    if (length % 8 !== 0) return bad('the length of an entry is wrong');
+    if (length % 8 !== 0) return bad('a log entry has an invalid length');
     if (end > bytes.length) return PAST_END;
   }
-  if (crc32(bytes.subarray(start, dataStart)) !== headerSum) return bad('its header is damaged');
+  if (crc32(bytes.subarray(start, dataStart)) !== headerSum)
+    return bad('a batch of log entries has a wrong header checksum');
   try {
     const headers = readBatchHeader(new ByteReader(bytes, start), BATCH_ENTRIES_MAX);
     const payload = bytes.subarray(dataStart, end);

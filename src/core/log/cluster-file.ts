@@ -8,9 +8,9 @@ export const CLUSTER_FILE = new RecordFile('quorate-cluster', RECORD);
 
 /** Returns the cluster's name (32 hex digits); '' if the file is missing or invalid. Throws DISK_FAILED. */
 export async function loadClusterName(disk: Disk): Promise<string> {
-  return (await reported(CLUSTER_FILE.load(disk), 'reading the name of the cluster'))?.name ?? '';
+  return (await reported(CLUSTER_FILE.load(disk), 'reading the cluster name'))?.name ?? '';
 }
 
 export function storeClusterName(disk: Disk, name: string): Promise<void> {
-  return reported(CLUSTER_FILE.store(disk, { name }), 'writing the name of the cluster');
+  return reported(CLUSTER_FILE.store(disk, { name }), 'writing the cluster name');
 }

@@ -20,7 +20,7 @@ const PIECE_BYTES = 256 * 1024;
 const ATTEMPTS = 50;
 
 function refuse(): Promise<never> {
-  return Promise.reject(new DiskError('EROFS', 'a picture of a directory cannot be changed'));
+  return Promise.reject(new DiskError('EROFS', 'this view of the data directory is read-only'));
 }
 
 const READ_ONLY = {
@@ -60,7 +60,10 @@ export class DirectoryPicture implements Disk {
       }
       await picture.close();
     }
-    throw new DiskError('EBUSY', `${disk.path} changes too fast to be read; try again`);
+    throw new DiskError(
+      'EBUSY',
+      `the files in ${disk.path} change too fast to be read consistently; try again`,
+    );
   }
 
   /** Reads or opens the files. Returns false if segments or snapshots were added or removed meanwhile. */
@@ -90,7 +93,11 @@ export class DirectoryPicture implements Disk {
     if (mode !== 'read') return refuse();
     if (content !== undefined) return inMemory(content);
     const file = this.#open.get(name);
-    if (file === undefined) throw new DiskError('ENOENT', `${this.path}/${name} was not read`);
+    if (file === undefined)
+      throw new DiskError(
+        'ENOENT',
+        `${this.path}/${name} is not in this read-only view of the directory`,
+      );
     // Closing the returned handle does nothing: the real file stays open until this whole directory view is closed.
     const read = async (offset: number, target: Uint8Array): Promise<number> => {
       const count = await file.read(offset, target);

@@ -179,7 +179,9 @@ describe('appending', () => {
 
   it('an append that leaves a gap fails an assertion', async () => {
     const { log } = await open();
-    await expect(log.persist([append(2, entry(1))])).rejects.toThrow(/entry 2 after 0/);
+    await expect(log.persist([append(2, entry(1))])).rejects.toThrow(
+      /entry 2 cannot be appended after entry 0/,
+    );
     await log.close();
   });
 

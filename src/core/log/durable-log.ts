@@ -156,7 +156,7 @@ export class DurableLog {
    * be committed, since a concurrent truncation would go unnoticed. Throws DISK_FAILED, LOG_DAMAGED.
    */
   readEntries(first: number, last: number, bytesMax: number): Promise<readonly Entry[]> {
-    return reported(this.#entries.read(first, last, bytesMax), 'reading entries');
+    return reported(this.#entries.read(first, last, bytesMax), 'reading log entries');
   }
 
   /** Starts a log with one configuration entry at index 1, term 1 (disk-format.md §13). Throws ALREADY_BOOTSTRAPPED. */
@@ -186,7 +186,10 @@ export class DurableLog {
     contentBytes: number,
     trailing: number,
   ): Promise<SnapshotWriter> {
-    assert(info.index <= this.lastIndex, () => `a snapshot at ${info.index} is ahead of the log`);
+    assert(
+      info.index <= this.lastIndex,
+      () => `the snapshot at entry ${info.index} is beyond the end of the log`,
+    );
     return await this.#beginWriter(info, contentBytes, async (file) => {
       // Close the open segment first. Its name does not give its first index, so once the new snapshot exists, startup
       // would assume that the segment begins right after the snapshot.
@@ -257,7 +260,7 @@ export class DurableLog {
   ): Promise<SnapshotContent> {
     const content = await reported(this.#snapshots.read(info, take), 'reading a snapshot');
     if (content !== undefined) return content;
-    throw new QuorateError('SNAPSHOT_NOT_FOUND', `there is no snapshot at entry ${info.index}`);
+    throw new QuorateError('SNAPSHOT_NOT_FOUND', `there is no snapshot at log entry ${info.index}`);
   }
 
   /**
@@ -384,7 +387,11 @@ export class DurableLog {
     }
     const index = operation.from - 1;
     const base = this.#snapshots.newest?.index ?? 0;
-    assert(index >= base, () => `truncation from ${operation.from} below the snapshot at ${base}`);
+    assert(
+      index >= base,
+      () =>
+        `cannot truncate the log from entry ${operation.from}: the snapshot covers entries up to ${base}`,
+    );
     if (index >= this.lastIndex) return;
     const end = { index, term: this.#segments.terms.at(index) };
     this.#queue.extrasAt = 0;
@@ -402,7 +409,10 @@ export class DurableLog {
 
   async #writeMetadata(newTerm: Term, vote: NodeId): Promise<void> {
     const { version, term: current } = this.#metadata;
-    assert(newTerm >= current, () => `the term falls from ${current} to ${newTerm}`);
+    assert(
+      newTerm >= current,
+      () => `the Raft term must not decrease from ${current} to ${newTerm}`,
+    );
     const metadata = { version: version + 1, term: newTerm, vote };
     await storeMetadata(this.#disk, metadata);
     this.#metadata = metadata;
@@ -424,7 +434,8 @@ export class DurableLog {
       await this.#writeExtras();
     } catch (error) {
       // A full disk is not fatal here: the log works without saving its durable end and the commit index.
-      if (!isFull(error)) this.#queue.break(diskFailure(error, 'writing how far the log is'));
+      if (!isFull(error))
+        this.#queue.break(diskFailure(error, "recording the log's last index and commit index"));
     }
   }
 

@@ -7,8 +7,9 @@ import {
 } from '../../common/base/index.ts';
 
 const ADVICE =
-  `Nothing was changed. ${REPLACEMENT_ADVICE}. A single node can continue from its newest backup, in a new directory (quorate restore). ` +
-  'Do not use an old copy of the directory: a cluster could lose acknowledged writes';
+  `Nothing was changed. ${REPLACEMENT_ADVICE}. ` +
+  'If the cluster has only this node, restore its newest backup into a new data directory (quorate restore). ' +
+  'Do not use an old copy of the data directory, because the cluster could lose acknowledged writes';
 
 export interface DamagePlace {
   readonly directory: string;
@@ -29,8 +30,8 @@ export function logDamaged(place: DamagePlace, what: string, affected: string): 
 export function formatUnsupported(place: DamagePlace, what: string): QuorateError {
   return new QuorateError(
     'FORMAT_UNSUPPORTED',
-    `${place.directory}/${place.file} cannot be read: ${what}. It was written by a newer version; ` +
-      'nothing was changed. Start that version on this directory.',
+    `${place.directory}/${place.file} cannot be read: ${what}. The file was written by a newer release. ` +
+      'Nothing was changed. Start the node with that release.',
   );
 }
 
@@ -43,7 +44,7 @@ export function decodeFile<T>(
 ): T {
   // A format version from 2 to 255 is taken to come from a newer release. A larger number is treated as damage.
   if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
-    throw formatUnsupported(place, `its format is ${bytes[0]}`);
+    throw formatUnsupported(place, `its format version is ${bytes[0]}`);
   }
   try {
     return decode(bytes);
@@ -56,7 +57,7 @@ export function decodeFile<T>(
 export function diskFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof DiskError)) return error;
   if (isFull(error)) {
-    const text = `the disk is full while ${doing}: make room there, or enlarge its volume (${error.message})`;
+    const text = `the disk is full while ${doing}: free some disk space, or enlarge the volume (${error.message})`;
     return new QuorateError('DISK_FULL', text, { retryable: true, cause: error });
   }
   if (error.code === 'ELOCKED') {
@@ -93,6 +94,10 @@ export async function neverFull(syncing: Promise<void>): Promise<void> {
     await syncing;
   } catch (error) {
     if (!(error instanceof DiskError && isFull(error))) throw error;
-    throw new DiskError('EIO', `what was written may be lost: ${error.message}`, error);
+    throw new DiskError(
+      'EIO',
+      `a sync failed, so recently written data may be lost: ${error.message}`,
+      error,
+    );
   }
 }

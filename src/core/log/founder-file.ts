@@ -8,11 +8,18 @@ const FOUNDER_FILE = new RecordFile('quorate-founder', RECORD);
 
 /** Returns the only node that this directory lets bootstrap a cluster; undefined = none yet. Throws DISK_FAILED. */
 export async function loadFounder(disk: Disk): Promise<NodeId | undefined> {
-  return (await reported(FOUNDER_FILE.load(disk), "reading the id of the cluster's founder"))
-    ?.founder;
+  return (
+    await reported(
+      FOUNDER_FILE.load(disk),
+      'reading the id of the node that bootstraps the cluster',
+    )
+  )?.founder;
 }
 
 /** Throws DISK_FULL, DISK_FAILED. */
 export function storeFounder(disk: Disk, founder: NodeId): Promise<void> {
-  return reported(FOUNDER_FILE.store(disk, { founder }), "writing the id of the cluster's founder");
+  return reported(
+    FOUNDER_FILE.store(disk, { founder }),
+    'writing the id of the node that bootstraps the cluster',
+  );
 }

@@ -116,8 +116,9 @@ export async function loadDirectory(disk: Disk, sink?: SnapshotSink): Promise<Lo
     if (loaded !== undefined) {
       if (isWhole && (await sink.placed(checkpoint.state, checkpoint.databases))) return loaded;
       notes.push(
-        `${PAGES_NAME} is ${isWhole ? 'damaged' : 'missing or too short'}: this start takes all data from snapshot and log instead, which is slower and ` +
-          'loses nothing. Unless somebody has changed the file, check the disk: it may be failing',
+        `${PAGES_NAME} is ${isWhole ? 'damaged' : 'missing or too short'}, ` +
+          'so the node loads its data from the snapshot and the log instead. That is slower, but no data is lost. ' +
+          'Unless somebody changed the file, check the disk: it may be failing',
       );
     }
   }
@@ -155,7 +156,11 @@ interface Source {
 async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const { disk, listing, sink, pages, checkpoint } = source;
   for (const file of listing.impossible) {
-    throw logDamaged({ directory: disk.path, file }, 'its name is invalid', 'its content');
+    throw logDamaged(
+      { directory: disk.path, file },
+      'its name has an invalid log index or term',
+      'the whole file',
+    );
   }
   const metadata = await loadMetadata(disk, listing.sizes);
   const floor = await FLOOR_FILE.load(disk);
@@ -165,7 +170,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const { notes, cleanup } = log;
   if (floor === undefined && listing.sizes.has(FLOOR_FILE.name)) {
     notes.push(
-      `${FLOOR_FILE.name} cannot be read, so a missing part of the log would not be noticed`,
+      `${FLOOR_FILE.name} cannot be read, so this startup cannot detect whether the end of the log was lost`,
     );
   }
   const snapshots = await log.loadSnapshots();
@@ -177,7 +182,8 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const wasReplaced = isRecovered && metadata.version === 0;
   if (wasReplaced && floor !== undefined) {
     notes.push(
-      'this log comes from a recovery with new members (.reconfigure of dqlite): earlier acknowledgements of this node no longer count',
+      "the log was rewritten by dqlite's .reconfigure command, " +
+        'so this node does not check it for entries that it acknowledged before that recovery',
     );
     cleanup.leftovers.push(FLOOR_FILE.name, MEMBERS_NAME, COMMIT_FILE.name, CHECKPOINT_NAME);
   }
@@ -186,7 +192,8 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   if (checkpoint && !(isUsable && firstIndex <= checkpoint.state.index + 1)) return undefined;
   const floorInForce = wasReplaced ? undefined : floor;
   const doubt = metadata.doubt ?? floorDoubt(floorInForce, metadata.version, log);
-  if (doubt !== undefined) notes.push(`quarantined: ${doubt}`);
+  if (doubt !== undefined)
+    notes.push(`the node is quarantined, because it may have lost data: ${doubt}`);
   cleanup.rewrite = ['metadata1', 'metadata2', ...(wasReplaced ? [] : [FLOOR_FILE.name])]
     .map((name) => ({ name, sizeBytes: listing.sizes.get(name) ?? 0 }))
     .filter(({ sizeBytes }) => sizeBytes > 0);
@@ -241,14 +248,17 @@ function floorDoubt(
 ): string | undefined {
   if (floor === undefined || floor.metadata.version < metadataVersion) return undefined;
   if (floor.metadata.version > metadataVersion) {
-    return `metadata version ${floor.metadata.version} was durable, version ${metadataVersion} was found`;
+    return (
+      `version ${floor.metadata.version} of the metadata files (term and vote) had been written to disk, ` +
+      `but only version ${metadataVersion} was found`
+    );
   }
   if (log.lastIndex < floor.index) {
-    return `entry ${floor.index} was durable, the log ends at ${log.lastIndex}`;
+    return `entry ${floor.index} had been written to disk, but the log now ends at entry ${log.lastIndex}`;
   }
   const found = log.entries[floor.index - log.firstIndex];
   if (found !== undefined && found.term !== floor.term) {
-    return `entry ${floor.index} had term ${floor.term}, now it has term ${found.term}`;
+    return `log entry ${floor.index} was written with term ${floor.term}, but now has term ${found.term}`;
   }
   return undefined;
 }
@@ -303,7 +313,7 @@ class LogLoader {
         await pages.abort();
         if (usable.length === 0) this.#lostSnapshot ??= { file, error };
         this.unusableSnapshots.push(file);
-        this.notes.push(`${file.name} is not used: ${error.message}`);
+        this.notes.push(`the snapshot ${file.name} is not used: ${error.message}`);
       }
     }
     return usable;
@@ -326,7 +336,7 @@ class LogLoader {
       toRead[i] && prefetch(readWhole(disk, toRead[i]));
     let next = read(0);
     for (const [i, segment] of toRead.entries()) {
-      const bytes = must(await next, 'a segment that is not read');
+      const bytes = must(await next, 'the next log segment was not prefetched');
       next = read(i + 1);
       const found = this.#scanClosed(segment, bytes);
       if (this.#mayBeLeft(segment, found)) this.#left.push(segment);
@@ -348,7 +358,10 @@ class LogLoader {
       const closing = this.cleanup.close.map(({ closed }) => closed);
       this.closed = [...contiguous.map((each) => shortened.get(each.name) ?? each), ...closing];
     }
-    assert((this.closed.at(-1)?.last ?? this.lastIndex) === this.lastIndex, 'segments and entries');
+    assert(
+      (this.closed.at(-1)?.last ?? this.lastIndex) === this.lastIndex,
+      'the last log segment must end at the last log entry',
+    );
   }
 
   #replaceBy({ index, term }: StoredSnapshot, closed: readonly ClosedSegment[]): void {
@@ -430,7 +443,9 @@ class LogLoader {
     return closed.filter((segment, at) => {
       const longer = closed[at + 1];
       if (longer === undefined || longer.first !== segment.first) return true;
-      this.notes.push(`${segment.name} is removed: ${longer.name} holds the same entries`);
+      this.notes.push(
+        `the log segment ${segment.name} is discarded, because ${longer.name} holds the same entries`,
+      );
       this.cleanup.segments.push(segment.name);
       return false;
     });
@@ -456,7 +471,7 @@ class LogLoader {
     if (start <= base + 1) return;
     const lost = this.#lostSnapshot;
     const why = lost === undefined ? '' : ` (${lost.file.name} cannot be used)`;
-    const what = `the log begins at entry ${start}, and nothing leads up to it${why}`;
+    const what = `the log begins at entry ${start}, and no snapshot covers the entries before that${why}`;
     const place = { directory: this.#source.disk.path, file };
     throw logDamaged(place, what, `entries ${base + 1} to ${start - 1}`);
   }
@@ -469,7 +484,7 @@ class LogLoader {
     // later leader committed the older one in its place (Raft paper, figure 8).
     if (covered === undefined || covered.term === term) return false;
     this.notes.push(
-      `the log from entry ${this.firstIndex} on is removed: the snapshot at ${index} replaces it`,
+      `the log entries from ${this.firstIndex} on are discarded, because the snapshot at entry ${index} replaces them`,
     );
     return true;
   }
@@ -489,10 +504,13 @@ class LogLoader {
       const first = this.lastIndex + 1;
       const place = { directory: disk.path, file: file.name };
       const scanned = scanOpenSegment(bytes, first, place);
-      if (scanned.torn) this.notes.push(`${file.name}: an unfinished write was cut off`);
+      if (scanned.torn)
+        this.notes.push(
+          `the log segment ${file.name} ends with an incomplete write, which is discarded`,
+        );
       if (scanned.entries.length > 0) {
         if (torn !== undefined) {
-          const what = `it ends with an unfinished write, but ${file.name} was written after it`;
+          const what = `it ends with an incomplete write, although ${file.name} was written after it`;
           throw logDamaged({ ...place, file: torn.name }, what, `entries from ${first}`);
         }
         this.#take(file.name, bytes, scanned.entries);

@@ -25,7 +25,7 @@ export interface KnownNode extends Remembered {
 /** Reads the stored facts about other members, skipping invalid records. Throws DISK_FAILED. */
 export async function loadMembers(disk: Disk): Promise<Map<NodeId, KnownNode>> {
   const reading = readSmall(disk, MEMBERS_NAME, RECORDS * RECORD_BYTES);
-  const bytes = await reported(reading, 'reading what is remembered of other members');
+  const bytes = await reported(reading, "reading this node's records of the other members");
   const members = new Map<NodeId, KnownNode>();
   for (let at = 0; at + RECORD_BYTES <= bytes.length; at += RECORD_BYTES) {
     const record = decodeRecord(RECORD, bytes.subarray(at, at + RECORD_BYTES));
@@ -58,6 +58,7 @@ export async function storeMembers(
       await writing.catch(ignoreMissing);
     }
   } catch (error) {
-    if (!isFull(error)) throw diskFailure(error, 'writing what is remembered of other members');
+    if (!isFull(error))
+      throw diskFailure(error, "writing this node's records of the other members");
   }
 }

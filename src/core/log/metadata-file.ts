@@ -9,7 +9,7 @@ import {
 import { decodeFile, logDamaged } from './errors.ts';
 import { isZero, readWhole, writeInPlace } from './whole-file.ts';
 
-const AFFECTED = 'the term and the vote of this node';
+const AFFECTED = 'the Raft term and vote of this node';
 
 /** Term and vote as found on disk. Version 0 = no metadata was found. */
 export interface LoadedMetadata extends Metadata {
@@ -38,18 +38,21 @@ export async function loadMetadata(
   const doubt =
     (other?.version ?? 0) === expected
       ? undefined
-      : `metadata version ${version} stands beside ${other?.version ?? 'nothing'}, not beside ${expected}`;
+      : `one metadata file (term and vote) has version ${version}, so the other should have version ${expected}, ` +
+        `but it has ${other?.version ?? 'none'}`;
   return { ...newest, doubt };
 }
 
 /** Detects damage without a checksum: the term never decreases, and a vote never changes within a term. */
 function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
   if (newer.term < older.term) {
-    const what = `its term ${newer.term} is lower than term ${older.term} of the version before it, or that one is damaged`;
+    const what = `its term ${newer.term} is lower than term ${older.term} in the older metadata file, so one of the two is wrong`;
     throw damaged(disk, newer, what);
   }
   if (newer.term === older.term && older.vote !== 0n && newer.vote !== older.vote) {
-    const what = `in term ${newer.term} it votes for ${newer.vote}, the version before it for ${older.vote}`;
+    const what =
+      `it records a vote for node ${newer.vote} in term ${newer.term}, ` +
+      `but the older metadata file records a vote for node ${older.vote}`;
     throw damaged(disk, newer, what);
   }
 }
@@ -58,7 +61,9 @@ function checkOrder(disk: Disk, older: Metadata, newer: Metadata): void {
 export function checkAgainstFloor(disk: Disk, found: LoadedMetadata, floor: Metadata): void {
   if (floor.version !== found.version || found.version === 0) return;
   if (floor.term === found.term && floor.vote === found.vote) return;
-  const what = `it says term ${found.term} and vote ${found.vote}, but term ${floor.term} and vote ${floor.vote} were durable`;
+  const what =
+    `it has term ${found.term} and vote ${found.vote}, ` +
+    `but term ${floor.term} and vote ${floor.vote} had been written to disk`;
   throw damaged(disk, found, what);
 }
 
@@ -74,17 +79,25 @@ async function loadCopy(
   const size = sizes.get(file);
   if (size === undefined || size < METADATA_BYTES) return undefined;
   const place = { directory: disk.path, file };
-  if (size > METADATA_BYTES) throw logDamaged(place, `it has ${size} bytes`, AFFECTED);
+  if (size > METADATA_BYTES)
+    throw logDamaged(place, `it has ${size} bytes instead of ${METADATA_BYTES}`, AFFECTED);
   const bytes = await readWhole(disk, { name: file, sizeBytes: size });
   // Treat an all-zero file as missing: a crash during its creation can make the length durable but not the content.
   if (isZero(bytes)) return undefined;
   const metadata = decodeFile(place, bytes, decodeMetadata, AFFECTED);
   if (metadataFileName(metadata.version) === file) return metadata;
-  throw logDamaged(place, `version ${metadata.version} belongs into the other file`, AFFECTED);
+  throw logDamaged(
+    place,
+    `it has version ${metadata.version}, which belongs in the other metadata file`,
+    AFFECTED,
+  );
 }
 
 /** Writes a new version of term and vote. Versions go alternately to `metadata1` and `metadata2`. */
 export function storeMetadata(disk: Disk, metadata: Metadata): Promise<void> {
-  assert(Number.isSafeInteger(metadata.version), 'metadata versions are used up');
+  assert(
+    Number.isSafeInteger(metadata.version),
+    'the version number of the metadata files has overflowed',
+  );
   return writeInPlace(disk, metadataFileName(metadata.version), encodeMetadata(metadata));
 }

@@ -13,7 +13,11 @@ export function oldFileRemover(disk: Disk, log: Logger): RemoveOld {
       return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      log('warn', 'an old file could not be removed, and stays for now', { reason: error.message });
+      log(
+        'warn',
+        'could not delete a file that is no longer needed; the node will try again later',
+        { reason: error.message },
+      );
       return false;
     }
   };

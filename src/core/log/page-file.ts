@@ -115,7 +115,7 @@ export class PageFile {
   }
 
   get #begun(): DiskFile {
-    assert(this.#file !== undefined, 'no checkpoint was begun');
+    assert(this.#file !== undefined, 'no checkpoint is being written');
     return this.#file;
   }
 
@@ -182,7 +182,10 @@ export class PageFile {
   }
 
   async #move(name: string, wanted: readonly number[]): Promise<StoredPages> {
-    const { places, checksums } = must(this.#latest(name), `of ${name} nothing is stored`);
+    const { places, checksums } = must(
+      this.#latest(name),
+      `the page file has no pages of the database ${name}`,
+    );
     const images = new Uint8Array(wanted.length * PAGE_SIZE_BYTES);
     const numbers: number[] = [];
     for (const number of wanted) {
@@ -218,7 +221,7 @@ export class PageFile {
     const places = new Int32Array(pages);
     const checksums = new Uint32Array(pages);
     if (!isNew) {
-      assert(before !== undefined, () => `of ${name} nothing is stored`);
+      assert(before !== undefined, () => `the page file has no pages of the database ${name}`);
       places.set(before.places.subarray(0, pages));
       checksums.set(before.checksums.subarray(0, pages));
     }
@@ -275,7 +278,7 @@ export class PageFile {
       if (!kept.has(stored.name)) for (const place of stored.places) this.#supersede(place);
       else if (!this.#next.has(stored.name)) this.#next.set(stored.name, stored);
     }
-    assert(this.#next.size === kept.size, 'a checkpoint lacks a database');
+    assert(this.#next.size === kept.size, 'a database is missing from the checkpoint');
   }
 
   /** Throws if the checkpoint file was deleted because of a damaged page, which the next checkpoint would inherit. */
@@ -283,7 +286,10 @@ export class PageFile {
     const files = await this.#disk.list();
     if (!this.#hasCheckpoint || files.some(({ name }) => name === CHECKPOINT_NAME)) return;
     this.isUsable = false;
-    throw new DiskError('ENOENT', `a page of ${PAGES_NAME} was damaged: start the node again`);
+    throw new DiskError(
+      'ENOENT',
+      `a page in ${PAGES_NAME} was damaged; restart the node to rebuild that file`,
+    );
   }
 
   /**
@@ -316,7 +322,10 @@ export class PageFile {
    * checkpoint that moved no pages and was not published. Until the next one, a start reads the snapshot instead.
    */
   async dropCheckpoint(): Promise<void> {
-    assert(this.#file === undefined && this.isUnnamed, 'the checkpoint is in use');
+    assert(
+      this.#file === undefined && this.isUnnamed,
+      'cannot drop the checkpoint while it is current or being written',
+    );
     this.#hasCheckpoint = false;
     await removeDurably(this.#disk, [CHECKPOINT_NAME]);
     const retained = new Set(this.#retained);
@@ -329,7 +338,10 @@ export class PageFile {
    * Returns where to continue, or undefined at the end. No checkpoint may run meanwhile. Throws DiskError.
    */
   async erase(from: number): Promise<number | undefined> {
-    assert(this.#file === undefined && this.isUsable, 'a checkpoint is being written');
+    assert(
+      this.#file === undefined && this.isUsable,
+      'cannot erase free pages while a checkpoint is being written',
+    );
     const file = await this.#disk.open(PAGES_NAME, 'write').catch(ignoreMissing);
     if (file === undefined) return undefined;
     try {

@@ -59,7 +59,7 @@ export class PersistQueue {
   /** Throws the error that has broken the log, or LOG_CLOSED. */
   checkUsable(): void {
     if (this.broken !== undefined) throw this.broken;
-    if (this.#ended) throw new QuorateError('LOG_CLOSED', 'the log is closed');
+    if (this.#ended) throw new QuorateError('LOG_CLOSED', "the node's Raft log is closed");
   }
 
   readonly persist = (operations: readonly PersistOperation[]): Promise<void> =>
@@ -134,7 +134,7 @@ export class PersistQueue {
   /** Refuses an append that would leave a gap in the log, because an earlier append failed on a full disk. */
   #checkGap(first: number): void {
     const next = this.#segments.lastIndex + 1;
-    if (first > next) throw new DiskError('ENOSPC', `entry ${next} could not be written`);
+    if (first > next) throw new DiskError('ENOSPC', `log entry ${next} could not be written`);
   }
 
   async #runControl<T>(run: () => Promise<T>): Promise<T> {
@@ -142,7 +142,7 @@ export class PersistQueue {
     try {
       return await run();
     } catch (error) {
-      const failure = diskFailure(error, 'changing the log');
+      const failure = diskFailure(error, 'updating the log files');
       const refused = error instanceof QuorateError && error.code === 'ALREADY_BOOTSTRAPPED';
       if (!refused && !isFull(error)) this.broken = failure;
       throw failure;

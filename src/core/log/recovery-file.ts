@@ -12,12 +12,12 @@ const FILE = new RecordFile('quorate-recovery', INTEGER);
  * taken effect once the newest snapshot has this index. Throws DISK_FAILED.
  */
 export async function loadRecovery(disk: Disk): Promise<number> {
-  return (await reported(FILE.load(disk), 'reading whether a recovery was interrupted')) ?? 0;
+  return (await reported(FILE.load(disk), 'checking for an interrupted recovery')) ?? 0;
 }
 
 /** Notes on disk that a disaster recovery has begun, so that a restart can finish it. Throws DISK_FULL, DISK_FAILED. */
 export function announceRecovery(disk: Disk, index: number): Promise<void> {
-  return reported(FILE.store(disk, index), 'announcing the recovery');
+  return reported(FILE.store(disk, index), 'recording the start of the recovery');
 }
 
 /**

@@ -442,7 +442,7 @@ describe('the durable floor', () => {
     await disk.mount().remove(segmentName(1, 2));
     const found = await open();
     expect(found).toMatchObject({ lastIndex: 1, quarantined: true });
-    expect(found.quarantineReason).toMatch(/entry 2 was durable/);
+    expect(found.quarantineReason).toMatch(/entry 2 had been written to disk/);
   });
 
   it('keeps the quarantine until the log is replaced, whatever is written meanwhile', async () => {

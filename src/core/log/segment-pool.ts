@@ -7,7 +7,7 @@ import type { RemoveOld } from './old-files.ts';
 const PREPARED = 2;
 
 /** The error that appends get while the preallocated segment files are deleted to make room for a snapshot. */
-const HELD = new DiskError('ENOSPC', 'a snapshot needs the room of the log segments');
+const HELD = new DiskError('ENOSPC', 'the space for new log segments is reserved for a snapshot');
 
 export interface PreparedSegment {
   readonly name: string;
@@ -82,11 +82,11 @@ export class SegmentPool {
       // Retry a failed preparation once before giving up, since there may be space by now.
       const failure = this.#held ? HELD : this.#failure;
       if (attempt > 0 && failure !== undefined) {
-        throw diskFailure(failure, 'preparing a log segment');
+        throw diskFailure(failure, 'preallocating a log segment');
       }
       this.refill();
       await this.#preparing;
-      assert(attempt < 4, 'preparing segments makes no progress');
+      assert(attempt < 4, 'the preallocation of log segments makes no progress');
     }
   }
 

@@ -36,11 +36,11 @@ describe('a write that the disk stored at the wrong offset', () => {
     expect(open(bytes).entries).toHaveLength(2 * GROUPS);
     expect(closed(bytes).entries).toHaveLength(2 * GROUPS);
     bytes.copyWithin(offsets[victim], offsets[GROUPS - 1]);
-    expect(() => closed(bytes)).toThrow(/written for another place/);
-    expect(() => open(bytes)).toThrow(/written for another place/);
+    expect(() => closed(bytes)).toThrow(/at the wrong offset/);
+    expect(() => open(bytes)).toThrow(/at the wrong offset/);
     // The disk never wrote this group.
     bytes.fill(0, offsets[GROUPS - 1]);
-    expect(() => open(bytes)).toThrow(/written for another place/);
+    expect(() => open(bytes)).toThrow(/at the wrong offset/);
   });
 
   test('is not suspected in segments of C nodes, whose marks are zero or garbage', () => {

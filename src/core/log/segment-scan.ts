@@ -47,11 +47,15 @@ export function scanClosedSegment(
   }
   if (misplaced !== undefined) throw misplaced;
   if (entries.length !== last - first + 1) {
-    const what = `it holds ${entries.length} entries, not the ${last - first + 1} of its name`;
+    const what = `it holds ${entries.length} entries, but its name says ${last - first + 1}`;
     throw logDamaged(place, what, affected);
   }
   if (!isZero(bytes.subarray(offset))) {
-    throw logDamaged({ ...place, offset }, 'bytes follow its last entry', `entries from ${last}`);
+    throw logDamaged(
+      { ...place, offset },
+      'it has unexpected bytes after its last entry',
+      `entries from ${last}`,
+    );
   }
   return { entries, usedBytes: offset, torn: offset < bytes.length };
 }
@@ -80,7 +84,11 @@ export function scanOpenSegment(
   const affected = `entries from ${first}`;
   if (isZero(bytes.subarray(0, SEGMENT_HEADER_BYTES))) {
     if (!isZero(bytes.subarray(0, SECTOR_BYTES))) {
-      throw logDamaged({ ...place, offset: 0 }, 'its format word is 0', affected);
+      throw logDamaged(
+        { ...place, offset: 0 },
+        'its format version is 0, which is invalid',
+        affected,
+      );
     }
     // The segment's header is written with the first batch, so a torn first write may leave the first sector empty.
     checkIsLast(bytes, { ...place, offset: 0 }, true, affected);
@@ -91,7 +99,7 @@ export function scanOpenSegment(
   const { entries, offset, bad, misplaced } = readBatches(bytes, place, affected, isAtEnd);
   const rest = `entries from ${first + entries.length}`;
   if (bad?.kind === 'past-end' && bytes.length < ALLOCATED_BYTES) {
-    throw logDamaged({ ...place, offset }, `${bad.what}, which was allocated first`, rest);
+    throw logDamaged({ ...place, offset }, `${bad.what}, although the file was preallocated`, rest);
   }
   if (misplaced !== undefined) throw misplaced;
   const torn = !isZero(bytes.subarray(offset));
@@ -136,7 +144,7 @@ function readBatches(
     else if (found.mark !== 0) {
       misplaced ??= logDamaged(
         { ...place, offset },
-        'a batch was written for another place',
+        'a batch of log entries is at the wrong offset in the file',
         affected,
       );
     }
@@ -161,7 +169,7 @@ function checkIsLast(
     const found = readBatch(bytes, at);
     const proves = found.kind === 'batch' && (!ours || found.mark === groupMark(at));
     if (proves && at !== SEGMENT_HEADER_BYTES) {
-      const what = `a batch cannot be read, but what was written after it, at byte ${at}, can`;
+      const what = `a batch of log entries is unreadable, although a later batch (at byte ${at}) is intact`;
       throw logDamaged(place, what, affected);
     }
     at = 'end' in found ? found.end : at + 8;
@@ -175,6 +183,7 @@ function checkFormat(bytes: Uint8Array, place: DamagePlace, affected: string): v
   const format = new ByteReader(bytes).u64();
   if (format === FORMAT) return;
   // A format version from 2 to 255 is taken to come from a newer release. Any other value is treated as damage.
-  if (format > FORMAT && format < 256n) throw formatUnsupported(place, `its format is ${format}`);
-  throw logDamaged(place, `its format word is ${format}`, affected);
+  if (format > FORMAT && format < 256n)
+    throw formatUnsupported(place, `its format version is ${format}`);
+  throw logDamaged(place, `its format version is ${format}, which is invalid`, affected);
 }

@@ -118,7 +118,10 @@ export class SegmentWriter {
     this.#group = group;
     try {
       for (const { first, entries } of split(batches)) {
-        assert(first === group.lastIndex + 1, () => `entry ${first} after ${group.lastIndex}`);
+        assert(
+          first === group.lastIndex + 1,
+          () => `log entry ${first} cannot be appended after entry ${group.lastIndex}`,
+        );
         const length = batchBytes(entries);
         if (this.#current === undefined || !fits(group.end + length, this.#current.sizeBytes)) {
           await this.#write(group);
@@ -247,7 +250,10 @@ export class SegmentWriter {
     const segment = this.#current;
     if (segment === undefined || group.chunks.length === 0) return;
     const fresh = segment.usedBytes === 0;
-    assert(group.end <= segment.sizeBytes, 'a segment is longer than its allocation');
+    assert(
+      group.end <= segment.sizeBytes,
+      'a write exceeds the preallocated size of its log segment',
+    );
     const chunks = fresh ? [SEGMENT_HEADER, ...group.chunks] : group.chunks;
     group.chunks = [];
     group.written = true;
@@ -353,7 +359,11 @@ export class SegmentWriter {
     } catch (error) {
       // Report a disk failure instead of a full disk, because the failed entries may still be in the log.
       const reason = messageOf(error);
-      throw new DiskError('EIO', `a failed write could not be taken back: ${reason}`, error);
+      throw new DiskError(
+        'EIO',
+        `a failed write could not be removed from the log: ${reason}`,
+        error,
+      );
     }
   }
 

@@ -55,7 +55,12 @@ export async function loadSnapshotInfo(
   const metaBytes = sizes.get(name) ?? 0;
   const place = { directory: disk.path, file: name };
   const affected = `the snapshot at entry ${file.index}`;
-  if (metaBytes > META_BYTES_MAX) throw logDamaged(place, `it has ${metaBytes} bytes`, affected);
+  if (metaBytes > META_BYTES_MAX)
+    throw logDamaged(
+      place,
+      `it has ${metaBytes} bytes, more than the maximum of ${META_BYTES_MAX}`,
+      affected,
+    );
   const bytes = await readWhole(disk, { name, sizeBytes: metaBytes });
   const meta = decodeFile(place, bytes, decodeSnapshotMeta, affected);
   return { ...meta, index: logIndex(file.index), term: term(file.term), file };
@@ -96,7 +101,8 @@ export async function openSnapshotContent(
     }
     const probe = new Lz4FrameDecoder();
     probe.write(start.subarray(0, 15), () => undefined);
-    if (probe.contentBytes === undefined) throw new DecodeError('lz4: no content size');
+    if (probe.contentBytes === undefined)
+      throw new DecodeError('the LZ4 header does not give the uncompressed size');
     const chunks = reading(lz4Chunks(file, take, sizeBytes));
     return { contentBytes: probe.contentBytes, chunks, close };
   } catch (error) {
@@ -166,7 +172,8 @@ async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
   for (let offset = 0; offset < sizeBytes; ) {
     const buffer = take(Math.min(READ_BYTES_MAX, sizeBytes - offset));
     const count = await file.read(offset, buffer);
-    if (count === 0) throw new DiskError('EIO', `a snapshot ended at byte ${offset}`);
+    if (count === 0)
+      throw new DiskError('EIO', `the snapshot file ended unexpectedly at byte ${offset}`);
     offset += count;
     yield buffer.subarray(0, count);
   }
@@ -211,7 +218,10 @@ export async function verifySnapshot(
       await sink?.chunk(chunk);
     }
     decoder.finish();
-    if (length !== contentBytes) throw new DecodeError(`${length} bytes, not ${contentBytes}`);
+    if (length !== contentBytes)
+      throw new DecodeError(
+        `the snapshot has ${length} bytes of content instead of ${contentBytes}`,
+      );
   } catch (error) {
     throw asDamage(error, disk, snapshot);
   }

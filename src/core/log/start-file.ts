@@ -55,11 +55,11 @@ export async function loadStarts(disk: Disk, id: NodeId): Promise<StartHistory |
 }
 
 export function loadAnyStarts(disk: Disk): Promise<StoredStarts | undefined> {
-  return reported(START_FILE.load(disk), 'reading how often the node was started');
+  return reported(START_FILE.load(disk), "reading the node's restart history");
 }
 
 /** Stores the node's start history durably. Returns false if the disk is full. Throws DISK_FAILED. */
 export async function storeStarts(disk: Disk, id: NodeId, starts: StartHistory): Promise<boolean> {
   const writing = START_FILE.store(disk, { ...starts, owner: id }).then(() => true, ignoreFull);
-  return (await reported(writing, 'writing how often the node was started')) ?? false;
+  return (await reported(writing, "writing the node's restart history")) ?? false;
 }

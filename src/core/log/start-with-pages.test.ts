@@ -148,7 +148,7 @@ it.each(['damaged', 'too short'])(
     expect(await start(true)).toEqual([]);
     if (what === 'too short') disk.put(PAGES_NAME, new Uint8Array(PAGE_SIZE_BYTES));
     expect(await start(what === 'too short')).toEqual([
-      expect.stringMatching(new RegExp(`^quorate-pages is .*${what}: .*check the disk`)),
+      expect.stringMatching(new RegExp(`^quorate-pages is .*${what}, .*check the disk`)),
     ]);
   },
 );

@@ -31,7 +31,7 @@ export class TermHistory {
   /** Term of the entry at an index that is in the log. */
   at(index: number): number {
     const found = this.changes.findLast((change) => change.index <= index);
-    assert(found !== undefined, () => `no term is known for entry ${index}`);
+    assert(found !== undefined, () => `the term of log entry ${index} is unknown`);
     return found.term;
   }
 }

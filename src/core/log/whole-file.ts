@@ -46,7 +46,10 @@ export async function readPart(
 ): Promise<Uint8Array> {
   const count = await file.read(at, target);
   if (count === target.length) return target;
-  throw new DiskError('EIO', `${name} ended after ${at + count} of ${sizeBytes} bytes`);
+  throw new DiskError(
+    'EIO',
+    `the file ${name} ended unexpectedly after ${at + count} of ${sizeBytes} bytes`,
+  );
 }
 
 /** Files above this size, which is just over the largest usual log entry, get a buffer of at least MAPPED_BYTES. */
@@ -132,7 +135,10 @@ export async function withRoom<T>(
 
 /** Durably gives a temporary file its final name. `waitMs` is as for `Disk.rename`. */
 export async function publish(disk: Disk, name: string, waitMs?: number): Promise<void> {
-  assert(!name.startsWith(TEMPORARY_PREFIX), 'publish takes the final name');
+  assert(
+    !name.startsWith(TEMPORARY_PREFIX),
+    'publish() needs the final name of the file, not the temporary one',
+  );
   await disk.rename(TEMPORARY_PREFIX + name, name, waitMs);
   await disk.syncDirectory();
 }
@@ -148,7 +154,10 @@ export const SECTOR_BYTES = 512;
 
 /** Overwrites a small file in place, or creates it, durably. The content must fit into one sector. */
 export async function writeInPlace(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
-  assert(bytes.length <= SECTOR_BYTES, 'only what fits into a sector is written in place');
+  assert(
+    bytes.length <= SECTOR_BYTES,
+    'a file that is overwritten in place must fit in one disk sector',
+  );
   const overwriting = withFile(disk, name, 'write', (file) => file.writeDurable(0, [bytes]));
   if (await overwriting.then(() => true, ignoreMissing)) return;
   // Create the file by a rename, because after a crash a growing file may have its new length but not its content.

@@ -57,7 +57,7 @@ export class FoundDirectory {
   }
 
   facts(): DirectoryFacts {
-    const recovered = must(this.log, 'a directory that was not read');
+    const recovered = must(this.log, 'the data directory has not been read yet');
     const { members, changedAt } = newestConfiguration(recovered);
     const isRestored = recovered.lastIndex >= FIRST_RESTORED_INDEX;
     // After `quorate recover` or a restore, the founding configuration is the one in the snapshot.
@@ -90,7 +90,9 @@ function requireReadable({ path }: Disk, { entries, firstIndex, state }: Recover
     const reason = messageOf(cause);
     throw new QuorateError(
       'FORMAT_UNSUPPORTED',
-      `the log in ${path} cannot be read: ${reason}. Nothing was changed. Start that release on this directory, or rename it and start this one with --join`,
+      `the log in ${path} cannot be read: ${reason}. Nothing was changed. ` +
+        'Start the node with the release that wrote the log, ' +
+        'or rename the data directory and start this release with --join',
       { cause },
     );
   }

@@ -33,7 +33,10 @@ export interface Foundation {
 export async function foundWithDatabases(disk: Disk, foundation: Foundation): Promise<void> {
   const { log, recovered } = await openLog(disk);
   try {
-    assert(recovered.lastIndex === 0, 'a new cluster in a directory with a log');
+    assert(
+      recovered.lastIndex === 0,
+      'cannot create a cluster in a data directory that already has a log',
+    );
     const { id, address, index, databases } = foundation;
     const info = {
       index,

@@ -72,12 +72,18 @@ export class MachineCalls {
   ): Promise<ReplyOf<K>> {
     const { id } = question;
     const reply = await new Promise<Reply>((resolve, reject) => {
-      assert(this.#waiting.get(id) === undefined, () => `question ${id} is open`);
+      assert(
+        this.#waiting.get(id) === undefined,
+        () => `call ${id} to the SQL thread is already pending`,
+      );
       if (this.#failed !== undefined) throw this.#failed;
       this.#waiting.set(id, { resolve, reject });
       this.#port.post(question, transfer);
     });
-    assert(reply.kind === kind, () => `${reply.kind} instead of ${kind}`);
+    assert(
+      reply.kind === kind,
+      () => `the SQL thread replied with ${reply.kind} instead of ${kind}`,
+    );
     return reply as ReplyOf<K>;
   }
 

@@ -136,7 +136,7 @@ test('an old copy that was started more often than the original is detected (M19
   // This member asks first, and learns of a later start than the one that it remembers.
   await cluster.start(1n, 'resume');
   await cluster.when(() => cluster.node(3n).status().quarantined);
-  expect(cluster.process(3n).warnings.join()).toContain('an old copy of its directory');
+  expect(cluster.process(3n).warnings.join()).toContain('an old copy of its data directory');
 });
 
 test('a leader notices a copy that was made while the member ran (M19)', async () => {

@@ -33,7 +33,7 @@ export class OutcomeQuery {
     const fate: Fate = term === this.term ? { state: 'published', index: this.index } : DROPPED;
     assert(
       this.#seen === undefined || this.#seen.state === fate.state,
-      () => `two different entries were committed at ${this.index}`,
+      () => `two different entries were committed at log index ${this.index}`,
     );
     this.#seen = fate;
   }
@@ -72,7 +72,10 @@ export class OutcomeTracker {
    */
   commit(index: LogIndex, term: Term, currentTerm: Term): void {
     if (this.#watches.length === 0) return;
-    assert(term <= currentTerm, () => `entry ${index} of term ${term} in term ${currentTerm}`);
+    assert(
+      term <= currentTerm,
+      () => `log entry ${index} has term ${term}, which is above the current term ${currentTerm}`,
+    );
     for (const query of this.#watches) if (query.index === index) query.see(term);
     if (term !== currentTerm) return;
     this.#watches = this.#watches.filter((query) => query.index > index || !query.trust());

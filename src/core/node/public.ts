@@ -16,13 +16,13 @@ export interface LeaderHint {
   readonly address: string;
 }
 
-/** Facts that the application reports to its node. They are only shown in the status. */
+/** The part of the node's status that describes bootstrapping, backups and the application's readiness. */
 export interface ProgramReport {
   /** Set while the node is bootstrapping a cluster with its peers. */
   readonly bootstrap?: BootstrapReport | undefined;
   /** The state of this node's backups; undefined if it makes none. */
   readonly backup?: BackupReport | undefined;
-  /** Readiness of the databases whose schema the application declares; undefined = it declares none. */
+  /** Whether the databases for which the application declares a schema are ready; undefined if it declares none. */
   readonly readiness?: Readiness | undefined;
 }
 
@@ -31,18 +31,24 @@ export interface NodeStatus extends ProgramReport {
   readonly id: NodeId;
   readonly address: string;
   readonly role: 'leader' | 'candidate' | 'follower';
+  /** The node's role in the cluster: voter, stand-by or spare; undefined if it is not a member. */
   readonly memberRole: Role | undefined;
   readonly term: Term;
   readonly leader: LeaderHint | undefined;
   readonly members: readonly Member[];
+  /** Index of the last entry in this node's log. */
   readonly lastIndex: LogIndex;
+  /** Index of the last log entry that is on this node's disk. */
   readonly stored: LogIndex;
+  /** Index of the last log entry that this node knows to be committed. */
   readonly commit: LogIndex;
+  /** Index of the last log entry that is visible to reads on this node. */
   readonly applied: LogIndex;
   readonly snapshotIndex: LogIndex;
   readonly databases: readonly string[];
+  /** True if the node may have lost data that it had acknowledged, so it neither votes nor acknowledges writes. */
   readonly quarantined: boolean;
-  /** True if the disk is full. The node stores no writes until there is space. */
+  /** True if the disk is full. The node stores no writes until space is free again. */
   readonly diskFull: boolean;
   /** Event counts since this node started. */
   readonly counters: {
@@ -51,22 +57,23 @@ export interface NodeStatus extends ProgramReport {
     readonly syncs: number;
     readonly entriesWritten: number;
     readonly readRounds: number;
-    /** Reads with consistency `lease` that needed no heartbeat round. */
+    /** Reads with consistency `lease` that needed no message to another node. */
     readonly leasedReads: number;
     readonly snapshotsTaken: number;
     readonly snapshotsInstalled: number;
     readonly elections: number;
   };
   readonly logBytes: number;
-  /** Progress of long-running work. */
+  /** Progress of long-running work, such as taking a snapshot or catching up with the log. */
   readonly work: readonly WorkProgress[];
+  /** How far the log is replicated to each other member. Empty unless this node is the leader. */
   readonly followers: readonly {
     readonly id: NodeId;
     readonly match: LogIndex;
-    /** Replication state: 'probe', 'pipeline', 'snapshot', or 'silent' (a spare, or quiet for an election timeout). */
+    /** Replication state: 'probe', 'pipeline', 'snapshot', or 'silent' (a spare, or no recent answer). */
     readonly state: string;
     readonly lag: number;
   }[];
-  /** The node's software and host; undefined = unknown. */
+  /** The node's software and host; undefined if they are unknown. */
   readonly profile?: ProfileReport | undefined;
 }

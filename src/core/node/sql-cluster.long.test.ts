@@ -122,7 +122,7 @@ describe('with SQLite', () => {
       consistency: 'session',
       minimumIndex,
     });
-    await expect(reading).rejects.toThrow('leadership lost');
+    await expect(reading).rejects.toThrow('lost leadership');
   });
 
   test('snapshots of real databases: taken, restored, installed', async () => {

@@ -151,7 +151,7 @@ describe('two clusters stay apart when an address of one is used by the other', 
     await found();
     await cluster.run(1_000);
     const warnings = cluster.process(FOUNDER).warnings.join();
-    expect(warnings).toContain('a node that is no member of this cluster sends raft messages');
+    expect(warnings).toContain('ignoring Raft messages from a node that is not a member');
   });
 });
 

@@ -30,7 +30,11 @@ export async function* databaseImages(
         const pages = Math.min(CHUNK_PAGES, database.pages - first + 1);
         const images = new Uint8Array(pages * PAGE_SIZE_BYTES);
         for (let i = 0; i < pages && first + i <= database.snapshotPages; i++) {
-          if (older.length === 0) older = must((await snapshot.next()).value, 'a lost page');
+          if (older.length === 0)
+            older = must(
+              (await snapshot.next()).value,
+              'the snapshot has fewer pages than expected',
+            );
           images.set(must(older.shift()), i * PAGE_SIZE_BYTES);
         }
         await readChanged(picture, replay, { database, first, images });
@@ -60,7 +64,10 @@ async function readChanged(
       while (i + run < pages && places.get(first + i + run) === place + run * PAGE_SIZE_BYTES) {
         run++;
       }
-      const name = must(files[Math.floor(place / FILE_FACTOR)], 'a file without a name');
+      const name = must(
+        files[Math.floor(place / FILE_FACTOR)],
+        'a page refers to an unknown log segment',
+      );
       // `DirectoryPicture` keeps its files open, so opening one again costs nothing.
       const file = await picture.open(name, 'read');
       const target = images.subarray(i * PAGE_SIZE_BYTES, (i + run) * PAGE_SIZE_BYTES);

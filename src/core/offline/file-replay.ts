@@ -92,7 +92,10 @@ export class FileReplay {
       return;
     }
     if (this.#untilDeleted.has(name)) return;
-    if (size.pages === 0) throw new DecodeError(`the beginning of the database ${name} is missing`);
+    if (size.pages === 0)
+      throw new DecodeError(
+        `the log changes the database ${name}, which is neither in the backup nor created by the log`,
+      );
     const database = known ?? (await this.#create(name));
     for (const { number, place } of all) {
       if (number > size.pages) continue;

@@ -108,7 +108,7 @@ test('a recovery leaves a directory unchanged if it was written to after it was 
   const disk = diskOf(1);
   const options = { member: MEMBER, index: INDEX, progress: () => undefined };
   const recovery = refoundDirectory(disk.mount(), { ...options, lastTerm: 1, lastIndex: 71 });
-  await expect(recovery).rejects.toThrow(/was written to meanwhile/);
+  await expect(recovery).rejects.toThrow(/changed after it was inspected/);
 });
 
 test.each<[string, DiskFault]>([

@@ -40,7 +40,10 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
     if ('damage' in content) throw content.damage;
     const { loaded, replay } = content;
     if (loaded.lastTerm !== lastTerm || loaded.lastIndex !== lastIndex) {
-      throw refused(`${disk.path} was written to meanwhile: a node runs or ran there`);
+      throw refused(
+        `${disk.path} changed after it was inspected, so a node is running or has just run there. ` +
+          'Stop that node and try again',
+      );
     }
     const { log } = await openLog(disk, { found: loaded });
     try {

@@ -63,7 +63,7 @@ export class TransactionParts {
     const gathered = this.#database === database ? this.#pages : [];
     if (gathered.length !== before) {
       throw new DecodeError(
-        `it follows ${before} pages of its transaction, not ${gathered.length}`,
+        `the entry continues a transaction after ${before} pages, but the earlier entries have ${gathered.length}`,
       );
     }
     if (isLast && before === 0) return pages;
@@ -148,7 +148,7 @@ export class Replay implements SnapshotSink {
       if (command.kind === 'frames') this.#write(command, bytes);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      throw new QuorateError('MALFORMED', `entry ${index} cannot be understood: ${error.message}`);
+      throw new QuorateError('MALFORMED', `log entry ${index} cannot be decoded: ${error.message}`);
     }
   }
 
@@ -182,7 +182,10 @@ function snapshotReader(complete: (database: StoredDatabase) => void): SnapshotD
       else database.places.set(number, image.slice());
     },
     end(pages) {
-      if (stated > pages) throw new DecodeError(`${database.name} has ${pages} of ${stated} pages`);
+      if (stated > pages)
+        throw new DecodeError(
+          `the database ${database.name} has only ${pages} of its ${stated} pages`,
+        );
       database.pages = pages;
       // A size of 0 means that the database was deleted when the snapshot was taken, but not removed yet.
       database.resize(stated);

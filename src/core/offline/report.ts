@@ -56,12 +56,13 @@ export interface DirectoryReport {
 }
 
 const EMPTY =
-  'there is no data of a node in this directory. Name the one that the node was started with (--dir)';
-const LOST = 'the log of this node is gone';
+  'this is not the data directory of a node. Pass the directory that the node was started with (--dir)';
+const LOST = 'the log of this node is missing';
 const INTERRUPTED =
-  'a recovery was interrupted just before its end. Start the node, which ends it, or run quorate recover again';
+  'a recovery was interrupted just before it finished. To complete it, start the node or run quorate recover again';
 const REMOVED =
-  'this node was removed from its cluster and serves nobody. To take it back: rename the directory, and start it with --join and the addresses of members';
+  'this node was removed from its cluster and serves no clients. ' +
+  'To add it again, rename its data directory and start it with --join and the addresses of the members';
 
 /** Reads everything and checks all checksums, without changing or locking anything. Throws DISK_FAILED, DiskError. */
 export async function inspectDirectory(
@@ -83,7 +84,7 @@ export async function inspectDirectory(
     : await problemsOf(disk, content, owner, members);
   for (const { name, problem } of snapshots) {
     const isNew = problem !== undefined && !problems.some((each) => each.includes(name));
-    if (isNew) problems.push(`${problem} A newer snapshot is sound, so a node still starts here`);
+    if (isNew) problems.push(`${problem} A newer snapshot is intact, so the node can still start`);
   }
   return {
     directory: disk.path,
@@ -130,7 +131,9 @@ async function problemsOf(
   const problems: string[] = [];
   if (loaded.quarantineReason !== undefined) {
     problems.push(
-      `a part of the log may be lost (${loaded.quarantineReason}), so a node that starts here neither votes nor acknowledges. ${REST_ADVICE}`,
+      `part of the log may be lost (${loaded.quarantineReason}), ` +
+        'so a node that starts with this directory is quarantined: it neither votes nor acknowledges writes. ' +
+        `${REST_ADVICE}`,
     );
   }
   const newBeginning = await loadRecovery(disk);
@@ -142,8 +145,9 @@ async function problemsOf(
   const contradictedBy = (await loadStarts(disk, owner.id))?.contradictedBy ?? 0n;
   if (contradictedBy !== 0n) {
     problems.push(
-      `member ${contradictedBy} contradicts this directory: it is an old copy, or the cluster goes on without this node since it was recovered or restored. ` +
-        'Start this node while the others run: it logs which of the two it is, and what to do',
+      `according to member ${contradictedBy}, this data directory is out of date: either it is an old copy, ` +
+        'or the cluster was recovered or restored without this node. ' +
+        'Start this node while the other members are running. Its log output then says which case applies and what to do',
     );
   }
   return problems;

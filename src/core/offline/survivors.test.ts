@@ -36,12 +36,12 @@ describe('refused, with the reason:', () => {
     [
       'another computer has more',
       [survivor(1, '3:900'), survivor(2, '3:901', { dir: undefined })],
-      /n2 has the newest log: run this on that computer/,
+      /n2 has the newest log: run quorate recover on that host/,
     ],
     [
       'a majority is left',
       [survivor(1, '3:900'), survivor(2, '3:901'), survivor(3, '2:1')],
-      /3 of 5 voters are here, and that is a majority/,
+      /3 of 5 voters have survived, which is a majority/,
     ],
     [
       'a majority is left, of which one is told',
@@ -50,18 +50,18 @@ describe('refused, with the reason:', () => {
         survivor(2, '3:901'),
         survivor(3, '2:1', { id: undefined, dir: undefined, members: [] }),
       ],
-      /3 of 5 voters are here.* If one of n3 is no voter/,
+      /3 of 5 voters have survived.* If one of n3 is not a voter/,
     ],
     [
       'a damaged log, which may be the newest',
       [survivor(1, '3:900'), survivor(2, '0:950', { ok: false, isDamaged: true })],
-      /n2 is damaged, and may have the newest log/,
+      /n2 is damaged, but may have the newest log/,
     ],
     ['an empty directory', [survivor(1, '0:0')], /n1 has no log/],
     [
       'two copies of one directory',
       [survivor(1, '3:900'), survivor(1, '3:800', { name: 'copy' })],
-      /directories of the same node, 1/,
+      /directories of the same node \(1\)/,
     ],
     [
       'another cluster, by its name',

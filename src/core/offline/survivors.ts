@@ -28,11 +28,14 @@ export function newestSurvivor(
   const { dir, name, id, lastIndex, isDamaged } = newest;
   const voters = votersOf(newest);
   if (lastIndex === 0 && !isDamaged) {
-    const advice = id === undefined ? '. Name the directory that its node was started with' : '';
-    throw refused(`${name} has no log, so there is nothing to go on with${advice}`);
+    const advice =
+      id === undefined ? '. Pass the data directory that the node was started with' : '';
+    throw refused(`${name} has no log, so there is nothing to recover${advice}`);
   }
   if (dir === undefined) {
-    throw refused(`${name} has the newest log: run this on that computer, with its directory`);
+    throw refused(
+      `${name} has the newest log: run quorate recover on that host, with its data directory`,
+    );
   }
   const able = survivors.filter(({ id, ok }) => ok && id !== undefined && voters.includes(id));
   // Remote survivors of which only the last term and index are known. They are assumed to be voters.
@@ -42,15 +45,20 @@ export function newestSurvivor(
   if (left >= majority) {
     const names = told.map((each) => each.name).join(', ');
     const unless =
-      names === '' ? '' : `. If one of ${names} is no voter, name what inspect --json says of it`;
+      names === ''
+        ? ''
+        : `. If one of ${names} is not a voter, pass a file with its output of quorate inspect --json instead`;
     throw refused(
-      `${left} of ${voters.length} voters are here, and that is a majority: start them with their usual commands, and they elect a leader${unless}`,
+      `${left} of ${voters.length} voters have survived, which is a majority, so no recovery is needed. ` +
+        `Start them with their usual commands, and they will elect a leader${unless}`,
     );
   }
   const damaged = survivors.find((each) => each.isDamaged);
   if (damaged !== undefined && survivors.length > 1) {
     throw refused(
-      `${damaged.name} is damaged, and may have the newest log. Save what can be read of it (quorate dump DIR DATABASE FILE --until-damage); to go on without it, leave it out here`,
+      `${damaged.name} is damaged, but may have the newest log. ` +
+        'Save its readable data first (quorate dump DIR DATABASE FILE --until-damage). ' +
+        'To recover without it, leave it out of this command',
     );
   }
   return { ...newest, dir };
@@ -75,7 +83,8 @@ function checkSameCluster(survivors: readonly Survivor[]): void {
     );
     if (same !== undefined) {
       throw refused(
-        `${one.name} and ${same.name} are directories of the same node, ${one.id}: one is a copy. Name only the one that the node used last`,
+        `${one.name} and ${same.name} are data directories of the same node (${one.id}), so one of them is a copy. ` +
+          'Pass only the one that the node used last',
       );
     }
     const isForeign = one.cluster !== '' && first.cluster !== '' && one.cluster !== first.cluster;
@@ -84,7 +93,7 @@ function checkSameCluster(survivors: readonly Survivor[]): void {
     const isApart = isStranger && !voters.some((id) => firstVoters.includes(id));
     if (isForeign || isApart) {
       throw refused(
-        `${one.name} and ${first.name} belong to different clusters: name those of one only`,
+        `${one.name} and ${first.name} belong to different clusters. Pass only the survivors of one cluster`,
       );
     }
   }

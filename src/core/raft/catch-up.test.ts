@@ -203,7 +203,7 @@ test('a leader that reads entries other than its own stops (R10)', () => {
   const wrong = (entry: Entry): Entry => ({ ...entry, term: (entry.term + 1) as Term });
   const entries = leader.disk.entries.slice(first - 1, last as LogIndex).map(wrong);
   expect(() => cluster.step(leader, { kind: 'entries-fetched', to, first, entries })).toThrow(
-    'has another term',
+    'has different terms',
   );
 });
 

@@ -90,7 +90,10 @@ export class ConfigurationHistory {
   }
 
   append(index: LogIndex, configuration: Configuration): void {
-    assert(index > this.index, () => `configuration ${index} after ${this.index}`);
+    assert(
+      index > this.index,
+      () => `the configuration at index ${index} is not newer than the one at ${this.index}`,
+    );
     this.#known.push({ index, configuration });
     this.committed = false;
     this.#refresh();
@@ -100,7 +103,7 @@ export class ConfigurationHistory {
   truncate(from: LogIndex): boolean {
     if (this.index < from) return false;
     this.#known = this.#known.filter(({ index }) => index < from);
-    assert(this.#known.length > 0, 'a committed configuration is truncated');
+    assert(this.#known.length > 0, 'a committed configuration must not be truncated');
     this.committed = this.#known.length === 1;
     this.#refresh();
     return true;

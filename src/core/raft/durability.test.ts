@@ -62,5 +62,5 @@ test('a write that completes after a snapshot was installed does not change the 
 test('writing entries twice, or completing an unknown ticket, fails an assertion', () => {
   const durability = new Durability(index(2));
   expect(() => durability.handOut(2, false)).toThrow('twice');
-  expect(() => durability.completed(1)).toThrow('never given');
+  expect(() => durability.completed(1)).toThrow('never started');
 });

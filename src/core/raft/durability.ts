@@ -37,7 +37,7 @@ export class Durability {
 
   /** Registers a disk write of the entries up to index `end` (0 = no entries). Returns the write's id, its ticket. */
   handOut(end: number, metadata: boolean): number {
-    assert(end === 0 || end > this.handedOut, 'entries are handed out twice');
+    assert(end === 0 || end > this.handedOut, 'the same log entries were queued for writing twice');
     this.#ticket++;
     this.#inFlight.push({ ticket: this.#ticket, end });
     if (end > 0) {
@@ -53,7 +53,7 @@ export class Durability {
 
   /** Records that all writes up to `ticket` are durable. Returns whether the highest durable index grew. */
   completed(ticket: number): boolean {
-    assert(ticket <= this.#ticket, () => `ticket ${ticket} was never given`);
+    assert(ticket <= this.#ticket, () => `disk write ${ticket} finished, but was never started`);
     if (this.#metadataTicket <= ticket) this.#metadataTicket = 0;
     const before = this.stored;
     let count = 0;

@@ -12,24 +12,26 @@ import type { RaftState } from './state.ts';
 
 /** Reason given when this node stops because the leader's log conflicts with an entry committed here. */
 export const WRITES_LOST =
-  'the cluster has gone on without writes that were committed, and this directory may hold the only copy of them';
+  "the cluster has lost committed writes, and this node's data directory may hold the only copy of them. " +
+  'Keep the directory, and save its databases with quorate dump';
 
 /** Terms at or above this value are rejected: a forged term near the largest safe integer would block all elections. */
 export const TERM_END: number = Number.MAX_SAFE_INTEGER - 2 ** 32;
 
 /** Validates a peer's message. Throws DecodeError for a huge term, entry terms out of order, or a bad configuration. */
 export function checkMessage(message: PlainMessage): void {
-  if (message.term >= TERM_END) throw new DecodeError(`term ${message.term} is too large`);
+  if (message.term >= TERM_END) throw new DecodeError(`the Raft term ${message.term} is too large`);
   if (message.type !== 'append-entries') return;
   let previous: number = message.previousTerm;
   for (const entry of message.entries) {
     if (!mayFollow(entry, previous) || entry.term === 0) {
-      throw new DecodeError('terms fall along entries');
+      throw new DecodeError('the terms of the log entries in the message are zero or decrease');
     }
     previous = entry.term;
     if (entry.type === 'configuration') decodeConfiguration(entry.data);
   }
-  if (previous > message.term) throw new DecodeError('an entry has a term above its leader');
+  if (previous > message.term)
+    throw new DecodeError('a log entry has a higher term than the leader that sent it');
 }
 
 /**
@@ -76,7 +78,7 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
   if (known !== undefined && known !== previousTerm) {
     if (previousIndex <= raft.commit) {
       raft.fail(
-        `committed entry ${previousIndex} has term ${known}, the leader's ${previousTerm}: ${WRITES_LOST}`,
+        `committed entry ${previousIndex} has term ${known} here, but term ${previousTerm} on the leader: ${WRITES_LOST}`,
       );
     } else {
       const hint = raft.log.lastIndexWithTerm((previousIndex - 1) as LogIndex, previousTerm);
@@ -121,7 +123,7 @@ function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): 
       raft.fail(`committed entry ${index} differs from the leader's: ${WRITES_LOST}`);
       return false;
     }
-    assert(index > raft.verified, 'an entry of this very leader is overwritten');
+    assert(index > raft.verified, 'an entry from the current leader must not be overwritten');
     raft.truncate(index);
     break;
   }

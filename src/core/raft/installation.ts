@@ -16,7 +16,7 @@ export function considerInstall(raft: RaftState, from: Peer, message: InstallSna
     // This node already has everything in the snapshot, which contains only committed entries.
     if (known !== undefined && known !== lastTerm) {
       raft.fail(
-        `committed entry ${lastIndex} has term ${known}, the leader's ${lastTerm}: ${WRITES_LOST}`,
+        `committed entry ${lastIndex} has term ${known} here, but term ${lastTerm} on the leader: ${WRITES_LOST}`,
       );
       return;
     }
@@ -64,7 +64,10 @@ function adopt(raft: RaftState, snapshot: SnapshotInfo): void {
 /** Records a new local snapshot, and drops the entries that it covers from memory, except for the last `trailing`. */
 export function onSnapshotTaken(raft: RaftState, snapshot: SnapshotInfo, trailing: number): void {
   const { index } = snapshot;
-  assert(index <= raft.commit && index <= raft.durability.stored, 'a snapshot too new');
+  assert(
+    index <= raft.commit && index <= raft.durability.stored,
+    'a snapshot must cover only committed, durable entries',
+  );
   // Ignore only older snapshots. The current one may be reported again, in order to drop more entries before it.
   if (raft.snapshot !== undefined && index < raft.snapshot.index) return;
   raft.snapshot = snapshot;

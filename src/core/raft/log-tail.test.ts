@@ -111,11 +111,13 @@ test('a batch respects both limits but always has one entry', () => {
 
 test('contradictory input is refused', () => {
   expect(() => new LogTail(index(3), [], index(1), 1 as Term)).toThrow('gap');
-  expect(() => new LogTail(index(1), [entry(2), entry(1)], index(0), 0 as Term)).toThrow('fall');
-  expect(() => new LogTail(index(1), [entry(2)], index(1), 1 as Term)).toThrow('differ');
+  expect(() => new LogTail(index(1), [entry(2), entry(1)], index(0), 0 as Term)).toThrow(
+    'decrease',
+  );
+  expect(() => new LogTail(index(1), [entry(2)], index(1), 1 as Term)).toThrow('disagree');
   const tail = new LogTail(index(1), [entry(2)], index(0), 0 as Term);
-  expect(() => tail.append(entry(1))).toThrow('fall');
-  expect(() => tail.dropTo(1)).toThrow('without a snapshot');
+  expect(() => tail.append(entry(1))).toThrow('decrease');
+  expect(() => tail.dropTo(1)).toThrow('that a snapshot covers');
 });
 
 test('a log that ends before the snapshot is dropped', () => {
@@ -146,6 +148,6 @@ test('terms fall only where an operator has set new members', () => {
   expect(tail.lastTerm).toBe(5);
   expect(tail.termOf(index(3))).toBe(1);
   const fallen = [entry(1), entry(4), entry(1)];
-  expect(() => new LogTail(index(1), fallen, index(0), 0 as Term)).toThrow('terms fall');
-  expect(() => tail.append(entry(4))).toThrow('terms fall');
+  expect(() => new LogTail(index(1), fallen, index(0), 0 as Term)).toThrow('must not decrease');
+  expect(() => tail.append(entry(4))).toThrow('must not decrease');
 });

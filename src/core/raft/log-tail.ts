@@ -33,7 +33,10 @@ export class LogTail {
     snapshotTerm: Term,
     hotIndex = firstIndex,
   ) {
-    assert(firstIndex >= 1 && firstIndex <= snapshotIndex + 1, 'a gap between snapshot and log');
+    assert(
+      firstIndex >= 1 && firstIndex <= snapshotIndex + 1,
+      'there is a gap between the snapshot and the log',
+    );
     this.firstIndex = firstIndex;
     this.hotIndex = hotIndex;
     this.lastIndex = (firstIndex + entries.length - 1) as LogIndex;
@@ -42,7 +45,10 @@ export class LogTail {
     this.#snapshotTerm = snapshotTerm;
     for (const entry of entries) this.bytes += entry.data.length;
     if (this.lastIndex < snapshotIndex) this.reset(snapshotIndex, snapshotTerm);
-    assert(this.termOf(snapshotIndex) === snapshotTerm, 'snapshot and log differ in a term');
+    assert(
+      this.termOf(snapshotIndex) === snapshotTerm,
+      'the snapshot and the log disagree on the term of an entry',
+    );
     this.#assertTerms();
   }
 
@@ -52,7 +58,10 @@ export class LogTail {
       // The type of an entry whose data was never loaded is unknown. With term 1 it may be a configuration written by
       // dqlite's recovery tool, the one case in which terms may fall (see `mayFollow`).
       const isNamed = this.firstIndex + i < this.hotIndex && entry.term === 1;
-      assert((isNamed || mayFollow(entry, previous)) && entry.term > 0, 'terms fall along the log');
+      assert(
+        (isNamed || mayFollow(entry, previous)) && entry.term > 0,
+        'the terms of log entries must not decrease',
+      );
       previous = entry.term;
     }
   }
@@ -72,19 +81,22 @@ export class LogTail {
 
   /** Entries `from` to `to`, both included, whose data must be in memory (R10). */
   slice(from: LogIndex, to: LogIndex): Entry[] {
-    assert(from >= this.hotIndex, () => `entry ${from} is not in memory`);
+    assert(from >= this.hotIndex, () => `log entry ${from} is not in memory`);
     return this.known(from, to);
   }
 
   /** Returns entries `from` to `to`, inclusive. A command whose payload is no longer in memory has empty `data`. */
   known(from: LogIndex, to: LogIndex): Entry[] {
-    assert(from >= this.firstIndex && to <= this.lastIndex, () => `no slice ${from}..${to}`);
+    assert(
+      from >= this.firstIndex && to <= this.lastIndex,
+      () => `entries ${from} to ${to} are not all in the log`,
+    );
     return this.#entries.slice(from - this.firstIndex, to - this.firstIndex + 1);
   }
 
   /** Returns entries starting at `from`, up to `bytesMax` and `countMax` but at least one. They must be in memory. */
   batch(from: LogIndex, bytesMax: number, countMax: number): Entry[] {
-    assert(from >= this.hotIndex, () => `entry ${from} is not in memory`);
+    assert(from >= this.hotIndex, () => `log entry ${from} is not in memory`);
     const first = from - this.firstIndex;
     const last = Math.min(this.#entries.length, first + countMax) - 1;
     let end = first;
@@ -96,7 +108,7 @@ export class LogTail {
   }
 
   append(entry: Entry): LogIndex {
-    assert(mayFollow(entry, this.lastTerm), 'terms fall along the log');
+    assert(mayFollow(entry, this.lastTerm), 'the terms of log entries must not decrease');
     this.#entries.push(entry);
     this.bytes += entry.data.length;
     this.lastIndex++;
@@ -104,7 +116,10 @@ export class LogTail {
   }
 
   truncate(from: LogIndex): void {
-    assert(from >= this.hotIndex && from <= this.lastIndex + 1, () => `no truncation ${from}`);
+    assert(
+      from >= this.hotIndex && from <= this.lastIndex + 1,
+      () => `the log cannot be truncated from entry ${from}`,
+    );
     const keep = from - this.firstIndex;
     for (let i = keep; i < this.#entries.length; i++) this.bytes -= this.#entries[i].data.length;
     this.#entries.length = keep;
@@ -113,15 +128,21 @@ export class LogTail {
 
   /** A snapshot up to `index` exists, so entries up to there may be dropped. */
   snapshotTaken(index: LogIndex, term: Term): void {
-    assert(index >= this.#snapshotIndex && index <= this.lastIndex, 'snapshot outside the log');
-    assert(this.termOf(index) === term, 'snapshot and log differ in a term');
+    assert(
+      index >= this.#snapshotIndex && index <= this.lastIndex,
+      'the index of the snapshot is outside the log',
+    );
+    assert(
+      this.termOf(index) === term,
+      'the snapshot and the log disagree on the term of an entry',
+    );
     this.#snapshotIndex = index;
     this.#snapshotTerm = term;
   }
 
   /** Drops entries up to `index`, which a snapshot must cover. */
   dropTo(index: number): void {
-    assert(index <= this.#snapshotIndex, 'entries without a snapshot are dropped');
+    assert(index <= this.#snapshotIndex, 'only log entries that a snapshot covers may be dropped');
     const count = Math.max(0, Math.min(index, this.lastIndex) + 1 - this.firstIndex);
     for (const { data } of this.#entries.splice(0, count)) this.bytes -= data.length;
     this.firstIndex = (this.firstIndex + count) as LogIndex;

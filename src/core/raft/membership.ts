@@ -99,7 +99,10 @@ function appendConfiguration(
   configuration: Configuration,
   tag: number,
 ): void {
-  assert(raft.configurations.committed, 'two configuration changes at once');
+  assert(
+    raft.configurations.committed,
+    'a configuration change began before the previous one was committed',
+  );
   const data = encodeConfiguration(configuration);
   raft.append({ term: raft.term, type: 'configuration', data });
   leadership.changeTag = tag;
@@ -119,7 +122,10 @@ export function promotionProgressed(
   if (match === raft.log.lastIndex || tookMs < raft.electionTimeoutMs) {
     leadership.promotion = undefined;
     const next = changeConfiguration(raft.configurations.current, promotion.change);
-    assert(typeof next !== 'string', 'the member changed during its promotion');
+    assert(
+      typeof next !== 'string',
+      'a member was changed or removed during its promotion to voter',
+    );
     appendConfiguration(raft, leadership, next, promotion.tag);
     return;
   }

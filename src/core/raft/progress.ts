@@ -56,7 +56,7 @@ export class Progress implements Follower {
   #bytesInFlight = 0;
 
   constructor(id: NodeId, address: string, next: LogIndex) {
-    assert(next >= 1, 'next begins at 1');
+    assert(next >= 1, "a follower's next index must be at least 1");
     this.id = id;
     this.address = address;
     this.next = next;
@@ -117,7 +117,10 @@ export class Progress implements Follower {
 
   /** A message with entries up to `last` was sent in the pipeline. */
   sent(last: LogIndex, bytes: number): void {
-    assert(this.state === 'pipeline' && last >= this.next, 'sent outside the pipeline');
+    assert(
+      this.state === 'pipeline' && last >= this.next,
+      'entries were pipelined out of order, or to a follower that is not in the pipeline state',
+    );
     this.#inFlight.push({ last, bytes, at: this.sentAt });
     this.#bytesInFlight += bytes;
     this.next = (last + 1) as LogIndex;
@@ -136,7 +139,10 @@ export class Progress implements Follower {
 
   /** Switches to probing from `next`: one message at a time, each after an answer. `next` must exceed `match` (R9). */
   toProbe(next: LogIndex = (this.match + 1) as LogIndex): void {
-    assert(next > this.match, () => `next ${next} is not above match ${this.match}`);
+    assert(
+      next > this.match,
+      () => `a follower's next index ${next} must be above its match index ${this.match}`,
+    );
     this.state = 'probe';
     this.next = next;
     this.waiting = false;
@@ -147,7 +153,7 @@ export class Progress implements Follower {
   }
 
   toPipeline(): void {
-    assert(this.next > this.match, 'next is not above match');
+    assert(this.next > this.match, "a follower's next index must be above its match index");
     this.state = 'pipeline';
     this.waiting = false;
     this.clean = true;
@@ -156,7 +162,10 @@ export class Progress implements Follower {
   }
 
   toSnapshot(index: LogIndex): void {
-    assert(index >= this.match, 'a snapshot behind what the follower has');
+    assert(
+      index >= this.match,
+      "a snapshot for a follower is older than the follower's match index",
+    );
     this.state = 'snapshot';
     this.snapshotIndex = index;
     this.snapshotHandedAt = undefined;

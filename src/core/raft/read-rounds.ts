@@ -92,7 +92,10 @@ export function finishRounds(raft: RaftState, leadership: Leadership): void {
     }
     const { begunAt, configurationIndex } = round;
     extendLease(leadership, begunAt + raft.leaseMs, configurationIndex);
-    assert(round.index >= leadership.firstIndex, 'a read before the own term committed');
+    assert(
+      round.index >= leadership.firstIndex,
+      'a read was confirmed before the leader had committed an entry of its own term',
+    );
     raft.effect({ kind: 'leadership-proven', at: begunAt, index: round.index });
     for (const tag of round.tags) {
       raft.effect({ kind: 'read-confirmed', tag, index: round.index });

@@ -144,9 +144,15 @@ export class RaftState {
   #effects: RaftEffect[] = [];
 
   constructor(start: RaftStart) {
-    assert(start.id !== 0n, 'a node has the id 0');
-    assert(start.electionTimeoutMs > start.heartbeatMs && start.heartbeatMs > 0, 'bad timeouts');
-    assert(start.electionTimeoutMs > start.leaseMs, 'a lease is longer than a follower is patient');
+    assert(start.id !== 0n, 'a node id must not be 0');
+    assert(
+      start.electionTimeoutMs > start.heartbeatMs && start.heartbeatMs > 0,
+      'the heartbeat interval must be positive and shorter than the election timeout',
+    );
+    assert(
+      start.electionTimeoutMs > start.leaseMs,
+      'the leader lease must be shorter than the election timeout',
+    );
     this.id = start.id;
     this.address = start.address;
     this.electionTimeoutMs = start.electionTimeoutMs;
@@ -167,7 +173,10 @@ export class RaftState {
     const snapshotTerm = start.snapshot?.term ?? (0 as Term);
     const { firstIndex, entries, readFrom = firstIndex } = start;
     this.log = new LogTail(firstIndex, entries, snapshotIndex, snapshotTerm, readFrom);
-    assert(this.log.lastTerm <= this.term, 'the log has a term above the own one');
+    assert(
+      this.log.lastTerm <= this.term,
+      "the log has an entry with a term above the node's current term",
+    );
     const state = start.state ?? start.snapshot;
     this.commit = state?.index ?? (0 as LogIndex);
     this.durability = new Durability(this.log.lastIndex);
@@ -319,8 +328,11 @@ export class RaftState {
 
   /** Truncates the log in memory from index `from` on, which must be above the commit index (R2). */
   truncate(from: LogIndex): void {
-    assert(from > this.commit, () => `truncation at ${from}, commit is ${this.commit}`);
-    assert(this.role !== 'leader', 'a leader truncates its log');
+    assert(
+      from > this.commit,
+      () => `cannot truncate the log from entry ${from}: the commit index is ${this.commit}`,
+    );
+    assert(this.role !== 'leader', 'a leader must not truncate its log');
     this.log.truncate(from);
     this.durability.truncate(from);
     if (this.configurations.truncate(from)) this.tellConfiguration();
@@ -333,7 +345,10 @@ export class RaftState {
 
   /** Marks everything up to `index` as committed (R6). */
   commitTo(index: LogIndex): void {
-    assert(index >= this.commit && index <= this.log.lastIndex, () => `bad commit index ${index}`);
+    assert(
+      index >= this.commit && index <= this.log.lastIndex,
+      () => `the commit index ${index} is below the previous one or beyond the end of the log`,
+    );
     if (index === this.commit) return;
     const first = (this.commit + 1) as LogIndex;
     this.commit = index;

@@ -157,7 +157,9 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
         if (message.type === REQUEST.connect) this.#connect(message);
         else if (isExtensionRequest(message.type)) {
           if (this.#plain?.isDumping)
-            throw new DecodeError('a message of the extension during a Dump');
+            throw new DecodeError(
+              "a message of Quorate's protocol extension arrived during a Dump request",
+            );
           this.isShared = true;
           this.#extension.accept(message.type, message.body);
         } else {
@@ -190,7 +192,9 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       this.end(error.message);
       return;
     }
-    this.#options.logger('error', 'a session failed', { error: String(error) });
+    this.#options.logger('error', 'closed a client connection after an internal error', {
+      error: String(error),
+    });
     this.#connection.destroy(isError(error) ? error : undefined);
   }
 
@@ -202,14 +206,14 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       this.isLegacy = version === PROTOCOL_VERSION_LEGACY;
     } else {
       // Close on an unknown protocol version. Don't log STARTING_QUESTION, which only asks if a node is still starting.
-      this.end(version === STARTING_QUESTION ? '' : `protocol version ${version}`);
+      this.end(version === STARTING_QUESTION ? '' : `unsupported protocol version ${version}`);
     }
   }
 
   /** Handles Connect, which turns this into a one-way Raft connection. All later bytes go to the Raft transport. */
   #connect({ type, schema, body }: WireMessage): void {
     const request = decodeClientRequest(type, schema, body);
-    if (request.type !== 'connect') throw new DecodeError('a malformed Connect');
+    if (request.type !== 'connect') throw new DecodeError('the Connect request is malformed');
     this.close();
     this.#options.acceptRaft(this.#connection, request.id, request.address, this.#reader.rest());
   }
@@ -230,7 +234,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.#timer?.cancel();
     if (progress === '') return;
     const { limits, clock } = this.#options;
-    const reason = `no complete ${this.#isGreeted ? 'message' : 'handshake'} in time`;
+    const reason = `timed out waiting for the client to complete its ${this.#isGreeted ? 'message' : 'handshake'}`;
     this.#timer = clock.after(this.#isGreeted ? limits.messageMs : limits.handshakeMs, () => {
       this.#log(reason);
       this.#connection.destroy(new Error(reason));

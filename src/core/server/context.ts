@@ -52,8 +52,8 @@ export function unconditional(
 
 /** Error text for a client that is refused access to databases because a connection limit is reached. */
 export const TOO_MANY_CONNECTIONS =
-  'this node has reached its limit of client connections, in total or from one address: close idle ones. The ' +
-  'log of the node lists the clients';
+  'this node has reached its limit on client connections, either in total or from one address. ' +
+  "Close idle connections; the node's log output shows which hosts hold the most";
 
 /** Unsent bytes at which a client counts as slow: its dqlite requests wait, and no more rows are fetched for it. */
 export const OUTPUT_HIGH_BYTES = 256 * 1024;

@@ -126,7 +126,7 @@ describe('deadlines', () => {
     const client = await connect();
     client.send(HELLO_WORD.subarray(0, 3));
     await advanceUntil(clock, () => client.closed);
-    expect(reasons).toEqual(['no complete handshake in time']);
+    expect(reasons).toEqual(['timed out waiting for the client to complete its handshake']);
     await until(() => server.connections.size === 0);
   });
 
@@ -140,7 +140,7 @@ describe('deadlines', () => {
       await clock.advance(messageMs / 10);
     }
     await advanceUntil(clock, () => client.closed);
-    expect(reasons).toEqual(['no complete message in time']);
+    expect(reasons).toEqual(['timed out waiting for the client to complete its message']);
   });
 
   test('many unfinished connections delay nobody else', async () => {
@@ -199,7 +199,7 @@ describe('limits', () => {
     return client;
   }
 
-  const refused = { type: 'failure', code: 5, message: expect.stringContaining('close idle') };
+  const refused = { type: 'failure', code: 5, message: expect.stringContaining('Close idle') };
 
   test('at the total limit, a further connection gets no database until another one closes', async () => {
     const { connect, server } = await setup({ connections: 2 });
@@ -276,8 +276,9 @@ describe('limits', () => {
       server.accept(new FakeConnection(`10.0.0.${host}:99`));
     }
     const text =
-      'clients hold 9 connections, 5 from 10.0.0.1, 2 from 10.0.0.2, 1 from 10.0.0.3, 1 from others: further ones cannot use databases. ' +
-      'The limits are 9 (limits.connections, quorate start --connections), and 5 per address (limits.connectionsPerAddress, quorate start --connections-per-address)';
+      'a connection limit is reached, so further connections cannot use databases. ' +
+      'Clients hold 9 connections: 5 from 10.0.0.1, 2 from 10.0.0.2, 1 from 10.0.0.3, 1 from others. ' +
+      'The limits are 9 in total (limits.connections, quorate start --connections), and 5 per address (limits.connectionsPerAddress, quorate start --connections-per-address)';
     expect(said).toEqual([text]);
     await clock.advance(59_000);
     server.accept(new FakeConnection('10.0.0.7:99'));

@@ -110,9 +110,10 @@ export class Server {
     const who = named.map(([host, count]) => `${count} from ${host}`).join(', ');
     logger(
       'warn',
-      `clients hold ${this.#admittedCount} connections, ${who}: further ones cannot use databases. The limits are ` +
-        `${limits.connections} (${limitNamed('connections')}), and ${limits.connectionsPerAddress} per address ` +
-        `(${limitNamed('connectionsPerAddress')})`,
+      'a connection limit is reached, so further connections cannot use databases. ' +
+        `Clients hold ${this.#admittedCount} connections: ${who}. ` +
+        `The limits are ${limits.connections} in total (${limitNamed('connections')}), ` +
+        `and ${limits.connectionsPerAddress} per address (${limitNamed('connectionsPerAddress')})`,
     );
   }
 

@@ -66,7 +66,7 @@ test('a former member creates no cluster, and says why once', async () => {
 
 test.each([
   [{ kind: 'silent', reason: 'ECONNREFUSED' }, 'no answer from n2:1 (ECONNREFUSED)'],
-  [empty(2n, 'other:1'), 'the node at n2:1 has the --address other:1'],
+  [empty(2n, 'other:1'), 'the node at n2:1 was started with --address other:1'],
   [empty(2n, 'n2:1', undefined, [...peers, 'n3:1']), 'n2:1 does not have the same --peers list'],
   [{ kind: 'empty', id: 2n, address: 'n2:1', bootstrap: undefined }, 'is still starting, or'],
   [empty(2n, 'n2:1', 9n), 'have had a cluster before'],

@@ -102,7 +102,10 @@ export class PeerBootstrap {
     if (this.#founder === undefined) await storeFounder(disk, step.founder);
     const isCertain = step.isUnanimous && step.ids === emptyBefore;
     if (!isCertain || step.founder !== node.status().id) return 'again';
-    log('info', 'bootstrapping a new cluster: all peers answer, and none has ever been a member');
+    log(
+      'info',
+      'bootstrapping a new cluster: all peers have answered, and none of them has ever been in a cluster',
+    );
     await create();
     return 'created';
   }

@@ -42,13 +42,18 @@ export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapSte
   );
   for (const { asked, address, bootstrap } of empty) {
     if (!sameAddress(asked, address)) {
-      return wait(`the node at ${asked} has the --address ${address}. Use the same name in both`);
+      return wait(
+        `the node at ${asked} was started with --address ${address}. ` +
+          'Spell its address the same way in --address and --peers',
+      );
     }
     if (bootstrap === undefined) {
-      return wait(`${asked} is still starting, or is not on a --peers list of its own`);
+      return wait(`${asked} is still starting, or was started without its own address in --peers`);
     }
     if (!isSameList(bootstrap.peers, peers)) {
-      return wait(`${asked} does not have the same --peers list. Give all nodes ${peers.join()}`);
+      return wait(
+        `${asked} does not have the same --peers list. Start all nodes with --peers ${peers.join()}`,
+      );
     }
   }
   const [{ id: founder, address }] = empty;
@@ -63,9 +68,11 @@ const ALL_MUST_ANSWER =
 
 function dataLost(founderAddress: string): string {
   return (
-    'these nodes have had a cluster before, but none of them has its data any more, and an empty cluster would hide that loss. ' +
-    `If the original data directory of ${founderAddress} or another member still exists, restart that node with it. ` +
-    'Otherwise stop all nodes and move their data directories away, then restore a backup or start afresh'
+    'these nodes have had a cluster before, but none of them has its data any more. ' +
+    'They do not create a new, empty cluster, because that would hide the loss. ' +
+    `If the original data directory of ${founderAddress} or another member still exists, ` +
+    'restart that node with it. Otherwise stop all nodes and move their data directories away, ' +
+    'then restore a backup or start afresh'
   );
 }
 

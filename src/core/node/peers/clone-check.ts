@@ -29,7 +29,7 @@ export async function checkNotCloned(
   if (start !== undefined && other !== undefined && start.birth !== other.birth) return;
   throw new QuorateError(
     'DIRECTORY_OF_ANOTHER_NODE',
-    `this directory is a copy of that of member ${id}, which runs at ${address}. To make this machine a member of its own, start it with an empty ` +
-      'directory and --join',
+    `this data directory is a copy of the directory of member ${id}, which is running at ${address}. ` +
+      'To add this host as a new member, start the node with an empty data directory and --join',
   );
 }

@@ -63,7 +63,7 @@ export class ClusterName {
     // name that way, because it creates one only after every member has freshly reported having none.
     const mayBeSilent = members.length === 0 || otherMembers.isC(leader.id);
     if (answer.kind === 'unreachable' || (answer.kind === 'silent' && !mayBeSilent)) {
-      throw new Error('the leader does not tell the name of the cluster');
+      throw new Error('the leader did not answer the request for the cluster name');
     }
     if (answer.kind === 'quorate' && answer.who) this.learn(answer.who.cluster);
   }
@@ -102,7 +102,8 @@ export class ClusterName {
 
 export function foreignMember({ id, cluster }: WhoAnswer, address: string): string {
   return (
-    `the node at ${address} has the id of member ${id} and belongs to another cluster (${cluster}): it is neither heard nor sent anything. Give it an ` +
-    `empty directory and --join if it is to be that member, or remove the member: quorate cluster remove ${id}`
+    `the node at ${address} has the id of member ${id} but belongs to another cluster (${cluster}), ` +
+    'so this node exchanges no data with it. If it is meant to replace that member, ' +
+    `start it with an empty data directory and --join. Otherwise remove the member: quorate cluster remove ${id}`
   );
 }

@@ -40,7 +40,7 @@ export class PeerDialler {
       this.#introduce(connection).end();
     } else connection.destroy();
     if (elsewhere !== undefined) return elsewhere;
-    throw new Error(`node ${found} answers at ${address}, not ${id}`);
+    throw new Error(`expected node ${id} at ${address}, but found node ${found}`);
   }
 
   /** Connects and asks for the node's id. `found` is undefined if the node does not give its id in time. */
@@ -59,7 +59,7 @@ export class PeerDialler {
     const isForeign = who?.id === id && cluster.differs(who.cluster);
     if (isOlder || isForeign) {
       connection.destroy();
-      const why = isForeign ? 'is in another cluster' : 'runs an older program than before';
+      const why = isForeign ? 'belongs to another cluster' : 'has restarted with an older release';
       throw new Error(`the node at ${address} ${why}`);
     }
     const found = answer.kind === 'quorate' ? answer.id : undefined;
@@ -80,8 +80,10 @@ export class PeerDialler {
 
   #warn(id: NodeId, address: string, found: NodeId): boolean {
     return this.#node.notice.say(
-      `node ${found} answers at ${address}, the address of member ${id}, so nothing is sent there. If the member lost its directory, that node takes its ` +
-        `place by itself, where it was started with --join. If the address was given to another cluster, remove the member: quorate cluster remove ${id}`,
+      `node ${found} answers at ${address}, the address of member ${id}, so this node sends nothing there. ` +
+        'If that member lost its data directory and the new node was started with --join or --peers, ' +
+        'the new node replaces it automatically. If the address now belongs to another cluster, remove the member: ' +
+        `quorate cluster remove ${id}`,
     );
   }
 

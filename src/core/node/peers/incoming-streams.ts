@@ -16,12 +16,14 @@ import { askRole } from './role-question.ts';
 import type { SendingNode } from './transport.ts';
 
 const NOT_HEARD =
-  'a node that is no member of this cluster sends raft messages, which are ignored: it was removed, or it belongs to another cluster, in which ' +
-  'the address of this node stands for a member. Stop it, or remove that member there: quorate cluster remove ID';
+  'ignoring Raft messages from a node that is not a member of this cluster. ' +
+  'If that node was removed from this cluster, stop it. ' +
+  "If it belongs to another cluster that still lists this node's address as a member, " +
+  'remove that member there: quorate cluster remove ID';
 
 const AMNESIA =
-  'this node is quarantined: it is a voter of its cluster and has no log, so it has lost what it acknowledged, and neither votes nor ' +
-  `acknowledges under this id. ${REPLACEMENT_ADVICE}`;
+  'this node is quarantined: it is a voter but has no log, so it has lost data that it had acknowledged. ' +
+  `It neither votes nor acknowledges writes under this id. ${REPLACEMENT_ADVICE}`;
 
 /** Maximum streams per peer: the usual one, one for a snapshot, and stale ones left over from network failures. */
 const STREAMS_PER_PEER = 4;
@@ -77,7 +79,10 @@ export class IncomingStreams {
   }
 
   refuse(peer: NodeId, { message: reason }: DecodeError): void {
-    this.#node.options.logger('warn', 'a raft message was refused', { peer, reason });
+    this.#node.options.logger('warn', 'rejected an invalid Raft message from another node', {
+      peer,
+      reason,
+    });
     this.end(peer);
   }
 
@@ -203,10 +208,14 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       if (arriving !== undefined) this.#arriving(arriving);
     } catch (error) {
       const reason = messageOf(error);
-      this.#node.options.logger('warn', 'a raft stream is malformed', {
-        peer: this.from.id,
-        reason,
-      });
+      this.#node.options.logger(
+        'warn',
+        'closed a Raft connection on which another node sent malformed data',
+        {
+          peer: this.from.id,
+          reason,
+        },
+      );
       this.destroy();
     }
   }
@@ -217,7 +226,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     const { from } = this;
     if (message.type === 'install-snapshot') {
       // Raft must decide synchronously whether to accept the snapshot, because its data is already arriving.
-      assert(!consensus.busy, 'a snapshot is offered inside a step');
+      assert(!consensus.busy, 'a snapshot arrived while Raft was handling another input');
       consensus.step({ kind: 'install-offered', from, message });
       this.#receiver = snapshots.takeReceiver();
       return;
@@ -313,7 +322,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
 
   #end(): void {
     this.#closed = true;
-    const reason = new Error('the connection broke before the end of the snapshot');
+    const reason = new Error('the connection broke before the whole snapshot had arrived');
     this.#receiver?.content.abort(reason).catch(() => undefined);
     this.#receiver = undefined;
   }

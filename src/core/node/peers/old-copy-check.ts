@@ -17,11 +17,13 @@ const ASK_MS = 1_000;
 const ASKERS = 1_000;
 
 const JOIN_ANEW =
-  'stop it, rename its directory, and start it with --join and the addresses of other members: it joins under a new id and the old one is removed';
-const WAY_OUT = `If one of them is lost, remove it from the cluster. Or give this one up: ${JOIN_ANEW}`;
+  'stop this node, rename its data directory, and start it with --join and the addresses of other members. ' +
+  'It then joins under a new id, and its old id is removed';
+const WAY_OUT = `If one of them is permanently lost, remove it from the cluster. Alternatively, ${JOIN_ANEW}`;
 const ALONE =
-  'this node is quarantined: its directory dates from when it was the only voter of its cluster, so it may have served alone since. What was written to it ' +
-  `then is in this directory only. To take part again, ${JOIN_ANEW}`;
+  'this node is quarantined: its data directory dates from when it was the only voter of its cluster, ' +
+  'so it may since have accepted writes on its own. Any such writes exist only in this directory. ' +
+  `To rejoin the cluster, ${JOIN_ANEW}`;
 
 interface CheckedNode extends DiallingNode {
   readonly isDamaged: boolean;
@@ -94,7 +96,7 @@ export class OldCopyCheck {
       abilities: ABILITIES,
       term,
       lastIndex,
-      lastTerm: must(raft.log.termOf(lastIndex), 'the last entry has no term'),
+      lastTerm: must(raft.log.termOf(lastIndex), 'the term of the last log entry is unknown'),
       configuration: configurations.current,
       configurationIndex: configurations.index,
       remembered,
@@ -138,8 +140,9 @@ export class OldCopyCheck {
     const isRecovered = answer.lastIndex >= FIRST_RESTORED_INDEX && isLater;
     if (!wasMember || !isOutside || !isRecovered || hasFollowed || stopping) return false;
     this.#leftOutside =
-      `${address} goes on without this node: the cluster was recovered after the loss of a majority, restored from a backup, or has removed this node. It is ` +
-      `quarantined, so that the old cluster does not come back beside the new one. To take part, ${JOIN_ANEW}`;
+      `the cluster at ${address} has continued without this node: ` +
+      'that cluster was recovered after losing its majority, was restored from a backup, or has removed this node. ' +
+      `This node is quarantined, so that the old cluster cannot come back beside the new one. To rejoin, ${JOIN_ANEW}`;
     notice.say(this.#leftOutside, { id }, 'error');
     if (!this.#isInDoubt && !raft.quarantined) this.#quarantineFor(answer);
     return true;
@@ -211,8 +214,10 @@ export class OldCopyCheck {
     if (this.#others.every(({ role }) => role !== 'voter')) {
       this.#answers.clear();
       notice.say(
-        `this node is the only voter, and runs on an old copy of its directory: according to ${witness.address}, ${reason}. What was written since ` +
-          'is not here any more; that member may have it: see quorate backup --from. Then remove it, and let it join again with another directory',
+        'this node is the only voter, and runs on an old copy of its data directory: ' +
+          `according to ${witness.address}, ${reason}. ` +
+          'This node lacks the writes made since that copy, but that member may have them: ' +
+          'save them with quorate backup --from. Then remove that member, and let it rejoin with an empty data directory',
         { id },
         'error',
       );
@@ -220,8 +225,9 @@ export class OldCopyCheck {
     }
     logger(
       'error',
-      `this node runs on an old copy of its directory, or lost a part of it: according to ${witness.address}, ${reason}. It is quarantined: ` +
-        'it neither votes nor acknowledges until all other members have said what they have',
+      'this node runs on an old copy of its data directory, or has lost part of it: ' +
+        `according to ${witness.address}, ${reason}. ` +
+        'The node is quarantined: it neither votes nor acknowledges writes until it has heard from all other members',
       { id, address },
     );
     this.#quarantineFor(witness);
@@ -274,8 +280,11 @@ export class OldCopyCheck {
     const listed = this.#otherAddress;
     const text =
       listed === undefined
-        ? `this node is quarantined and waits for ${names.join(', ')}. ${WAY_OUT}`
-        : `this node is quarantined, since its cluster looks for it at ${listed}: it may be a copy of the member there. Start it there, or rename its directory and start it with --join`;
+        ? `this node is quarantined until it has heard from all other members, and is waiting for ${names.join(', ')}. ` +
+          `${WAY_OUT}`
+        : `this node is quarantined, because the cluster lists it at another address (${listed}), ` +
+          'so it may be a clone of the member there. ' +
+          'Start it at that address, or rename its data directory and start it with --join';
     notice.say(raft.isOnlyVoter ? ALONE : text, { id });
   }
 
@@ -303,7 +312,9 @@ export class OldCopyCheck {
       this.#isInDoubt = false;
       this.#answers.clear();
       this.#timer?.cancel();
-      logger('info', 'all members have reported their logs: this node takes part again', { id });
+      logger('info', 'this node has heard from all other members and is no longer quarantined', {
+        id,
+      });
       consensus.step({ kind: 'readmit', debt });
       // Readmission counts as a restart of this node, so contact all members to let them update their records of it.
       this.#askers.clear();

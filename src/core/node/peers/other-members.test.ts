@@ -346,8 +346,10 @@ describe('the programs of the members', () => {
     answer = hello(2n);
     await world.run(11_000);
     expect(world.otherMembers.allQuorate).toBe(true);
-    expect(world.messages.at(-1)).toBe('a member that was silent before is a Quorate node');
-    expect(world.messages).not.toContainEqual(expect.stringMatching(/is a C node/));
+    expect(world.messages.at(-1)).toBe(
+      'a member that had not identified itself has now answered, and runs Quorate',
+    );
+    expect(world.messages).not.toContainEqual(expect.stringMatching(/runs C dqlite/));
     world.stop();
   });
 

@@ -242,22 +242,28 @@ export class OtherMembers {
     const { make, silences } = known;
     if (make === 'c') memory.forget(id);
     if (make === 'quorate' && before === 'silent') {
-      logger('info', 'a member that was silent before is a Quorate node', { id, address });
+      logger('info', 'a member that had not identified itself has now answered, and runs Quorate', {
+        id,
+        address,
+      });
     } else if (make === 'c' && before !== 'c') {
-      logger('info', 'a member is a C node', { id, address });
+      logger('info', 'a member runs C dqlite', { id, address });
     } else if (make === 'silent' && before !== 'silent') {
       memory.doubt(id);
       const text =
-        'a member has not identified itself yet, and is treated as a C node until it does';
+        'a member has not identified itself yet, and is assumed to run C dqlite until it does';
       logger('info', text, { id, address });
     }
     const isNewC = make === 'c' ? before !== 'c' : silences === SILENCES_OF_C;
     if (!isNewC || role !== 'voter' || electionTimeoutMs >= PATIENCE_WITH_C_MS) return;
-    const what = make === 'c' ? 'is a C node' : 'does not identify itself, like old C nodes';
+    const what =
+      make === 'c' ? 'runs C dqlite' : 'does not identify itself, so it may run an old C dqlite';
     logger(
       'warn',
-      `a voter ${what}; the heartbeat of such a leader is 500 ms: an election timeout of ${electionTimeoutMs} ms is too short ` +
-        'for it; start with electionTimeoutMs 3000 and heartbeatMs 500',
+      `a voter ${what}. As leader it would send a heartbeat only every 500 ms, ` +
+        `so this node's election timeout of ${electionTimeoutMs} ms is too short. ` +
+        'Start this node with electionTimeoutMs 3000 and heartbeatMs 500 (quorate start --election-timeout 3000 ' +
+        '--heartbeat 500)',
       { id, address },
     );
   }

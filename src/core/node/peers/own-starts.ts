@@ -67,14 +67,14 @@ export class OwnStarts {
     // The record is of another directory with the same node id, so it says nothing about this directory.
     if (start.birth !== birth) return undefined;
     if (start.starts > starts) {
-      return `it was started ${start.starts} times, and this directory knows of ${starts}`;
+      return `this node has been started ${start.starts} times, but its directory records only ${starts}`;
     }
     const mark = marks[marks.length - 1 - (starts - start.starts)];
     if (mark !== undefined && mark !== start.mark) {
-      return `start ${start.starts} of it was not the one that this directory knows`;
+      return `start number ${start.starts} of this node was not the one that its directory records`;
     }
     if (acknowledged > lastIndex && acknowledged > forgiven) {
-      return `it acknowledged entry ${acknowledged}, and the log here ends at ${lastIndex}`;
+      return `this node acknowledged entry ${acknowledged}, but its log ends at entry ${lastIndex}`;
     }
     return undefined;
   }

@@ -77,7 +77,9 @@ export async function askNode<T>(
     const answer = read(message);
     if (answer !== undefined) resolve(answer);
   };
-  converse(connection, requests, heard, () => reject(new Error(`${address} ended the connection`)));
+  converse(connection, requests, heard, () =>
+    reject(new Error(`${address} closed the connection`)),
+  );
   return { answer: await promise.finally(() => silence.cancel()), connection };
 }
 

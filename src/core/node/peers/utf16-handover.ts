@@ -3,7 +3,7 @@ import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from './other-members.ts';
 
 const UNREADABLE =
-  'a database has UTF-16 text, which Quorate cannot open: statements on it fail on every Quorate node';
+  'a database uses the UTF-16 encoding, which Quorate cannot open, so statements on it fail on every Quorate node';
 
 interface LeadingNode extends NodeContext {
   readonly epochs: { readonly led: boolean };
@@ -42,9 +42,16 @@ export class Utf16Handover {
     if (to === undefined) return;
     this.#triedIn = raft.term;
     const { logger } = options;
-    logger('info', 'leadership moves to a C node, which can read a UTF-16 database', { to });
+    logger(
+      'info',
+      'transferring leadership to a C dqlite node, which can open the UTF-16 database',
+      { to },
+    );
     this.#node.changes.transfer(to).catch((error: unknown) => {
-      logger('warn', 'the C node did not take over leadership', { to, reason: messageOf(error) });
+      logger('warn', 'could not transfer leadership to the C dqlite node', {
+        to,
+        reason: messageOf(error),
+      });
     });
   }
 }

@@ -269,7 +269,9 @@ describe('seals (M2)', () => {
 
   test('another entry in place of a live seal is a broken invariant (N3)', () => {
     accept(1, 11);
-    expect(() => seals.commit(logIndex(11), term(4))).toThrow(/in place of the live seal/);
+    expect(() => seals.commit(logIndex(11), term(4))).toThrow(
+      /is not the one that this leader proposed/,
+    );
   });
 
   test('after tens of thousands of seals old indexes are forgotten, but never reported too low', () => {

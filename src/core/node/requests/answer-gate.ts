@@ -77,7 +77,7 @@ export class Gate {
 
   /** Called when this leader's log is committed up to `index`. `seal` = the page changes that become visible. */
   committed(index: LogIndex, seal?: Pick<LiveSeal, 'database' | 'sequence'>): void {
-    assert(index >= this.#committed, 'the commit index went back');
+    assert(index >= this.#committed, 'the commit index decreased');
     this.#committed = index;
     for (const held of this.#unconfirmed) if (held.arrivalIndex < index) this.confirm(held);
     if (seal === undefined) return;
@@ -158,7 +158,10 @@ export class Gate {
     this.forget(held);
     const written = answers.findLast(hasWritten);
     const verdict = written && this.#seals.look(written.observed);
-    assert(verdict?.state !== 'pending', 'a lost answer waits for a live seal');
+    assert(
+      verdict?.state !== 'pending',
+      'a response still waits for a commit after leadership was lost',
+    );
     held.lost(answers, verdict);
   }
 
@@ -167,7 +170,7 @@ export class Gate {
     let bytes = ANSWER_BYTES;
     for (const batch of rows) bytes += batch.length;
     this.bytes += sign * bytes;
-    assert(this.bytes >= 0, 'the gate gave out more than it held');
+    assert(this.bytes >= 0, 'the byte count of pending responses became negative');
     const full = this.#full ? this.bytes > this.#limitBytes / 2 : this.bytes > this.#limitBytes;
     if (full === this.#full) return;
     this.#full = full;

@@ -4,7 +4,7 @@ import { failure, type LogIndex, type RequestFailure } from '../../../common/bas
 const REPEATABLE = { retryable: true, outcome: 'rolled-back' } as const;
 
 /** Advice for a write whose outcome is unknown. */
-const LOOK_FIRST = 'read what it would have written before you write it again';
+const LOOK_FIRST = 'check whether it took effect before you retry it';
 
 /** Nothing was executed: this node does not lead. */
 export const NOT_LEADER = failure('NOT_LEADER', 'not leader', REPEATABLE);
@@ -12,7 +12,7 @@ export const NOT_LEADER = failure('NOT_LEADER', 'not leader', REPEATABLE);
 /** The request was executed and rolled back, or it has seen data that was never committed. */
 export const LEADERSHIP_LOST = failure(
   'LEADERSHIP_LOST',
-  'leadership lost, the transaction was rolled back',
+  'this node lost leadership, so the transaction was rolled back',
   REPEATABLE,
 );
 
@@ -26,28 +26,30 @@ export const OUTCOME_UNKNOWN = failure(
 /** The last statement of a script was rolled back, but earlier ones may have been committed. */
 export const SCRIPT_CUT_SHORT = failure(
   'OUTCOME_UNKNOWN',
-  `outcome unknown: leadership was lost during the script, and a part of it may be committed; ${LOOK_FIRST}`,
+  'outcome unknown: this node lost leadership during the script, ' +
+    'and some of its statements may have been committed; check which ones took effect before you retry',
   { outcome: 'unknown' },
 );
 
 /** Nothing was executed. An earlier request ran out of time, and its transaction was rolled back. */
 export const TRANSACTION_GIVEN_UP = failure(
   'TX_ABORTED',
-  'the transaction was rolled back: the answer to a statement in it came too late',
+  'the transaction was rolled back, because one of its statements could not be completed in time',
   REPEATABLE,
 );
 
 /** The request was not executed, because its session had already lost its transaction and settings. */
 export const SESSION_ENDED = failure(
   'TX_ABORTED',
-  'the stream has ended, since this node lost its leadership or could not answer in time: open another',
+  'this transaction or dedicated connection has ended, ' +
+    'because the node lost leadership or could not respond in time; open a new one',
   REPEATABLE,
 );
 
 /** Nothing was executed, because the request's transaction has ended. This does not say whether it committed. */
 export const NO_TRANSACTION = failure(
   'TX_CLOSED',
-  'the transaction that this statement belongs to has ended: it was not executed',
+  'the statement was not executed, because its transaction has already ended',
 );
 
 export const INTERRUPTED = failure('SQLITE_INTERRUPT', 'interrupted', {
@@ -58,20 +60,23 @@ export const INTERRUPTED = failure('SQLITE_INTERRUPT', 'interrupted', {
 /** The leader's disk is full. Safe to retry, since the write had no effect (S10). */
 export const DISK_FULL = failure(
   'DISK_FULL',
-  'the disk of the leader is full: free space there, or enlarge its volume',
+  'the disk of the leader is full: free some disk space there, or enlarge the volume',
   REPEATABLE,
 );
 
 export const TOO_MANY_WAITING = failure(
   'OVERLOADED',
-  'too many requests wait for the leader to start',
+  'too many requests are waiting for the newly elected leader to become ready; try again shortly',
   REPEATABLE,
 );
 
 export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', { retryable: true });
 
 /** The SQL thread and a reader thread each redirected the statement to the other. That is a bug, so no retry. */
-export const UNDECIDABLE = failure('INTERNAL', 'no thread accepted the statement');
+export const UNDECIDABLE = failure(
+  'INTERNAL',
+  'internal error: neither the writer thread nor a reader thread accepted the statement',
+);
 
 /** The failure of a request whose deadline passed before it had written anything, so that it may be retried. */
 export function timedOut(message: string): RequestFailure {
@@ -80,12 +85,14 @@ export function timedOut(message: string): RequestFailure {
 
 export function tooStale(ageMs: number, lag: number): RequestFailure {
   const age = Number.isFinite(ageMs) ? `${Math.round(ageMs)} ms old` : 'of unknown age';
-  const message = `this replica is ${age} and ${lag} entries behind`;
+  const message = `this node's replica is too stale for the read: it is ${age} and ${lag} log entries behind the leader`;
   return failure('TOO_STALE', message, { retryable: true });
 }
 
 export function sessionAhead(seen: LogIndex, committed: LogIndex): RequestFailure {
-  const message = `this session has seen entry ${seen}, but the cluster has committed only ${committed}: it belongs to another cluster, or is older than a recovery; begin a new session`;
+  const message =
+    `this session has seen log entry ${seen}, but the cluster has committed only up to entry ${committed}. ` +
+    'The session belongs to another cluster, or dates from before a recovery; begin a new session';
   return failure('SESSION_AHEAD', message);
 }
 

@@ -99,7 +99,10 @@ export class OwnTransaction {
   granted(database: string, lent: LentVersion, observed: Observed): void {
     this.#state = nextStep(this.#state, 'granted').state;
     this.#fork?.grant(lent);
-    this.#fork ??= must(this.#forks.write(database, lent), 'a lent version of an unknown database');
+    this.#fork ??= must(
+      this.#forks.write(database, lent),
+      'a transaction got the write lock of an unknown database',
+    );
     this.#observed = observed;
   }
 
@@ -119,7 +122,7 @@ export class OwnTransaction {
         this.#run(pending);
         break;
       case 'borrow':
-        assert(work.action === 'statement', 'only statements write');
+        assert(work.action === 'statement', 'only a statement can ask for the write lock');
         pending.handOver(this, begun, { ...work, borrows: true });
         break;
       // The SQL thread gets the write lock back by running the COMMIT or ROLLBACK itself.
@@ -142,7 +145,10 @@ export class OwnTransaction {
   #run(pending: TransactionRequest): void {
     const { request } = pending;
     const { work } = request;
-    assert(work.action === 'statement' || work.action === 'describe', 'no work for this thread');
+    assert(
+      work.action === 'statement' || work.action === 'describe',
+      'this kind of request cannot run on the consensus thread',
+    );
     const answer = this.#inFork(() => this.#answer(request, work));
     if (typeof answer === 'string') this.#step(pending, answer);
     else pending.answerHere(answer, this.#observed, this.sessionState);

@@ -150,7 +150,7 @@ test('a script whose first statement is committed is not reported as rolled back
       code: 'OUTCOME_UNKNOWN',
       outcome: 'unknown',
       retryable: false,
-      message: expect.stringContaining('read what it would have written before you write it again'),
+      message: expect.stringContaining('check which ones took effect before you retry'),
     },
   });
 });
@@ -185,7 +185,7 @@ test('a write of a forgotten epoch has an unknown outcome: it may have been comm
       code: 'OUTCOME_UNKNOWN',
       outcome: 'unknown',
       retryable: false,
-      message: expect.stringContaining('read what it would have written before you write it again'),
+      message: expect.stringContaining('check whether it took effect before you retry it'),
     },
   });
 });

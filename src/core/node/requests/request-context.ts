@@ -56,7 +56,7 @@ export class RequestContext {
 
   constructor(node: RequestNode) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;
-    assert(readers.length > 0, 'a node needs a reader');
+    assert(readers.length > 0, 'a node needs at least one reader thread');
     this.clock = clock;
     this.node = node;
     this.machine = { port: machine, isReader: false, load: 0 };

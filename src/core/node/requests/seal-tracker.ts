@@ -61,8 +61,11 @@ export class SealTracker {
 
   /** Begins an epoch (a period of writing as leader). The state machine has applied the log up to `baseIndex`. */
   begin(epoch: number, baseIndex: LogIndex): void {
-    assert(this.#current === undefined, () => `epoch ${epoch} begins before the last one ended`);
-    assert(!this.#epochs.has(epoch), () => `epoch ${epoch} begins twice`);
+    assert(
+      this.#current === undefined,
+      () => `leadership epoch ${epoch} began before the previous one ended`,
+    );
+    assert(!this.#epochs.has(epoch), () => `leadership epoch ${epoch} began twice`);
     this.#current = { epoch, baseIndex, databases: new Map() };
     this.#epochs.set(epoch, this.#current);
     const [oldest] = this.#epochs.keys();
@@ -78,8 +81,11 @@ export class SealTracker {
 
   accept(seal: LiveSeal): void {
     const { epoch, database, sequence, index } = seal;
-    assert(this.isNext(epoch, database, sequence), 'a seal out of order was accepted');
-    assert(!this.#live.has(index), () => `two seals at ${index}`);
+    assert(
+      this.isNext(epoch, database, sequence),
+      'a batch of page changes was accepted out of order',
+    );
+    assert(!this.#live.has(index), () => `two batches of page changes have the log index ${index}`);
     const { databases } = must(this.#current);
     const seals = databases.get(database) ?? new DatabaseSeals();
     databases.set(database, seals);
@@ -95,11 +101,14 @@ export class SealTracker {
     if (seal === undefined) return undefined;
     assert(
       seal.term === term,
-      () => `another entry was committed in place of the live seal ${index}`,
+      () => `the entry committed at log index ${index} is not the one that this leader proposed`,
     );
     this.#live.delete(index);
     const seals = this.#current?.databases.get(seal.database);
-    assert(seals?.published === seal.sequence - 1, 'seals committed out of order');
+    assert(
+      seals?.published === seal.sequence - 1,
+      'batches of page changes were committed out of order',
+    );
     if (!seal.isLast) return seal;
     seals.published = seal.sequence;
     if (seals.published - seals.first > 2 * REMEMBERED) {

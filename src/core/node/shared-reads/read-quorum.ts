@@ -32,7 +32,7 @@ const NONE = new Uint8Array(8);
 /** Encodes a quorum for shared memory. The term 0 stands for none. */
 export function encodeQuorum(quorum: ReadQuorum | undefined): Uint8Array {
   if (quorum === undefined) return NONE;
-  assert(quorum.term > 0, 'a quorum without a term');
+  assert(quorum.term > 0, 'a read quorum must have a term above 0');
   const bytes = encodeField(QUORUM, quorum);
   // A C leader may have admitted members with longer addresses than Quorate does.
   return bytes.length <= QUORUM_BYTES ? bytes : NONE;

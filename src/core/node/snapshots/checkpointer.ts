@@ -11,7 +11,7 @@ import { CutTask, pause, reportFailure } from './cut-task.ts';
 /** A checkpoint that finds the disk full is retried after this many normal intervals, to leave space for the log. */
 const FULL_FACTOR = 64;
 
-const FAILED = 'the page file could not be brought up to date';
+const FAILED = 'could not write a checkpoint to the page file (quorate-pages)';
 const REFUSED = 'the checkpoint file could not be replaced; the next checkpoint will try again';
 
 /** Periodically writes changed pages to the page file in the background, so that a restart replays little log. */
@@ -55,9 +55,16 @@ export class Checkpointer extends CutTask {
     this.#isReserved = true;
     await this.running;
     this.#isReserved = false;
-    if (this.isCancelled) throw new QuorateError('CANCELLED', 'a snapshot is being received');
+    if (this.isCancelled)
+      throw new QuorateError(
+        'CANCELLED',
+        'the node is receiving a snapshot from the leader, or is stopping',
+      );
     if (!this.node.log.pages.isUsable) {
-      throw new QuorateError('FILE_FAILED', 'the page file has failed: restart the node');
+      throw new QuorateError(
+        'FILE_FAILED',
+        'the page file (quorate-pages) cannot be written after an earlier disk error; restart the node',
+      );
     }
     const result = work();
     this.#occupy(result);

@@ -53,7 +53,7 @@ export class SnapshotRestore implements SnapshotSink {
   }
 
   async chunk(bytes: Uint8Array<ArrayBuffer>): Promise<void> {
-    assert(this.#id !== undefined, 'content of no snapshot');
+    assert(this.#id !== undefined, 'snapshot data arrived before the restore began');
     this.#ahead += bytes.length;
     this.bytes += bytes.length;
     if (this.#work?.advance(bytes.length)) this.#work.end();
@@ -90,7 +90,7 @@ export class SnapshotRestore implements SnapshotSink {
 
   /** Checks that the loaded snapshot is complete and valid, without switching to it. Throws RESTORE_FAILED. */
   async check(): Promise<void> {
-    assert(this.#id !== undefined, 'nothing came');
+    assert(this.#id !== undefined, 'cannot check a snapshot restore that has not begun');
     const { error } = await this.#calls.ask('restored', { kind: 'restore-check', id: this.#id });
     if (error !== undefined) throw new QuorateError('RESTORE_FAILED', error);
   }
@@ -98,7 +98,10 @@ export class SnapshotRestore implements SnapshotSink {
   /** Switches the state machine to the loaded snapshot if `sound`, or else discards it. Throws RESTORE_FAILED. */
   async finish(sound: boolean): Promise<void> {
     try {
-      assert(this.#id !== undefined || !sound, 'a snapshot of which nothing came');
+      assert(
+        this.#id !== undefined || !sound,
+        'cannot finish a snapshot restore that has not begun',
+      );
       if (this.#id === undefined) return;
       const question = { kind: 'restore-end', id: this.#id, commit: sound } as const;
       const { error } = await this.#calls.ask('restored', question);

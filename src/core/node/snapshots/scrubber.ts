@@ -69,7 +69,7 @@ export class Scrubber {
     const isEmpty = (): boolean => raft.log.lastIndex === 0;
     const index = isEmpty() ? 0 : wanted;
     const missing = index - Math.min(replica.applied.index, log.lastIndex);
-    if (missing > 0) return `has not received the deletion yet (${missing} entries behind)`;
+    if (missing > 0) return `has not received the deletion yet (${missing} log entries behind)`;
     if (!this.#isDone(index)) await this.#attemptForAWhile(index);
     if (!this.#isDone(index)) {
       return this.#running === undefined
@@ -79,7 +79,7 @@ export class Scrubber {
     const left = await log.filesPredating(wanted);
     if (left.length > 0) return stillHas(left);
     const isFilling = index === 0 && (this.#taker.isCancelled || !isEmpty());
-    return isFilling ? 'is receiving its first data' : DONE;
+    return isFilling ? 'is receiving its initial data from the leader' : DONE;
   }
 
   #isDone(index: number): boolean {
@@ -146,12 +146,12 @@ export class Scrubber {
     const { pages } = this.#node.log;
     if (job.index > 0) {
       if (!(await this.#checkpointer.releaseOutdated()))
-        return 'cannot update its page file: see its log';
+        return 'cannot update its page file; its log output says why';
       // Pages that become outdated later are no concern, or a busy node would never finish.
       const outdated = new Set(pages.outdatedPlaces);
       job.held = (job.held ?? [...outdated]).filter((place) => outdated.has(place));
       if (job.held.length > 0)
-        return 'waits for queries and transactions that began before the deletion';
+        return 'is waiting for queries and transactions that began before the deletion';
     }
     for (let from: number | undefined = 1; from !== undefined; ) {
       const next: number = from;
@@ -167,10 +167,16 @@ export class Scrubber {
       (name) => name.startsWith(OWN_FOLDER) && all.includes(name),
     );
     if (job.folders.length === 0) return DONE;
-    return `has the folder ${namesText(job.folders)} in its data directory. If no backup is being made there, delete it`;
+    return (
+      `has the folder ${namesText(job.folders)} in its data directory. ` +
+      'If no backup is running on that node, delete the folder'
+    );
   }
 }
 
 function stillHas(files: readonly string[]): string {
-  return `still has ${namesText(files)}: a snapshot is being sent or is damaged, or another program holds the file`;
+  return (
+    `still has ${namesText(files)}, because a snapshot is being sent or is damaged, ` +
+    'or another process has the file open'
+  );
 }

@@ -14,7 +14,8 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
   if (!otherMembers.can(to, LARGE_DATABASES)) await refuseLarge(node);
   const isC = otherMembers.isC(to);
   const info = log.snapshot;
-  if (info === undefined) throw new QuorateError('SNAPSHOT_NOT_FOUND', 'there is no snapshot');
+  if (info === undefined)
+    throw new QuorateError('SNAPSHOT_NOT_FOUND', 'this node has no snapshot to send');
   // Buffers of sent chunks are reused. Allocating one per chunk would make V8 collect garbage several times a second.
   const free: ArrayBuffer[] = [];
   const content = await log.readSnapshot(info, (bytes) => {
@@ -43,7 +44,7 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
     let beganAt = clock.now();
     for await (const chunk of content.chunks) {
       const isWanted = !node.stopping && raft.role === 'leader' && raft.term === term;
-      if (!isWanted) throw new QuorateError('LEADERSHIP_LOST', 'leadership is over');
+      if (!isWanted) throw new QuorateError('LEADERSHIP_LOST', 'this node is no longer the leader');
       connection.write(chunk);
       const ownMs = clock.now() - beganAt;
       const closed = await drained();
@@ -70,7 +71,8 @@ async function refuseLarge({ calls }: SendingNode): Promise<void> {
   if (large === undefined) return;
   throw new QuorateError(
     'DATABASE_TOO_LARGE',
-    `the database ${large.name} has more than 4 GiB, which an older release or C dqlite cannot keep: start this release there`,
+    `the database ${large.name} is larger than 4 GiB, ` +
+      'which a member that runs an older release or C dqlite cannot store; upgrade that member to this release',
   );
 }
 
@@ -79,7 +81,8 @@ function blameSize(closed: Error, contentBytes: number): Error {
   if (contentBytes <= LIMITS.raftPayloadBytes) return closed;
   return new QuorateError(
     'SNAPSHOT_TOO_LARGE',
-    `${closed.message}; the snapshot has ${contentBytes} bytes, and C nodes after 1.18.6 take ${LIMITS.raftPayloadBytes} at most`,
+    `${closed.message}; the snapshot has ${contentBytes} bytes, ` +
+      `but C dqlite after 1.18.6 accepts at most ${LIMITS.raftPayloadBytes}`,
     { cause: closed },
   );
 }

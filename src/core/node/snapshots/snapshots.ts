@@ -109,7 +109,7 @@ export class Snapshots {
     const restore = new SnapshotRestore(calls, task, recorder.work);
     let writer: SnapshotWriter | undefined;
     try {
-      assert(contentBytes > 0, 'a snapshot without content');
+      assert(contentBytes > 0, "the leader's snapshot is empty");
       if (leader !== undefined) await cluster.ask(leader);
       await cluster.store();
       replica.applyQueue.pause();
@@ -155,7 +155,7 @@ export class Snapshots {
   #notInstalled(error: unknown): void {
     if (this.#node.stopping) return;
     this.#isShort = isFull(error);
-    reportFailure(this.#node, 'a snapshot of the leader could not be received', error);
+    reportFailure(this.#node, 'a snapshot from the leader could not be received', error);
     this.#node.replica.applyQueue.resume(undefined);
     this.#finishInstall(false);
   }

@@ -153,7 +153,7 @@ export class SnapshotTaker extends CutTask {
   }
 
   #checkWanted(): void {
-    if (this.isCancelled) throw new QuorateError('CANCELLED', 'the snapshot was given up');
+    if (this.isCancelled) throw new QuorateError('CANCELLED', 'the snapshot was cancelled');
   }
 
   async #write(cut: Cut, info: SnapshotInfo, bytes: number, trailing: number): Promise<void> {

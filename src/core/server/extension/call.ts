@@ -89,7 +89,7 @@ export class ExtensionCall implements AnswerSink {
   }
 
   rows(batch: Uint8Array): void {
-    assert(!this.#done, 'rows after the end of a request');
+    assert(!this.#done, 'rows arrived after the request had ended');
     this.#sendRows(batch);
     if (batch[batch.length - 1] === ROWS_END) this.#statement++;
     if (this.#asked > 0) this.#asked--;
@@ -97,7 +97,7 @@ export class ExtensionCall implements AnswerSink {
   }
 
   end(result: RequestResult): void {
-    assert(!this.#done, 'a request ends once');
+    assert(!this.#done, 'a request ended twice');
     this.#done = true;
     const { request } = this;
     const { nodeId, output } = this.#session;

@@ -44,10 +44,13 @@ export class PreparedTexts {
 
   /** Returns the error text if preparing this SQL would exceed a limit of the connection; otherwise undefined. */
   refusal(text: string): string | undefined {
-    if (this.#freeId >= this.#max) return `more than ${this.#max} prepared statements`;
+    if (this.#freeId >= this.#max)
+      return `this connection has reached its limit of ${this.#max} prepared statements; finalize some of them`;
     const most = LIMITS.clientMessageBytes;
     const isTooLong = this.#characters > 0 && this.#characters + text.length > most;
-    return isTooLong ? `more than ${most} characters of prepared statements` : undefined;
+    return isTooLong
+      ? `the prepared statements of this connection would exceed ${most} characters of SQL; finalize some of them`
+      : undefined;
   }
 
   /** The id for the next prepared statement: the lowest one that is not in use (client-protocol.md §8.5). */
@@ -182,13 +185,13 @@ export function isQuery({ type }: SqlRequest): boolean {
 /** Returns why this name cannot be opened; undefined if it can. Existing databases are exempt from naming rules. */
 export function refuseName({ services, limits }: SessionContext, name: string): string | undefined {
   const lengthMax = limits.databaseNameBytes;
-  if (name === '') return 'a database needs a name';
+  if (name === '') return 'the database name must not be empty';
   if (isNewNameAllowed(name, lengthMax)) return undefined;
   if (utf8(name).length <= NAME_BYTES_MAX && services.status().databases.includes(name))
     return undefined;
   return (
-    `a database name has 1 to ${lengthMax} letters, digits, ".", "_" or "-" and neither begins with "." ` +
-    'nor ends with "-wal" or "-journal"'
+    `a database name must have 1 to ${lengthMax} letters, digits, ".", "_" or "-", ` +
+    'and must not begin with "." or end with "-wal" or "-journal"'
   );
 }
 

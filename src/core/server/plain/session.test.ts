@@ -369,7 +369,7 @@ describe('checks and failures', () => {
   test('thousands of statements are prepared, and their ids are reused, the lowest first', () => {
     const texts = new PreparedTexts(5_000);
     for (let id = 0; id < 5_000; id++) expect(texts.add(`${id}`)).toBe(id);
-    expect(texts.refusal('x')).toBe('more than 5000 prepared statements');
+    expect(texts.refusal('x')).toContain('its limit of 5000 prepared statements');
     for (const id of [4_999, 7, 8]) expect(texts.remove(id)).toBe(true);
     expect(texts.remove(7)).toBe(false);
     expect([texts.add('a'), texts.add('b'), texts.add('c')]).toEqual([7, 8, 4_999]);
@@ -379,7 +379,7 @@ describe('checks and failures', () => {
     expect(texts.refusal(most)).toBeUndefined();
     texts.add(most);
     texts.remove(1);
-    expect(texts.refusal(most)).toContain('characters of prepared statements');
+    expect(texts.refusal(most)).toContain('characters of SQL');
   });
 
   test.each([

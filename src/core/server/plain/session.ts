@@ -40,11 +40,15 @@ const SCHEMAS: ReadonlySet<number> = new Set([
 ]);
 
 const NOT_ADMITTED = failure(FAILURE.busy, TOO_MANY_CONNECTIONS);
-const DUMP_ELSEWHERE = failure(FAILURE.error, 'Dump needs a connection without the extension');
+const DUMP_ELSEWHERE = failure(
+  FAILURE.error,
+  "a Dump request needs a connection that does not use Quorate's protocol extension",
+);
 const NOTHING_TO_DUMP = failure(FAILURE.databaseNotFound, 'database does not exists');
 const BAD_DECLARATION = failure(
   FAILURE.error,
-  "the q= of an Open has the 32 digits of a declaration, as the answer to 'register' gives them",
+  "the q= parameter in the VFS name of an Open request must be the 32 hexadecimal digits that the 'register' " +
+    'schema request returned',
 );
 
 /** A request that was passed to the node, and the database that was open when it arrived. */
@@ -249,7 +253,7 @@ export class PlainSession implements AnswerSink {
   }
 
   rows(batch: Uint8Array): void {
-    assert(this.#asked !== undefined, 'rows after the end of a request');
+    assert(this.#asked !== undefined, 'rows arrived after the request had ended');
     if (!this.#interrupted) this.#sendRows(batch);
     this.#owed++;
     if (this.#output.bufferedBytes < OUTPUT_HIGH_BYTES) this.#credit();
@@ -261,7 +265,7 @@ export class PlainSession implements AnswerSink {
   }
 
   end(result: RequestResult): void {
-    assert(this.#asked !== undefined, 'a request ends once');
+    assert(this.#asked !== undefined, 'a request ended twice');
     const { request, database } = this.#asked;
     this.#asked = undefined;
     this.#running = undefined;
@@ -301,7 +305,7 @@ export class PlainSession implements AnswerSink {
       left -= chunk.length;
       await this.#sendPart(chunk);
     }
-    assert(left === 0, () => `the image of ${name} lacks ${left} bytes`);
+    assert(left === 0, () => `the dump of the database ${name} is ${left} bytes too short`);
     await this.#sendPart(tail);
   }
 
