@@ -8,8 +8,8 @@ export const log = [
     patches: [
       [
         'core/log/entry-reader.ts',
-        'kept?.cuts === this.#segments.cuts &&',
-        'kept !== undefined &&',
+        'cached?.truncations === this.#segments.truncations &&',
+        'cached !== undefined &&',
       ],
     ],
     directed: [

@@ -98,7 +98,7 @@ export const memory = [
     patches: [
       [
         'core/raft/election.ts',
-        'if (!raft.settlesDebt(request.lastTerm, request.lastIndex)) return false;',
+        'if (!raft.meetsRestriction(request.lastTerm, request.lastIndex)) return false;',
         '',
       ],
     ],
@@ -108,7 +108,7 @@ export const memory = [
     name: 'readmitted-member-votes-again',
     rule: 'M19',
     profiles,
-    patches: [['core/raft/leadership.ts', 'raft.forgoVote(debt.term);', '']],
+    patches: [['core/raft/leadership.ts', 'raft.forfeitVote(restriction.term);', '']],
     fallback: ['core/raft/transcript.test.ts', 'old-copy.txt'],
   },
   {

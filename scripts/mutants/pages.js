@@ -85,7 +85,7 @@ export const pages = [
     patches: [
       [
         'core/log/load-directory.ts',
-        'const isUsable = log.isProven && !wasReplaced;',
+        'const isUsable = log.matchesCheckpoint && !wasReplaced;',
         'const isUsable = !wasReplaced;',
       ],
     ],

@@ -124,8 +124,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'return raft.now - raft.leaderHeardAt < raft.leaderCountsMs;',
-        'return raft.leader !== 0n && raft.now - raft.leaderHeardAt < raft.leaderCountsMs;',
+        'return raft.now - raft.leaderHeardAt < raft.leaderAliveMs;',
+        'return raft.leader !== 0n && raft.now - raft.leaderHeardAt < raft.leaderAliveMs;',
       ],
     ],
     directed: [
@@ -139,8 +139,8 @@ export const raft = [
     patches: [
       [
         'core/raft/election.ts',
-        'raft.leaderCountsMs = raft.hurriedMs;',
-        'raft.leaderCountsMs = 0;',
+        'raft.leaderAliveMs = raft.shortTimeoutMs;',
+        'raft.leaderAliveMs = 0;',
       ],
     ],
     directed: ['core/raft/lease.long.test.ts', 'or consider it gone'],
@@ -242,7 +242,7 @@ export const raft = [
     patches: [
       [
         'core/raft/leadership.ts',
-        "raft.append({ term: raft.term, type: 'barrier', data: barrierOf(raft) });",
+        "raft.append({ term: raft.term, type: 'barrier', data: barrierPayload(raft) });",
         'if (raft.log.lastIndex === 0) raft.log.known(leadership.firstIndex, leadership.firstIndex);',
       ],
     ],

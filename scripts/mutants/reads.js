@@ -134,7 +134,7 @@ export const reads = [
   {
     name: 'reads-follower-promises-more-than-it-keeps',
     rule: 'M26',
-    patches: [[leases, 'Math.min(raft.hurriedMs, raft.promiseMs)', 'raft.promiseMs']],
+    patches: [[leases, 'Math.min(raft.shortTimeoutMs, raft.promiseMs)', 'raft.promiseMs']],
     directed: [rules, 'is as long as that follower refuses votes'],
   },
   {

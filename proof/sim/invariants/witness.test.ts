@@ -63,7 +63,7 @@ class Subject {
       term: state.term ?? term(1),
       role: state.role ?? 'follower',
       commit,
-      log: { firstIndex, hotIndex: firstIndex, lastIndex, termOf },
+      log: { firstIndex, firstCachedIndex: firstIndex, lastIndex, termOf },
       durability: { stored: storedIndex },
       quarantined: state.quarantined ?? false,
     };

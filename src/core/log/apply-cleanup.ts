@@ -19,11 +19,11 @@ export async function applyCleanup(
   }
   // This also makes file names durable that a killed process never synced.
   await disk.syncDirectory();
-  for (const file of cleanup.rewrite) await settle(disk, file, 0);
+  for (const file of cleanup.rewrite) await rewriteAndSync(disk, file, 0);
   for (const name of cleanup.segments) await removeDurably(disk, [name]);
-  for (const segment of cleanup.shorten) await settle(disk, segment, segment.sizeBytes);
+  for (const segment of cleanup.shorten) await rewriteAndSync(disk, segment, segment.sizeBytes);
   for (const { name, closed } of cleanup.close) {
-    await settle(disk, { name, sizeBytes: closed.sizeBytes }, 0);
+    await rewriteAndSync(disk, { name, sizeBytes: closed.sizeBytes }, 0);
     await disk.rename(name, closed.name);
     // Sync after each rename: if only a later segment's rename survived a crash, the log would have a gap.
     await disk.syncDirectory();
@@ -31,12 +31,12 @@ export async function applyCleanup(
 }
 
 /**
- * Truncates a file to `info.sizeBytes` and syncs it. Bytes from `doubtedFrom` on are rewritten first: if a sync failed
+ * Truncates a file to `info.sizeBytes` and syncs it. Bytes from `rewriteFrom` on are rewritten first: if a sync failed
  * in the previous process, the OS may still return bytes that never reached the disk, and consider them clean (L9).
  */
-function settle(disk: Disk, info: FileInfo, doubtedFrom: number): Promise<void> {
+function rewriteAndSync(disk: Disk, info: FileInfo, rewriteFrom: number): Promise<void> {
   return withFile(disk, info.name, 'write', async (file) => {
-    for (let at = doubtedFrom; at < info.sizeBytes; at += PIECE_BYTES) {
+    for (let at = rewriteFrom; at < info.sizeBytes; at += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, info.sizeBytes - at));
       await file.write(at, [await readPart(file, info, at, piece)]);
     }

@@ -1,5 +1,5 @@
 import { type DiskFile, DiskLayer, type OpenMode } from '../../common/base/index.ts';
-import { neverFull } from './errors.ts';
+import { fullDiskIsFatal } from './errors.ts';
 
 export interface DiskCounters {
   /** Number of calls that wait for the storage device: durable writes, file syncs and directory syncs. */
@@ -40,6 +40,6 @@ export class CountingDisk extends DiskLayer {
   override syncDirectory(): Promise<void> {
     this.counters.syncs++;
     // Treat a full disk as fatal: after a failed directory sync, nobody knows which file names are durable.
-    return neverFull(this.disk.syncDirectory());
+    return fullDiskIsFatal(this.disk.syncDirectory());
   }
 }

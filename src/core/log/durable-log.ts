@@ -15,7 +15,7 @@ import type { PersistOperation, SnapshotInfo } from '../raft/index.ts';
 import { COMMIT_FILE, type CommittedEntry, positionOf } from './commit-file.ts';
 import type { CountingDisk, DiskCounters } from './counting-disk.ts';
 import { EntryReader } from './entry-reader.ts';
-import { diskFailure, ignoreFull, isFull, neverFull, reported } from './errors.ts';
+import { diskFailure, fullDiskIsFatal, ignoreFull, isFull, withDiskErrors } from './errors.ts';
 import { predates, totalBytes } from './file-names.ts';
 import { DurableFloor } from './floor-file.ts';
 import type { LoadedDirectory } from './load-directory.ts';
@@ -26,11 +26,11 @@ import { PersistQueue } from './persist-queue.ts';
 import { SegmentWriter } from './segment-writer.ts';
 import type { SnapshotContent, TakeMemory } from './snapshot-reader.ts';
 import { type SnapshotFileWriter, SnapshotStore } from './snapshot-store.ts';
-import { withRoom } from './whole-file.ts';
+import { retryWhileFull } from './whole-file.ts';
 
 /** The floor file (a recent durable log position) is updated after this many bytes have been written. */
 const FLOOR_BYTES = 1024 * 1024;
-/** The commit index is saved to disk once this many periodic checks (`noteCommitted`) in a row find it unchanged. */
+/** The commit index is saved to disk once this many periodic checks (`saveCommitIfIdle`) in a row find it unchanged. */
 const IDLE_CALLS = 3;
 
 export interface LogStatistics extends Readonly<DiskCounters> {
@@ -74,7 +74,7 @@ export class DurableLog {
   #snapshotWriter: SnapshotFileWriter | undefined;
   #closed: Promise<void> | undefined;
   /** Whether the log may have lost durable entries. Cleared when a leader's snapshot replaces the log (M15). */
-  #isDoubted: boolean;
+  #mayHaveLostEntries: boolean;
   /** The newest entry that is certainly committed. The caller sets it, and it is stored from time to time. */
   committed: CommittedEntry | undefined;
   #committedOnDisk = 0;
@@ -104,13 +104,13 @@ export class DurableLog {
     this.pages = loaded.pages;
     this.#metadata = loaded.metadata;
     this.#floor = new DurableFloor(disk, loaded.floor);
-    this.#isDoubted = loaded.quarantined;
+    this.#mayHaveLostEntries = loaded.quarantined;
     this.#segments = new SegmentWriter(disk, segmentBytes, loaded, removeOld);
     this.#entries = new EntryReader(disk, this.#segments);
     this.#snapshots = new SnapshotStore(disk, loaded, removeOld);
     this.#queue = new PersistQueue(this.#segments, disk.counters, {
       alone: (operation) => this.#runAlone(operation),
-      extras: () => this.#writeExtrasIfPossible(),
+      saveProgress: () => this.#saveProgressIfPossible(),
     });
     this.persist = this.#queue.persist;
   }
@@ -147,8 +147,8 @@ export class DurableLog {
   }
 
   /** Whether the disk has space again after DISK_FULL. */
-  hasRoom(): Promise<boolean> {
-    return this.#segments.pool.hasRoom();
+  hasFreeSpace(): Promise<boolean> {
+    return this.#segments.pool.hasFreeSpace();
   }
 
   /**
@@ -156,7 +156,7 @@ export class DurableLog {
    * be committed, since a concurrent truncation would go unnoticed. Throws DISK_FAILED, LOG_DAMAGED.
    */
   readEntries(first: number, last: number, bytesMax: number): Promise<readonly Entry[]> {
-    return reported(this.#entries.read(first, last, bytesMax), 'reading log entries');
+    return withDiskErrors(this.#entries.read(first, last, bytesMax), 'reading log entries');
   }
 
   /** Starts a log with one configuration entry at index 1, term 1 (disk-format.md §13). Throws ALREADY_BOOTSTRAPPED. */
@@ -212,7 +212,7 @@ export class DurableLog {
         // A full disk in this step is recoverable, because the old log is still intact.
         await this.#prepareToReplace();
         try {
-          await neverFull(this.#replaceLog(info, file));
+          await fullDiskIsFatal(this.#replaceLog(info, file));
         } catch (error) {
           // Some segments may already be removed. Stop all writes, since only a restart can find out what is left.
           this.#queue.break(diskFailure(error, 'installing a snapshot'));
@@ -227,7 +227,7 @@ export class DurableLog {
    * the newest snapshot first, because the removed files are the only fallback if it is damaged (S10, L10).
    * Entries after `upTo` stay.
    */
-  async makeRoom(upTo = Number.POSITIVE_INFINITY): Promise<boolean> {
+  async freeSpace(upTo = Number.POSITIVE_INFINITY): Promise<boolean> {
     this.#queue.checkUsable();
     if (!(await this.#snapshots.verifyNewest())) return false;
     return await this.#queue.control(() => this.#removeSuperseded(upTo));
@@ -258,7 +258,7 @@ export class DurableLog {
     info: Pick<SnapshotInfo, 'index' | 'term'>,
     take?: TakeMemory,
   ): Promise<SnapshotContent> {
-    const content = await reported(this.#snapshots.read(info, take), 'reading a snapshot');
+    const content = await withDiskErrors(this.#snapshots.read(info, take), 'reading a snapshot');
     if (content !== undefined) return content;
     throw new QuorateError('SNAPSHOT_NOT_FOUND', `there is no snapshot at log entry ${info.index}`);
   }
@@ -267,8 +267,8 @@ export class DurableLog {
    * Call this regularly. Saves the commit index once it has stopped advancing, so that it survives if the node is
    * killed. Does not wait for the write, and saves nothing on a full disk.
    */
-  noteCommitted(): void {
-    const committed = this.#unnoted;
+  saveCommitIfIdle(): void {
+    const committed = this.#unsavedCommit;
     if (committed !== this.#idleAt) this.#idleCalls = 0;
     this.#idleAt = committed;
     if (committed === undefined || ++this.#idleCalls < IDLE_CALLS) return;
@@ -304,7 +304,7 @@ export class DurableLog {
       else {
         await this.#segments.close();
         // Ignore a full disk: after a clean close, saving the log's end and the commit index is optional.
-        await this.#writeExtras().catch(ignoreFull);
+        await this.#saveProgress().catch(ignoreFull);
       }
     } catch (error) {
       await this.#segments.abandon();
@@ -322,8 +322,8 @@ export class DurableLog {
     assert(this.#snapshotWriter === undefined, 'another snapshot is being written');
     this.#queue.checkUsable();
     // On a full disk, first remove the older snapshot, which frees about as much as the new one needs.
-    const makeRoom = async (): Promise<boolean> =>
-      (await this.makeRoom()) || (await this.#queue.control(() => this.#segments.pool.hold()));
+    const freeSpace = async (): Promise<boolean> =>
+      (await this.freeSpace()) || (await this.#queue.control(() => this.#segments.pool.hold()));
     let writer: SnapshotFileWriter | undefined;
     const end = (): void => {
       if (this.#snapshotWriter !== writer) return;
@@ -340,7 +340,7 @@ export class DurableLog {
         throw diskFailure(error, 'writing a snapshot');
       }
     };
-    const file = await orEnd(this.#snapshots.begin(info, contentBytes, makeRoom));
+    const file = await orEnd(this.#snapshots.begin(info, contentBytes, freeSpace));
     writer = file;
     this.#snapshotWriter = file;
     return {
@@ -349,7 +349,7 @@ export class DurableLog {
         await orEnd(file.finish().then(() => commit(file)));
         end();
       },
-      abort: () => reported(file.discard(), 'writing a snapshot').finally(end),
+      abort: () => withDiskErrors(file.discard(), 'writing a snapshot').finally(end),
     };
   }
 
@@ -363,9 +363,9 @@ export class DurableLog {
 
   async #prepareToReplace(): Promise<void> {
     await this.#segments.rotate();
-    this.#queue.extrasAt = 0;
+    this.#queue.saveProgressAt = 0;
     // If the log may have lost entries, keep the floor file as it is: after a crash, it is the proof of that loss.
-    if (this.#isDoubted) return;
+    if (this.#mayHaveLostEntries) return;
     // A crash may leave the old log or the new one, so record a durable position (the floor) that both have reached.
     const { index, term: common } = this.#snapshots.newest ?? { index: 0, term: 0 };
     await this.#floor.lower({ index, term: common, metadata: this.#metadata });
@@ -374,7 +374,7 @@ export class DurableLog {
   async #replaceLog(info: SnapshotInfo, file: SnapshotFileWriter): Promise<void> {
     await this.#snapshots.store(file);
     await this.#segments.reset(info.index, info.term);
-    this.#isDoubted = false;
+    this.#mayHaveLostEntries = false;
     await this.#snapshots.removeOld();
     this.#queue.full = false;
   }
@@ -394,14 +394,14 @@ export class DurableLog {
     );
     if (index >= this.lastIndex) return;
     const end = { index, term: this.#segments.terms.at(index) };
-    this.#queue.extrasAt = 0;
+    this.#queue.saveProgressAt = 0;
     await this.#floor.lower({ ...end, metadata: this.#metadata });
     await this.#truncate(operation.from);
   }
 
   /** Truncates the log, freeing space if the disk is full, because truncation rewrites the start of a segment. */
   async #truncate(from: number): Promise<void> {
-    await withRoom(
+    await retryWhileFull(
       () => this.#segments.truncate(from),
       async () => (await this.#snapshots.verifyNewest()) && (await this.#removeSuperseded()),
     );
@@ -416,22 +416,22 @@ export class DurableLog {
     const metadata = { version: version + 1, term: newTerm, vote };
     await storeMetadata(this.#disk, metadata);
     this.#metadata = metadata;
-    await this.rememberVote();
+    await this.copyVoteToFloor();
   }
 
   /**
    * Writes a second copy of term and vote, to `quorate-floor`, before they are sent to any peer. The metadata files
    * have no checksum, so this copy reveals a later bit flip in them. On a full disk the copy is skipped.
    */
-  async rememberVote(): Promise<void> {
-    if (this.#floor.vouchesFor(this.#metadata.version)) return;
+  async copyVoteToFloor(): Promise<void> {
+    if (this.#floor.hasMetadataCopy(this.#metadata.version)) return;
     await this.#writeFloor().catch(ignoreFull);
   }
 
-  async #writeExtrasIfPossible(): Promise<void> {
+  async #saveProgressIfPossible(): Promise<void> {
     if (this.#queue.broken !== undefined || this.lastIndex === 0) return;
     try {
-      await this.#writeExtras();
+      await this.#saveProgress();
     } catch (error) {
       // A full disk is not fatal here: the log works without saving its durable end and the commit index.
       if (!isFull(error))
@@ -439,12 +439,12 @@ export class DurableLog {
     }
   }
 
-  async #writeExtras(): Promise<void> {
+  async #saveProgress(): Promise<void> {
     await this.#writeFloor();
     await this.#writeCommitted();
   }
 
-  get #unnoted(): CommittedEntry | undefined {
+  get #unsavedCommit(): CommittedEntry | undefined {
     const { committed } = this;
     // Do not save a commit index beyond the durable log. A leader can commit an entry before its own write ends.
     if (committed === undefined || committed.index > this.lastIndex) return undefined;
@@ -453,7 +453,7 @@ export class DurableLog {
   }
 
   async #writeCommitted(): Promise<void> {
-    const committed = this.#unnoted;
+    const committed = this.#unsavedCommit;
     if (committed === undefined) return;
     await COMMIT_FILE.store(this.#disk, positionOf(committed));
     this.#committedOnDisk = committed.index;
@@ -462,13 +462,13 @@ export class DurableLog {
   async #writeFloor(): Promise<void> {
     const { lastIndex, terms } = this.#segments;
     // If the log may have lost entries, record a position beyond its end, so that the next startup sees the loss too.
-    const index = this.#isDoubted
+    const index = this.#mayHaveLostEntries
       ? Math.max(lastIndex + 1, this.#floor.current?.index ?? 0)
       : lastIndex;
     if (this.#metadata.version === 0) return;
     // Mark the write as due until it succeeds, so that after a full disk it is retried whenever the log is idle.
-    this.#queue.extrasAt = 0;
+    this.#queue.saveProgressAt = 0;
     await this.#floor.write({ index, term: terms.at(lastIndex), metadata: this.#metadata });
-    this.#queue.extrasAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;
+    this.#queue.saveProgressAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;
   }
 }

@@ -6,8 +6,8 @@ import type { SegmentWriter } from './segment-writer.ts';
 const ATTEMPTS = 3;
 
 interface LoadedSegment {
-  /** The truncation count (`SegmentWriter.cuts`) at the time of reading. A later truncation makes `entries` stale. */
-  readonly cuts: number;
+  /** The truncation count (`SegmentWriter.truncations`) at the time of reading. A later truncation makes `entries` stale. */
+  readonly truncations: number;
   readonly first: number;
   readonly entries: readonly Entry[];
 }
@@ -16,7 +16,7 @@ interface LoadedSegment {
 export class EntryReader {
   readonly #disk: Disk;
   readonly #segments: SegmentWriter;
-  #kept: LoadedSegment | undefined;
+  #cached: LoadedSegment | undefined;
 
   constructor(disk: Disk, segments: SegmentWriter) {
     this.#disk = disk;
@@ -28,35 +28,35 @@ export class EntryReader {
    * an empty array if the log no longer has entry `first`.
    */
   async read(first: number, last: number, bytesMax: number): Promise<readonly Entry[]> {
-    const held = await this.#segmentWith(first);
-    if (held === undefined) return [];
-    const { entries } = held;
-    const from = first - held.first;
+    const segment = await this.#segmentWith(first);
+    if (segment === undefined) return [];
+    const { entries } = segment;
+    const from = first - segment.first;
     let end = from;
-    for (let bytes = 0; end < entries.length && held.first + end <= last; end++) {
+    for (let bytes = 0; end < entries.length && segment.first + end <= last; end++) {
       bytes += entries[end].data.length;
       if (bytes > bytesMax && end > from) break;
     }
-    if (end === entries.length) this.#kept = undefined;
+    if (end === entries.length) this.#cached = undefined;
     return entries.slice(from, end);
   }
 
   async #segmentWith(index: number): Promise<LoadedSegment | undefined> {
-    const kept = this.#kept;
+    const cached = this.#cached;
     const holds =
-      kept?.cuts === this.#segments.cuts &&
-      index >= kept.first &&
-      index < kept.first + kept.entries.length;
-    if (holds) return kept;
-    this.#kept = undefined;
+      cached?.truncations === this.#segments.truncations &&
+      index >= cached.first &&
+      index < cached.first + cached.entries.length;
+    if (holds) return cached;
+    this.#cached = undefined;
     for (let attempt = 1; ; attempt++) {
       const segment = this.#segments.find(index);
       if (segment === undefined) return undefined;
       try {
-        const { cuts } = this.#segments;
+        const { truncations } = this.#segments;
         const entries = await readClosedSegment(this.#disk, segment);
-        const loaded = { cuts, first: segment.first, entries };
-        if (segment.isClosed) this.#kept = loaded;
+        const loaded = { truncations, first: segment.first, entries };
+        if (segment.isClosed) this.#cached = loaded;
         return loaded;
       } catch (error) {
         const isRenamed = error instanceof DiskError && error.code === 'ENOENT';

@@ -11,45 +11,45 @@ const ADVICE =
   'If the cluster has only this node, restore its newest backup into a new data directory (quorate restore). ' +
   'Do not use an old copy of the data directory, because the cluster could lose acknowledged writes';
 
-export interface DamagePlace {
+export interface DamageLocation {
   readonly directory: string;
   readonly file: string;
   readonly offset?: number;
 }
 
 /** LOG_DAMAGED: the bytes on disk are not what was written, and no crash explains that. */
-export function logDamaged(place: DamagePlace, what: string, affected: string): QuorateError {
-  const at = place.offset === undefined ? '' : ` at byte ${place.offset}`;
+export function logDamaged(location: DamageLocation, what: string, affected: string): QuorateError {
+  const at = location.offset === undefined ? '' : ` at byte ${location.offset}`;
   return new QuorateError(
     'LOG_DAMAGED',
-    `${place.directory}/${place.file} is damaged${at}: ${what}. Affected: ${affected}. ${ADVICE}.`,
+    `${location.directory}/${location.file} is damaged${at}: ${what}. Affected: ${affected}. ${ADVICE}.`,
   );
 }
 
 /** FORMAT_UNSUPPORTED: the file was written by a newer version, in a format that this version cannot read. */
-export function formatUnsupported(place: DamagePlace, what: string): QuorateError {
+export function formatUnsupported(location: DamageLocation, what: string): QuorateError {
   return new QuorateError(
     'FORMAT_UNSUPPORTED',
-    `${place.directory}/${place.file} cannot be read: ${what}. The file was written by a newer release. ` +
+    `${location.directory}/${location.file} cannot be read: ${what}. The file was written by a newer release. ` +
       'Nothing was changed. Start the node with that release.',
   );
 }
 
 /** Decodes a file whose first 8 bytes must hold the format version 1. Throws LOG_DAMAGED or FORMAT_UNSUPPORTED. */
 export function decodeFile<T>(
-  place: DamagePlace,
+  location: DamageLocation,
   bytes: Uint8Array,
   decode: (bytes: Uint8Array) => T,
   affected: string,
 ): T {
   // A format version from 2 to 255 is taken to come from a newer release. A larger number is treated as damage.
   if (bytes[0] > 1 && bytes.subarray(1, 8).every((byte) => byte === 0)) {
-    throw formatUnsupported(place, `its format version is ${bytes[0]}`);
+    throw formatUnsupported(location, `its format version is ${bytes[0]}`);
   }
   try {
     return decode(bytes);
   } catch (error) {
-    throw error instanceof DecodeError ? logDamaged(place, error.message, affected) : error;
+    throw error instanceof DecodeError ? logDamaged(location, error.message, affected) : error;
   }
 }
 
@@ -69,7 +69,7 @@ export function diskFailure(error: unknown, doing: string): unknown {
 }
 
 /** Awaits a disk operation, and converts its error with `diskFailure`. */
-export async function reported<T>(operation: Promise<T>, doing: string): Promise<T> {
+export async function withDiskErrors<T>(operation: Promise<T>, doing: string): Promise<T> {
   try {
     return await operation;
   } catch (error) {
@@ -89,7 +89,7 @@ export function ignoreFull(error: unknown): undefined {
 }
 
 /** Awaits a sync that must not be retried. Turns a full disk into EIO, because the written data may be lost. */
-export async function neverFull(syncing: Promise<void>): Promise<void> {
+export async function fullDiskIsFatal(syncing: Promise<void>): Promise<void> {
   try {
     await syncing;
   } catch (error) {

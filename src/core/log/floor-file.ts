@@ -25,26 +25,26 @@ export class DurableFloor {
   readonly #disk: Disk;
   current: Floor | undefined;
   /** Version number of the term and vote that the floor file holds a copy of; -1 while that is unknown. */
-  #vouched: number;
+  #copiedVersion: number;
 
   constructor(disk: Disk, current: Floor | undefined) {
     this.#disk = disk;
     this.current = current;
-    this.#vouched = current?.metadata.version ?? -1;
+    this.#copiedVersion = current?.metadata.version ?? -1;
   }
 
   /** Whether the floor file is known to hold a copy of this version of term and vote. */
-  vouchesFor(version: number): boolean {
-    return this.#vouched === version;
+  hasMetadataCopy(version: number): boolean {
+    return this.#copiedVersion === version;
   }
 
   async write(floor: Floor): Promise<void> {
     // Until the write ends, the file may hold the old log position or the new one, so assume the higher one.
     if ((this.current?.index ?? 0) < floor.index) this.current = floor;
-    this.#vouched = -1;
+    this.#copiedVersion = -1;
     await FLOOR_FILE.store(this.#disk, floor);
     this.current = floor;
-    this.#vouched = floor.metadata.version;
+    this.#copiedVersion = floor.metadata.version;
   }
 
   /** Records `end` as the durable end of the log. Call before truncating, or startup would report lost entries (L7). */

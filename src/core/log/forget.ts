@@ -7,17 +7,17 @@ import { MEMBERS_NAME } from './members-file.ts';
 import { START_FILE } from './start-file.ts';
 import { removeDurably } from './whole-file.ts';
 
-const OF_CLUSTER = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name];
+const CLUSTER_FILES = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name];
 
 /** Removes an earlier node's state files from a directory without a log, so that a new node does not inherit them. */
 export function forgetNode(disk: Disk): Promise<void> {
-  const ofLog = [CHECKPOINT_NAME, PAGES_NAME, FLOOR_FILE.name, COMMIT_FILE.name];
-  return removeDurably(disk, [...ofLog, ...OF_CLUSTER]);
+  const logFiles = [CHECKPOINT_NAME, PAGES_NAME, FLOOR_FILE.name, COMMIT_FILE.name];
+  return removeDurably(disk, [...logFiles, ...CLUSTER_FILES]);
 }
 
 /** Removes the records of past starts, members and cluster name, when a node founds a new cluster from its data. */
 export function forgetCluster(disk: Disk): Promise<void> {
-  return removeDurably(disk, OF_CLUSTER);
+  return removeDurably(disk, CLUSTER_FILES);
 }
 
 /** Removes the log and all other node state from the directory. Only for a node that was never started. */

@@ -39,7 +39,7 @@ describe('a disk that the log itself has filled', () => {
       for (let round = 0; round < 5; round++) {
         expect(await fill(driver)).toBeGreaterThan(0);
         await driver.snapshot(driver.lastIndex, 100);
-        await driver.log.makeRoom();
+        await driver.log.freeSpace();
       }
       expect(await fill(driver)).toBeGreaterThan(0);
       expect(snapshots(disk).length).toBe(1);
@@ -52,7 +52,7 @@ describe('a disk that the log itself has filled', () => {
   it('truncates inside a segment, or later if there was no space at all (L8)', async () => {
     const { disk, driver } = await superseded(2);
     await driver.persist([800, 800], [800]);
-    await driver.log.makeRoom();
+    await driver.log.freeSpace();
     disk.setFault(({ kind, name }) =>
       kind === 'create' && /^tmp-\d/.test(name) ? { kind: 'error', code: 'ENOSPC' } : undefined,
     );
@@ -76,7 +76,7 @@ describe('a disk that the log itself has filled', () => {
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
     disk.put(newest ?? '', bytes);
     const before = disk.names();
-    expect(await driver.log.makeRoom()).toBe(false);
+    expect(await driver.log.freeSpace()).toBe(false);
     expect(disk.names()).toEqual(before);
     expect(snapshots(disk)).toEqual([older, newest]);
     await driver.log.close();
@@ -89,7 +89,7 @@ describe('a disk that the log itself has filled', () => {
       disk.setFault(({ kind, name }) =>
         kind === 'remove' && name === last ? { kind: 'crash-after' } : undefined,
       );
-      await expect(driver.log.makeRoom()).rejects.toThrow('dead');
+      await expect(driver.log.freeSpace()).rejects.toThrow('dead');
       disk.setFault(undefined);
       await driver.log.close().catch(() => undefined);
       await (await LogDriver.open(disk, driver)).close();

@@ -12,7 +12,7 @@ export { encodeRun, type LogRun, RUN_ENTRIES_MAX, readRuns } from './log-run.ts'
 export { type KnownNode, loadMembers, storeMembers } from './members-file.ts';
 export { findLog, openLog } from './open-log.ts';
 export type { PageFile } from './page-file.ts';
-export { announceRecovery, finishRecovery, loadRecovery } from './recovery-file.ts';
+export { finishRecovery, loadRecovery, recordRecovery } from './recovery-file.ts';
 export {
   openSnapshotContent,
   type SnapshotContent,

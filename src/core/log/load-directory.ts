@@ -165,8 +165,8 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   const metadata = await loadMetadata(disk, listing.sizes);
   const floor = await FLOOR_FILE.load(disk);
   if (floor !== undefined) checkAgainstFloor(disk, metadata, floor.metadata);
-  const mayLeave = sink !== undefined && sink.segment === undefined && metadata.version > 0;
-  const log = new LogLoader(source, await COMMIT_FILE.load(disk), mayLeave);
+  const mayLeaveOnDisk = sink !== undefined && sink.segment === undefined && metadata.version > 0;
+  const log = new LogLoader(source, await COMMIT_FILE.load(disk), mayLeaveOnDisk);
   const { notes, cleanup } = log;
   if (floor === undefined && listing.sizes.has(FLOOR_FILE.name)) {
     notes.push(
@@ -188,12 +188,13 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
     cleanup.leftovers.push(FLOOR_FILE.name, MEMBERS_NAME, COMMIT_FILE.name, CHECKPOINT_NAME);
   }
   const { firstIndex, lastIndex, lastTerm, entries } = log;
-  const isUsable = log.isProven && !wasReplaced;
+  const isUsable = log.matchesCheckpoint && !wasReplaced;
   if (checkpoint && !(isUsable && firstIndex <= checkpoint.state.index + 1)) return undefined;
   const floorInForce = wasReplaced ? undefined : floor;
-  const doubt = metadata.doubt ?? floorDoubt(floorInForce, metadata.version, log);
-  if (doubt !== undefined)
-    notes.push(`the node is quarantined, because it may have lost data: ${doubt}`);
+  const suspectedLoss =
+    metadata.suspectedLoss ?? lossBelowFloor(floorInForce, metadata.version, log);
+  if (suspectedLoss !== undefined)
+    notes.push(`the node is quarantined, because it may have lost data: ${suspectedLoss}`);
   cleanup.rewrite = ['metadata1', 'metadata2', ...(wasReplaced ? [] : [FLOOR_FILE.name])]
     .map((name) => ({ name, sizeBytes: listing.sizes.get(name) ?? 0 }))
     .filter(({ sizeBytes }) => sizeBytes > 0);
@@ -214,8 +215,8 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
     pages,
     closed: log.closed,
     floor: floorInForce,
-    quarantined: doubt !== undefined,
-    quarantineReason: doubt,
+    quarantined: suspectedLoss !== undefined,
+    quarantineReason: suspectedLoss,
     notes,
     cleanup,
   };
@@ -241,7 +242,7 @@ function endsWithRecovery(listing: DirectoryListing, log: LogLoader): boolean {
   return isAlone && listing.open.length === 0 && last?.type === 'configuration' && last.term === 1;
 }
 
-function floorDoubt(
+function lossBelowFloor(
   floor: Floor | undefined,
   metadataVersion: number,
   log: LogLoader,
@@ -275,21 +276,21 @@ class LogLoader {
   committed = 0;
   closed: readonly ClosedSegment[] = [];
   /** Whether the log contains the committed entry that the checkpoint names, which proves that they belong together. */
-  isProven = false;
+  matchesCheckpoint = false;
   readFrom = 1;
   readonly #source: Source;
   /** The committed position from the commit file. */
-  readonly #noted: CommittedPosition | undefined;
+  readonly #storedCommit: CommittedPosition | undefined;
   /** Whether the data of committed commands may be left on disk, for the state machine to read again later. */
-  readonly #mayLeave: boolean;
-  readonly #left: ClosedSegment[] = [];
+  readonly #mayLeaveOnDisk: boolean;
+  readonly #leftOnDisk: ClosedSegment[] = [];
   /** The newest snapshot, if it is unusable. Startup then needs a log that reaches that snapshot's index. */
   #lostSnapshot: { readonly file: SnapshotFile; readonly error: unknown } | undefined;
 
-  constructor(source: Source, noted: CommittedPosition | undefined, mayLeave: boolean) {
+  constructor(source: Source, position: CommittedPosition | undefined, mayLeaveOnDisk: boolean) {
     this.#source = source;
-    this.#noted = noted;
-    this.#mayLeave = mayLeave;
+    this.#storedCommit = position;
+    this.#mayLeaveOnDisk = mayLeaveOnDisk;
     const leftovers = [...source.listing.leftovers];
     this.cleanup = { leftovers, segments: [], shorten: [], close: [], rewrite: [] };
   }
@@ -339,13 +340,14 @@ class LogLoader {
       const bytes = must(await next, 'the next log segment was not prefetched');
       next = read(i + 1);
       const found = this.#scanClosed(segment, bytes);
-      if (this.#mayBeLeft(segment, found)) this.#left.push(segment);
-      this.#take(segment.name, bytes, found);
+      if (this.#canStayOnDisk(segment, found)) this.#leftOnDisk.push(segment);
+      this.#addEntries(segment.name, bytes, found);
       sink?.logRead?.(segment.sizeBytes, bytesToRead);
     }
     await this.#readOpenSegments();
-    if (this.committed < (this.#noted?.index ?? 0)) await this.#readLeft();
-    this.readFrom = (this.#left.at(-1)?.last ?? unread.at(-1)?.last ?? this.firstIndex - 1) + 1;
+    if (this.committed < (this.#storedCommit?.index ?? 0)) await this.#readLeftOnDisk();
+    this.readFrom =
+      (this.#leftOnDisk.at(-1)?.last ?? unread.at(-1)?.last ?? this.firstIndex - 1) + 1;
     // A damaged newest snapshot may be skipped only if the log has all entries that it covered. Open segments alone
     // cannot prove that: their first index is unknown and may be after the snapshot (L6).
     const lost = this.#lostSnapshot;
@@ -379,8 +381,8 @@ class LogLoader {
    * Whether a segment's commands may be dropped from memory and reread later. They must be committed (L13). Commands
    * from a newer release are always kept in memory, so that startup can refuse them.
    */
-  #mayBeLeft({ last }: ClosedSegment, entries: readonly Entry[]): boolean {
-    if (!this.#mayLeave || last >= (this.#noted?.index ?? 0)) return false;
+  #canStayOnDisk({ last }: ClosedSegment, entries: readonly Entry[]): boolean {
+    if (!this.#mayLeaveOnDisk || last >= (this.#storedCommit?.index ?? 0)) return false;
     return entries.every(({ type, data }) => type !== 'command' || isKnownCommand(data));
   }
 
@@ -388,8 +390,8 @@ class LogLoader {
    * Loads the entry data that was left on disk because it seemed committed. Needed when the log lacks the entry that
    * the commit file names, since those earlier entries may then be uncommitted.
    */
-  async #readLeft(): Promise<void> {
-    for (const segment of this.#left.splice(0)) {
+  async #readLeftOnDisk(): Promise<void> {
+    for (const segment of this.#leftOnDisk.splice(0)) {
       const found = this.#scanClosed(segment, await readWhole(this.#source.disk, segment));
       const at = segment.first - this.firstIndex;
       for (const [i, entry] of found.entries()) this.entries[at + i] = entry;
@@ -417,21 +419,26 @@ class LogLoader {
   }
 
   /** Adds the entries of a segment. Data that is not needed does not stay in memory. */
-  #take(name: string, bytes: Uint8Array, found: readonly Entry[]): void {
+  #addEntries(name: string, bytes: Uint8Array, found: readonly Entry[]): void {
     const { sink, checkpoint } = this.#source;
     const first = this.lastIndex + 1;
     sink?.segment?.(name, first, found, bytes);
-    this.#look(this.#noted, first, found);
-    if (this.#look(checkpoint?.committed, first, found)) this.isProven = true;
-    const isLeft = sink?.segment !== undefined || this.#left.at(-1)?.first === first;
-    for (const entry of found) this.entries.push(isLeft ? withoutBulk(entry) : entry);
+    this.#findCommitted(this.#storedCommit, first, found);
+    if (this.#findCommitted(checkpoint?.committed, first, found)) this.matchesCheckpoint = true;
+    const isLeft = sink?.segment !== undefined || this.#leftOnDisk.at(-1)?.first === first;
+    for (const entry of found) this.entries.push(isLeft ? withoutCommandData(entry) : entry);
   }
 
-  /** Whether `found` contains the entry that `noted` records as committed. If so, raises the commit index (L12). */
-  #look(noted: CommittedPosition | undefined, first: number, found: readonly Entry[]): boolean {
-    const entry = noted && found[noted.index - first];
-    if (noted === undefined || entry === undefined || !isCommitted(entry, noted)) return false;
-    this.committed = Math.max(this.committed, noted.index);
+  /** Whether `found` contains the entry that `position` records as committed. If so, raises the commit index (L12). */
+  #findCommitted(
+    position: CommittedPosition | undefined,
+    first: number,
+    found: readonly Entry[],
+  ): boolean {
+    const entry = position && found[position.index - first];
+    if (position === undefined || entry === undefined || !isCommitted(entry, position))
+      return false;
+    this.committed = Math.max(this.committed, position.index);
     return true;
   }
 
@@ -458,8 +465,8 @@ class LogLoader {
     for (const { name, last } of closed.slice(0, from)) {
       const next = closed[from];
       if (last >= next.first) {
-        const place = { directory: this.#source.disk.path, file: name };
-        throw logDamaged(place, `it overlaps ${next.name}`, `entries ${next.first} to ${last}`);
+        const location = { directory: this.#source.disk.path, file: name };
+        throw logDamaged(location, `it overlaps ${next.name}`, `entries ${next.first} to ${last}`);
       }
       this.cleanup.segments.push(name);
     }
@@ -472,8 +479,8 @@ class LogLoader {
     const lost = this.#lostSnapshot;
     const why = lost === undefined ? '' : ` (${lost.file.name} cannot be used)`;
     const what = `the log begins at entry ${start}, and no snapshot covers the entries before that${why}`;
-    const place = { directory: this.#source.disk.path, file };
-    throw logDamaged(place, what, `entries ${base + 1} to ${start - 1}`);
+    const location = { directory: this.#source.disk.path, file };
+    throw logDamaged(location, what, `entries ${base + 1} to ${start - 1}`);
   }
 
   /** Whether the log ends before the snapshot, or conflicts with it after an interrupted snapshot install (S14). */
@@ -490,8 +497,8 @@ class LogLoader {
   }
 
   #scanClosed(segment: ClosedSegment, bytes: Uint8Array): readonly Entry[] {
-    const place = { directory: this.#source.disk.path, file: segment.name };
-    const scanned = scanClosedSegment(bytes, segment.first, segment.last, place);
+    const location = { directory: this.#source.disk.path, file: segment.name };
+    const scanned = scanClosedSegment(bytes, segment.first, segment.last, location);
     if (scanned.torn) this.cleanup.shorten.push({ ...segment, sizeBytes: scanned.usedBytes });
     return scanned.entries;
   }
@@ -502,8 +509,8 @@ class LogLoader {
     for (const file of listing.open) {
       const bytes = await readSparse(disk, file);
       const first = this.lastIndex + 1;
-      const place = { directory: disk.path, file: file.name };
-      const scanned = scanOpenSegment(bytes, first, place);
+      const location = { directory: disk.path, file: file.name };
+      const scanned = scanOpenSegment(bytes, first, location);
       if (scanned.torn)
         this.notes.push(
           `the log segment ${file.name} ends with an incomplete write, which is discarded`,
@@ -511,9 +518,9 @@ class LogLoader {
       if (scanned.entries.length > 0) {
         if (torn !== undefined) {
           const what = `it ends with an incomplete write, although ${file.name} was written after it`;
-          throw logDamaged({ ...place, file: torn.name }, what, `entries from ${first}`);
+          throw logDamaged({ ...location, file: torn.name }, what, `entries from ${first}`);
         }
-        this.#take(file.name, bytes, scanned.entries);
+        this.#addEntries(file.name, bytes, scanned.entries);
         const last = this.lastIndex;
         const name = closedSegmentName(first, last);
         const closed = { name, first, last, sizeBytes: scanned.usedBytes };
@@ -524,6 +531,6 @@ class LogLoader {
   }
 }
 
-function withoutBulk({ term, type, data }: Entry): Entry {
+function withoutCommandData({ term, type, data }: Entry): Entry {
   return { term, type, data: type === 'command' ? NO_DATA : data.slice() };
 }

@@ -1,6 +1,6 @@
 import { ByteWriter, type Disk, ignoreMissing, type NodeId } from '../../common/base/index.ts';
 import { format, INDEX, INTEGER, type Remembered, struct, U64 } from '../../common/wire/index.ts';
-import { diskFailure, isFull, reported } from './errors.ts';
+import { diskFailure, isFull, withDiskErrors } from './errors.ts';
 import { decodeRecord, encodeRecord } from './record-file.ts';
 import { publish, readSmall, withFile, writeTemporary } from './whole-file.ts';
 
@@ -25,7 +25,7 @@ export interface KnownNode extends Remembered {
 /** Reads the stored facts about other members, skipping invalid records. Throws DISK_FAILED. */
 export async function loadMembers(disk: Disk): Promise<Map<NodeId, KnownNode>> {
   const reading = readSmall(disk, MEMBERS_NAME, RECORDS * RECORD_BYTES);
-  const bytes = await reported(reading, "reading this node's records of the other members");
+  const bytes = await withDiskErrors(reading, "reading this node's records of the other members");
   const members = new Map<NodeId, KnownNode>();
   for (let at = 0; at + RECORD_BYTES <= bytes.length; at += RECORD_BYTES) {
     const record = decodeRecord(RECORD, bytes.subarray(at, at + RECORD_BYTES));

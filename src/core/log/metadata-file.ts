@@ -14,7 +14,7 @@ const AFFECTED = 'the Raft term and vote of this node';
 /** Term and vote as found on disk. Version 0 = no metadata was found. */
 export interface LoadedMetadata extends Metadata {
   /** Reason to suspect that a newer version of the metadata, and with it a vote, was lost (M15). */
-  readonly doubt: string | undefined;
+  readonly suspectedLoss: string | undefined;
 }
 
 /**
@@ -30,17 +30,17 @@ export async function loadMetadata(
     await loadCopy(disk, sizes, 'metadata2'),
   ];
   const [newest, other] = copies.sort((a, b) => (b?.version ?? 0) - (a?.version ?? 0));
-  if (!newest) return { version: 0, term: term(0), vote: 0n, doubt: undefined };
+  if (!newest) return { version: 0, term: term(0), vote: 0n, suspectedLoss: undefined };
   // The two metadata files never have the same version number: one holds the odd versions, the other the even ones.
   if (other !== undefined) checkOrder(disk, other, newest);
   const { version } = newest;
   const expected = version - 1;
-  const doubt =
+  const suspectedLoss =
     (other?.version ?? 0) === expected
       ? undefined
       : `one metadata file (term and vote) has version ${version}, so the other should have version ${expected}, ` +
         `but it has ${other?.version ?? 'none'}`;
-  return { ...newest, doubt };
+  return { ...newest, suspectedLoss };
 }
 
 /** Detects damage without a checksum: the term never decreases, and a vote never changes within a term. */
@@ -78,16 +78,16 @@ async function loadCopy(
 ): Promise<Metadata | undefined> {
   const size = sizes.get(file);
   if (size === undefined || size < METADATA_BYTES) return undefined;
-  const place = { directory: disk.path, file };
+  const location = { directory: disk.path, file };
   if (size > METADATA_BYTES)
-    throw logDamaged(place, `it has ${size} bytes instead of ${METADATA_BYTES}`, AFFECTED);
+    throw logDamaged(location, `it has ${size} bytes instead of ${METADATA_BYTES}`, AFFECTED);
   const bytes = await readWhole(disk, { name: file, sizeBytes: size });
   // Treat an all-zero file as missing: a crash during its creation can make the length durable but not the content.
   if (isZero(bytes)) return undefined;
-  const metadata = decodeFile(place, bytes, decodeMetadata, AFFECTED);
+  const metadata = decodeFile(location, bytes, decodeMetadata, AFFECTED);
   if (metadataFileName(metadata.version) === file) return metadata;
   throw logDamaged(
-    place,
+    location,
     `it has version ${metadata.version}, which belongs in the other metadata file`,
     AFFECTED,
   );

@@ -2,7 +2,7 @@ import { type Disk, type Logger, silent } from '../../common/base/index.ts';
 import { applyCleanup } from './apply-cleanup.ts';
 import { CountingDisk } from './counting-disk.ts';
 import { DurableLog } from './durable-log.ts';
-import { diskFailure, reported } from './errors.ts';
+import { diskFailure, withDiskErrors } from './errors.ts';
 import { type LoadedDirectory, loadDirectory, type Recovered } from './load-directory.ts';
 import { oldFileRemover } from './old-files.ts';
 import { finishRecovery } from './recovery-file.ts';
@@ -31,7 +31,7 @@ export async function openLog(
   options: LogOptions = {},
 ): Promise<{ readonly log: DurableLog; readonly recovered: Recovered }> {
   const counting = new CountingDisk(disk);
-  const lock = await reported(disk.lock(), 'locking the data directory');
+  const lock = await withDiskErrors(disk.lock(), 'locking the data directory');
   try {
     const found = options.found ?? (await findLog(disk, options.sink));
     const { term, vote } = found;
@@ -43,7 +43,7 @@ export async function openLog(
     const log = new DurableLog(counting, lock, found, segmentBytes, removeOld);
     // Persist a term that is known only from a log entry, because that entry may be truncated later.
     if (term > found.metadata.term) await log.persist([{ kind: 'metadata', term, vote }]);
-    else if (!found.quarantined) await log.rememberVote();
+    else if (!found.quarantined) await log.copyVoteToFloor();
     log.start();
     return { log, recovered: found };
   } catch (error) {
@@ -54,5 +54,5 @@ export async function openLog(
 
 /** Reads the log without changing it. Hold the directory's lock until `openLog`, unless no node runs there. */
 export function findLog(disk: Disk, sink?: SnapshotSink): Promise<LoadedDirectory> {
-  return reported(loadDirectory(disk, sink), 'reading the log');
+  return withDiskErrors(loadDirectory(disk, sink), 'reading the log');
 }

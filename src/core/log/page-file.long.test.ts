@@ -90,14 +90,14 @@ async function store(
   from: State,
   to: State,
   retained: number[] = [],
-  isUnnamed = false,
+  hasUnpublishedPages = false,
 ): Promise<StoredPages[]> {
   const stored: StoredPages[] = [];
   const names = Object.keys(to);
   await file.begin(Int32Array.from(retained));
   for (const pages of changes(from, to)) stored.push(await file.write(pages));
   for await (const pages of file.move(names)) stored.push(pages);
-  if (isUnnamed) await file.keep(names);
+  if (hasUnpublishedPages) await file.keep(names);
   else await file.finish({ state: AT, committed: COMMITTED, terms: TERMS }, names);
   return stored;
 }
@@ -172,7 +172,7 @@ describe('the page file', () => {
           file = new PageFile(disk.mount(), await find(disk.mount()));
           continue;
         }
-        expect(file.isUnnamed).toBe(true);
+        expect(file.hasUnpublishedPages).toBe(true);
         // A start would begin with the snapshot.
         expect(file.checkpointIndex).toBe(0);
         state = all;
@@ -180,7 +180,7 @@ describe('the page file', () => {
       const to = next(random, state, 100 + fill);
       await store(file, state, to);
       expect(await stateOf(disk)).toEqual(to);
-      expect(file.isUnnamed).toBe(false);
+      expect(file.hasUnpublishedPages).toBe(false);
       state = to;
     }
   });
@@ -200,7 +200,7 @@ describe('the page file', () => {
       release();
       state = to;
       if (!isHeld) published = to;
-      expect(file.isUnnamed).toBe(isHeld);
+      expect(file.hasUnpublishedPages).toBe(isHeld);
       expect(await stateOf(disk.afterWorstCrash())).toEqual(published);
       expect(await stateOf(disk)).toEqual(published);
     }
@@ -408,7 +408,7 @@ describe('the page file', () => {
           newest = new Map([...newest].filter(isSame));
           const seen = new Set([...newest.values()].map(({ place }) => place));
           const retained = older.flatMap((one) => [...one.values()].map(({ place }) => place));
-          const isUnnamed = !isLast && randomBelow(random, 4) === 0;
+          const hasUnpublishedPages = !isLast && randomBelow(random, 4) === 0;
           if (!isLast) disk.setFault(failing(way, disk.calls + 1 + randomBelow(random, 160)));
           let isRunning = true;
           const pieces = await store(
@@ -416,7 +416,7 @@ describe('the page file', () => {
             stored,
             to,
             retained.filter((place) => !seen.has(place)),
-            isUnnamed,
+            hasUnpublishedPages,
           ).catch((error: unknown) => {
             if (!(error instanceof DiskError)) throw error;
             isRunning = error.code !== 'ECRASHED';
@@ -435,7 +435,7 @@ describe('the page file', () => {
             }
             newest = reading;
             stored = to;
-            if (!isUnnamed) durable = to;
+            if (!hasUnpublishedPages) durable = to;
             expectReadable(disk, [newest, ...older]);
           }
           await file.abort().catch(() => undefined);
@@ -443,7 +443,7 @@ describe('the page file', () => {
           if (randomBelow(random, 2) === 0) disk.crash();
           else disk.kill();
           const found = (await stateOf(disk)) ?? {};
-          if (pieces !== undefined || isUnnamed) expect(found).toEqual(durable);
+          if (pieces !== undefined || hasUnpublishedPages) expect(found).toEqual(durable);
           else expect([durable, to]).toContainEqual(found);
           [durable, stored, now] = [found, found, found];
           newest = await readingOf(disk, found);
@@ -507,7 +507,7 @@ describe('the page file', () => {
 
   it.each([false, true])(
     'writes nothing any more when the databases are not told of moved pages, unnamed: %s',
-    async (isUnnamed) => {
+    async (hasUnpublishedPages) => {
       const disk = new SimulatedDisk({ random: new SeededRandom(1) });
       const file = new PageFile(disk.mount(), undefined);
       const b = [7, 8, 9];
@@ -516,7 +516,9 @@ describe('the page file', () => {
       disk.setFault(({ kind, name }) =>
         kind === 'close' && name === 'quorate-pages' ? { kind: 'error', code: 'EIO' } : undefined,
       );
-      await expect(store(file, { b }, { b }, [], isUnnamed)).rejects.toMatchObject({ code: 'EIO' });
+      await expect(store(file, { b }, { b }, [], hasUnpublishedPages)).rejects.toMatchObject({
+        code: 'EIO',
+      });
       disk.setFault(undefined);
       await file.abort();
       expect(file.isUsable).toBe(false);

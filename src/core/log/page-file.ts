@@ -59,9 +59,9 @@ export class PageFile {
   /** File positions that must not be reused yet, because older versions of a database still have pages there. */
   #retained = new Int32Array();
   /** File positions of outdated pages that could not be freed yet. The next checkpoint frees those no longer in use. */
-  #unnamed: number[] = [];
+  #outdated: number[] = [];
   /** Whether the databases use pages in this file that no checkpoint on disk refers to yet. */
-  isUnnamed = false;
+  hasUnpublishedPages = false;
   /** False after a disk failure that left the state of the files unknown. No checkpoint is written until a restart. */
   isUsable = true;
 
@@ -96,7 +96,7 @@ export class PageFile {
 
   /** Log index of the checkpoint from which the next startup would begin; 0 = there is no usable checkpoint. */
   get checkpointIndex(): number {
-    return this.#hasCheckpoint && !this.isUnnamed ? this.#index : 0;
+    return this.#hasCheckpoint && !this.hasUnpublishedPages ? this.#index : 0;
   }
 
   #keep(databases: ReadonlyMap<string, PlacedDatabase>): void {
@@ -259,14 +259,14 @@ export class PageFile {
     }
     this.#hasCheckpoint = true;
     this.#index = checkpoint.state.index;
-    this.isUnnamed = false;
+    this.hasUnpublishedPages = false;
     this.#keep(this.#next);
-    const unnamed = [...this.#unnamed, ...this.#superseded];
+    const outdated = [...this.#outdated, ...this.#superseded];
     const isRetained = new Uint8Array(this.#places.end);
     for (const place of [...this.#retained, ...this.#moved]) isRetained[place] = 1;
-    this.#unnamed = unnamed.filter((place) => isRetained[place] === 1);
+    this.#outdated = outdated.filter((place) => isRetained[place] === 1);
     // If closing the file fails, it must stay marked unusable: databases still read moved pages at their old positions.
-    await this.#end(unnamed.filter((place) => isRetained[place] === 0));
+    await this.#end(outdated.filter((place) => isRetained[place] === 0));
     this.isUsable = true;
     return undefined;
   }
@@ -304,9 +304,9 @@ export class PageFile {
 
   async #keepUnpublished(): Promise<void> {
     // Do not free the positions of outdated pages yet: the checkpoint on disk refers to them, and readers may use them.
-    this.#unnamed = [...this.#unnamed, ...this.#superseded];
+    this.#outdated = [...this.#outdated, ...this.#superseded];
     this.#keep(this.#next);
-    this.isUnnamed = true;
+    this.hasUnpublishedPages = true;
     this.isUsable = false;
     await this.#end([]);
     this.isUsable = true;
@@ -314,7 +314,7 @@ export class PageFile {
 
   /** File positions of outdated pages that cannot be freed yet. */
   get outdatedPlaces(): readonly number[] {
-    return this.#unnamed;
+    return this.#outdated;
   }
 
   /**
@@ -323,14 +323,14 @@ export class PageFile {
    */
   async dropCheckpoint(): Promise<void> {
     assert(
-      this.#file === undefined && this.isUnnamed,
+      this.#file === undefined && this.hasUnpublishedPages,
       'cannot drop the checkpoint while it is current or being written',
     );
     this.#hasCheckpoint = false;
     await removeDurably(this.#disk, [CHECKPOINT_NAME]);
     const retained = new Set(this.#retained);
-    for (const place of this.#unnamed) if (!retained.has(place)) this.#places.free(place);
-    this.#unnamed = this.#unnamed.filter((place) => retained.has(place));
+    for (const place of this.#outdated) if (!retained.has(place)) this.#places.free(place);
+    this.#outdated = this.#outdated.filter((place) => retained.has(place));
   }
 
   /**

@@ -8,8 +8,8 @@ import type { SegmentWriter } from './segment-writer.ts';
 /** Callbacks through which the queue does everything except appends. Calls never overlap. */
 export interface PersistWork {
   alone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void>;
-  /** Saves the log's durable end and the commit index. Called when idle, once total writes reach `extrasAt` bytes. */
-  extras(): Promise<void>;
+  /** Saves the log's durable end and the commit index. Called when idle, once total writes reach `saveProgressAt` bytes. */
+  saveProgress(): Promise<void>;
 }
 
 interface PersistJob {
@@ -34,7 +34,7 @@ export class PersistQueue {
   /** Whether an append failed for lack of space. Appends that would leave a gap after it are refused. */
   full = false;
   /** The log's end and commit index are next saved when this many bytes are written in total; 0 = as soon as idle. */
-  extrasAt = 0;
+  saveProgressAt = 0;
   /** The fatal error with which every further call fails; undefined = the log works. */
   broken: unknown;
   #ended = false;
@@ -86,7 +86,8 @@ export class PersistQueue {
       if (typeof job === 'function') await job();
       else await this.#persist(job);
       const isIdle = this.#queue.length === 0;
-      if (isIdle && this.#counters.writtenBytes >= this.extrasAt) await this.#work.extras();
+      if (isIdle && this.#counters.writtenBytes >= this.saveProgressAt)
+        await this.#work.saveProgress();
     }
     this.#working = undefined;
   }

@@ -42,7 +42,7 @@ export class PlaceAllocator {
   }
 
   /** Returns the first run of free positions from `from` on, of at most `lengthMax`; undefined = none before `end`. */
-  freeRun(from: number, lengthMax: number): Run | undefined {
+  freeRun(from: number, lengthMax: number): PlaceRange | undefined {
     const first = this.#taken.indexOf(0, from);
     if (first < 0 || first >= this.end) return undefined;
     let length = 1;
@@ -57,9 +57,9 @@ export class PlaceAllocator {
   }
 
   /** Allocates `count` positions, preferring low and adjacent ones, and returns them as contiguous runs. */
-  takeRuns(count: number): Run[] {
+  takeRuns(count: number): PlaceRange[] {
     const { end } = this;
-    const runs: Run[] = [];
+    const runs: PlaceRange[] = [];
     for (let wanted = count; wanted > 0; ) {
       const free = this.#taken.indexOf(0, this.#at);
       const isInside = free >= 0 && free < end;
@@ -78,7 +78,7 @@ export class PlaceAllocator {
 }
 
 /** A contiguous range of positions in the page file. */
-export interface Run {
+export interface PlaceRange {
   readonly first: number;
   readonly length: number;
 }

@@ -1,6 +1,6 @@
 import type { Disk } from '../../common/base/index.ts';
 import { INTEGER } from '../../common/wire/index.ts';
-import { reported } from './errors.ts';
+import { withDiskErrors } from './errors.ts';
 import { forgetCluster } from './forget.ts';
 import { RecordFile } from './record-file.ts';
 import { removeDurably } from './whole-file.ts';
@@ -12,12 +12,12 @@ const FILE = new RecordFile('quorate-recovery', INTEGER);
  * taken effect once the newest snapshot has this index. Throws DISK_FAILED.
  */
 export async function loadRecovery(disk: Disk): Promise<number> {
-  return (await reported(FILE.load(disk), 'checking for an interrupted recovery')) ?? 0;
+  return (await withDiskErrors(FILE.load(disk), 'checking for an interrupted recovery')) ?? 0;
 }
 
 /** Notes on disk that a disaster recovery has begun, so that a restart can finish it. Throws DISK_FULL, DISK_FAILED. */
-export function announceRecovery(disk: Disk, index: number): Promise<void> {
-  return reported(FILE.store(disk, index), 'recording the start of the recovery');
+export function recordRecovery(disk: Disk, index: number): Promise<void> {
+  return withDiskErrors(FILE.store(disk, index), 'recording the start of the recovery');
 }
 
 /**
@@ -25,7 +25,7 @@ export function announceRecovery(disk: Disk, index: number): Promise<void> {
  * old cluster. Safe to repeat after a crash at any step.
  */
 export function finishRecovery(disk: Disk, snapshotIndex: number): Promise<void> {
-  return reported(finish(disk, snapshotIndex), 'finishing the recovery');
+  return withDiskErrors(finish(disk, snapshotIndex), 'finishing the recovery');
 }
 
 async function finish(disk: Disk, snapshotIndex: number): Promise<void> {

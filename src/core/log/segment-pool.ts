@@ -91,7 +91,7 @@ export class SegmentPool {
   }
 
   /** Whether the disk has space for new commands. Finds out by trying to preallocate a segment, if one is missing. */
-  async hasRoom(): Promise<boolean> {
+  async hasFreeSpace(): Promise<boolean> {
     this.refill();
     await this.#preparing;
     return this.#failure === undefined && !this.#held;

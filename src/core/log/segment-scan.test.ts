@@ -3,7 +3,7 @@ import { type Entry, term, utf8 } from '../../common/base/index.ts';
 import { encodeBatch, groupMark } from './batch.ts';
 import { SEGMENT_HEADER, scanClosedSegment, scanOpenSegment } from './segment-scan.ts';
 
-const place = { directory: '/data', file: 'a segment' };
+const location = { directory: '/data', file: 'a segment' };
 const GROUPS = 4;
 
 function entry(text: string): Entry {
@@ -27,8 +27,8 @@ function segment(marked: boolean): { bytes: Uint8Array; offsets: number[] } {
 }
 
 const open = (bytes: Uint8Array) =>
-  scanOpenSegment(Buffer.concat([bytes, Buffer.alloc(4096)]), 1, place);
-const closed = (bytes: Uint8Array) => scanClosedSegment(bytes, 1, 2 * GROUPS, place);
+  scanOpenSegment(Buffer.concat([bytes, Buffer.alloc(4096)]), 1, location);
+const closed = (bytes: Uint8Array) => scanClosedSegment(bytes, 1, 2 * GROUPS, location);
 
 describe('a write that the disk stored at the wrong offset', () => {
   test.each([0, 1, 2])('is damage if the last group overwrites group %i', (victim) => {

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, type Disk, type Entry } from '../../common/base/index.ts';
 import { type FoundBatch, groupMark, markAt, readBatch } from './batch.ts';
-import { type DamagePlace, formatUnsupported, logDamaged } from './errors.ts';
+import { type DamageLocation, formatUnsupported, logDamaged } from './errors.ts';
 import type { ClosedSegment } from './file-names.ts';
 import { isZero, readWhole, SECTOR_BYTES } from './whole-file.ts';
 
@@ -31,16 +31,16 @@ export function scanClosedSegment(
   bytes: Uint8Array,
   first: number,
   last: number,
-  place: DamagePlace,
+  location: DamageLocation,
 ): ScannedSegment {
   const affected = `entries ${first} to ${last}`;
-  if (bytes.length === 0) throw logDamaged(place, 'it is empty', affected);
+  if (bytes.length === 0) throw logDamaged(location, 'it is empty', affected);
   const isAtEnd = (at: number, count: number): boolean =>
     at >= bytes.length || count > last - first;
-  const { entries, offset, bad, misplaced } = readBatches(bytes, place, affected, isAtEnd);
+  const { entries, offset, bad, misplaced } = readBatches(bytes, location, affected, isAtEnd);
   if (bad !== undefined) {
     throw logDamaged(
-      { ...place, offset },
+      { ...location, offset },
       bad.what,
       `entries ${first + entries.length} to ${last}`,
     );
@@ -48,11 +48,11 @@ export function scanClosedSegment(
   if (misplaced !== undefined) throw misplaced;
   if (entries.length !== last - first + 1) {
     const what = `it holds ${entries.length} entries, but its name says ${last - first + 1}`;
-    throw logDamaged(place, what, affected);
+    throw logDamaged(location, what, affected);
   }
   if (!isZero(bytes.subarray(offset))) {
     throw logDamaged(
-      { ...place, offset },
+      { ...location, offset },
       'it has unexpected bytes after its last entry',
       `entries from ${last}`,
     );
@@ -65,8 +65,8 @@ export async function readClosedSegment(
   disk: Disk,
   segment: ClosedSegment,
 ): Promise<readonly Entry[]> {
-  const place = { directory: disk.path, file: segment.name };
-  return scanClosedSegment(await readWhole(disk, segment), segment.first, segment.last, place)
+  const location = { directory: disk.path, file: segment.name };
+  return scanClosedSegment(await readWhole(disk, segment), segment.first, segment.last, location)
     .entries;
 }
 
@@ -78,34 +78,38 @@ export async function readClosedSegment(
 export function scanOpenSegment(
   bytes: Uint8Array,
   first: number,
-  place: DamagePlace,
+  location: DamageLocation,
 ): ScannedSegment {
   if (bytes.length < SEGMENT_HEADER_BYTES || isZero(bytes)) return UNUSED;
   const affected = `entries from ${first}`;
   if (isZero(bytes.subarray(0, SEGMENT_HEADER_BYTES))) {
     if (!isZero(bytes.subarray(0, SECTOR_BYTES))) {
       throw logDamaged(
-        { ...place, offset: 0 },
+        { ...location, offset: 0 },
         'its format version is 0, which is invalid',
         affected,
       );
     }
     // The segment's header is written with the first batch, so a torn first write may leave the first sector empty.
-    checkIsLast(bytes, { ...place, offset: 0 }, true, affected);
+    checkIsLast(bytes, { ...location, offset: 0 }, true, affected);
     return { ...UNUSED, torn: true };
   }
   // Sixteen zero bytes mean the end of the data, because no batch begins like that.
   const isAtEnd = (at: number): boolean => isZero(bytes.subarray(at, at + 16));
-  const { entries, offset, bad, misplaced } = readBatches(bytes, place, affected, isAtEnd);
+  const { entries, offset, bad, misplaced } = readBatches(bytes, location, affected, isAtEnd);
   const rest = `entries from ${first + entries.length}`;
   if (bad?.kind === 'past-end' && bytes.length < ALLOCATED_BYTES) {
-    throw logDamaged({ ...place, offset }, `${bad.what}, although the file was preallocated`, rest);
+    throw logDamaged(
+      { ...location, offset },
+      `${bad.what}, although the file was preallocated`,
+      rest,
+    );
   }
   if (misplaced !== undefined) throw misplaced;
   const torn = !isZero(bytes.subarray(offset));
   // Unlike C dqlite, Quorate marks the first batch of each write. No crash can separate this mark from the header.
   const ours = markAt(bytes, SEGMENT_HEADER_BYTES) === groupMark(SEGMENT_HEADER_BYTES);
-  if (torn) checkIsLast(bytes, { ...place, offset }, ours, rest);
+  if (torn) checkIsLast(bytes, { ...location, offset }, ours, rest);
   return { entries, usedBytes: entries.length === 0 ? 0 : offset, torn };
 }
 
@@ -122,11 +126,11 @@ interface Batches {
 /** Reads batches up to a bad one, or until `isAtEnd`, which gets the offset and the number of entries so far. */
 function readBatches(
   bytes: Uint8Array,
-  place: DamagePlace,
+  location: DamageLocation,
   affected: string,
   isAtEnd: (offset: number, count: number) => boolean,
 ): Batches {
-  checkFormat(bytes, place, affected);
+  checkFormat(bytes, location, affected);
   const entries: Entry[] = [];
   let offset = SEGMENT_HEADER_BYTES;
   let bad: Batches['bad'];
@@ -135,7 +139,7 @@ function readBatches(
   let misplaced: Error | undefined;
   while (!isAtEnd(offset, entries.length)) {
     const found = readBatch(bytes, offset);
-    if (found.kind === 'unknown') throw formatUnsupported({ ...place, offset }, found.what);
+    if (found.kind === 'unknown') throw formatUnsupported({ ...location, offset }, found.what);
     if (found.kind !== 'batch') {
       bad = found;
       break;
@@ -143,7 +147,7 @@ function readBatches(
     if (found.mark === groupMark(offset)) hasMarks = true;
     else if (found.mark !== 0) {
       misplaced ??= logDamaged(
-        { ...place, offset },
+        { ...location, offset },
         'a batch of log entries is at the wrong offset in the file',
         affected,
       );
@@ -155,35 +159,35 @@ function readBatches(
 }
 
 /**
- * Throws LOG_DAMAGED if a batch from a later write follows the bad one at `place`, since a crash damages only the last
+ * Throws LOG_DAMAGED if a batch from a later write follows the bad one at `location`, since a crash damages only the last
  * write (L6). C nodes do not mark where a write begins, so unless the segment is `ours` any good batch counts as later:
  * refusing to start is better than losing entries.
  */
 function checkIsLast(
   bytes: Uint8Array,
-  place: Required<DamagePlace>,
+  location: Required<DamageLocation>,
   ours: boolean,
   affected: string,
 ): void {
-  for (let at = Math.max(place.offset, SEGMENT_HEADER_BYTES); at < bytes.length; ) {
+  for (let at = Math.max(location.offset, SEGMENT_HEADER_BYTES); at < bytes.length; ) {
     const found = readBatch(bytes, at);
     const proves = found.kind === 'batch' && (!ours || found.mark === groupMark(at));
     if (proves && at !== SEGMENT_HEADER_BYTES) {
       const what = `a batch of log entries is unreadable, although a later batch (at byte ${at}) is intact`;
-      throw logDamaged(place, what, affected);
+      throw logDamaged(location, what, affected);
     }
     at = 'end' in found ? found.end : at + 8;
   }
 }
 
-function checkFormat(bytes: Uint8Array, place: DamagePlace, affected: string): void {
+function checkFormat(bytes: Uint8Array, location: DamageLocation, affected: string): void {
   if (bytes.length < SEGMENT_HEADER_BYTES) {
-    throw logDamaged(place, `it has only ${bytes.length} bytes`, affected);
+    throw logDamaged(location, `it has only ${bytes.length} bytes`, affected);
   }
   const format = new ByteReader(bytes).u64();
   if (format === FORMAT) return;
   // A format version from 2 to 255 is taken to come from a newer release. Any other value is treated as damage.
   if (format > FORMAT && format < 256n)
-    throw formatUnsupported(place, `its format version is ${format}`);
-  throw logDamaged(place, `its format version is ${format}, which is invalid`, affected);
+    throw formatUnsupported(location, `its format version is ${format}`);
+  throw logDamaged(location, `its format version is ${format}, which is invalid`, affected);
 }

@@ -1,13 +1,13 @@
 import { assert, type Disk, DiskError, type Entry, messageOf } from '../../common/base/index.ts';
 import { type AppendBatch, batchBytes, encodeBatch, groupMark, split } from './batch.ts';
-import { ignoreFull, isFull, neverFull } from './errors.ts';
+import { fullDiskIsFatal, ignoreFull, isFull } from './errors.ts';
 import { type ClosedSegment, closedSegmentName } from './file-names.ts';
 import type { LoadedDirectory } from './load-directory.ts';
 import type { RemoveOld } from './old-files.ts';
 import { type OpenSegment, type PreparedSegment, SegmentPool } from './segment-pool.ts';
 import { readClosedSegment, SEGMENT_HEADER, SEGMENT_HEADER_BYTES } from './segment-scan.ts';
 import { TermHistory } from './term-history.ts';
-import { publish, removeDurably, withRoom, writeTemporary } from './whole-file.ts';
+import { publish, removeDurably, retryWhileFull, writeTemporary } from './whole-file.ts';
 
 /** C dqlite loads an open segment only if its last batch is followed by no bytes or at least this many zeroes. */
 const TAIL_BYTES = 16;
@@ -26,7 +26,7 @@ interface WriteGroup {
 }
 
 /** A segment, open or closed, with the file name that it has on disk right now. */
-export interface HeldSegment extends ClosedSegment {
+export interface LocatedSegment extends ClosedSegment {
   readonly isClosed: boolean;
 }
 
@@ -55,7 +55,7 @@ export class SegmentWriter {
   readonly #toClose: OpenSegment[] = [];
   entriesWritten = 0;
   /** Incremented before and after each truncation or reset, so that readers can detect stale cached entries. */
-  cuts = 0;
+  truncations = 0;
 
   constructor(disk: Disk, segmentBytes: number, loaded: LoadedDirectory, removeOld: RemoveOld) {
     const { firstIndex, entries } = loaded;
@@ -80,7 +80,7 @@ export class SegmentWriter {
   }
 
   /** Returns the segment that holds the durable entry `index`, under its current file name. */
-  find(index: number): HeldSegment | undefined {
+  find(index: number): LocatedSegment | undefined {
     const current = this.#current;
     if (current !== undefined && index >= current.first && index <= current.last) {
       const { name, first, last, usedBytes } = current;
@@ -138,7 +138,7 @@ export class SegmentWriter {
       this.entriesWritten += this.#lastIndex - group.startIndex;
     } catch (error) {
       this.terms.truncate(group.startIndex);
-      if (isFull(error)) await this.#takeBack(group);
+      if (isFull(error)) await this.#undoWrite(group);
       throw error;
     } finally {
       this.#group = undefined;
@@ -158,13 +158,13 @@ export class SegmentWriter {
    */
   async truncate(from: number): Promise<void> {
     if (from > this.#lastIndex) return;
-    await this.#cutting(async () => {
+    await this.#truncating(async () => {
       await this.rotate();
       for (let last = this.closed.at(-1); last !== undefined; last = this.closed.at(-1)) {
         if (last.last < from) break;
         if (last.first < from) await this.#shorten(last, from - 1);
         else {
-          await neverFull(removeDurably(this.#disk, [last.name]));
+          await fullDiskIsFatal(removeDurably(this.#disk, [last.name]));
           this.closed.pop();
           this.#endAt(last.first - 1);
         }
@@ -174,17 +174,17 @@ export class SegmentWriter {
     this.pool.refill();
   }
 
-  async #cutting(cut: () => Promise<void>): Promise<void> {
-    this.cuts++;
+  async #truncating(cut: () => Promise<void>): Promise<void> {
+    this.truncations++;
     try {
       await cut();
     } finally {
-      this.cuts++;
+      this.truncations++;
     }
   }
 
   async reset(index: number, term: number): Promise<void> {
-    await this.#cutting(async () => {
+    await this.#truncating(async () => {
       await this.rotate();
       // No segment may stay, or startup would take the next open segment for its continuation.
       for (let last = this.closed.pop(); last !== undefined; last = this.closed.pop()) {
@@ -326,7 +326,7 @@ export class SegmentWriter {
     if (!segment.cut) {
       if (usedBytes > 0) {
         await file.truncate(usedBytes);
-        await neverFull(file.sync());
+        await fullDiskIsFatal(file.sync());
       }
       segment.cut = true;
       await file.close();
@@ -344,7 +344,7 @@ export class SegmentWriter {
    * Undoes a write after a full disk, since the next startup must not find entries that were reported as failed. Closes
    * the segment, because closing truncates the partly written bytes.
    */
-  async #takeBack(group: WriteGroup): Promise<void> {
+  async #undoWrite(group: WriteGroup): Promise<void> {
     if (!group.written) return;
     const segment = this.#current;
     if (segment !== undefined && segment === group.startSegment) {
@@ -370,14 +370,14 @@ export class SegmentWriter {
   async #shorten(segment: ClosedSegment, last: number): Promise<void> {
     const entries = await readClosedSegment(this.#disk, segment);
     const kept = entries.slice(0, last - segment.first + 1);
-    const shorter = await withRoom(
+    const shorter = await retryWhileFull(
       () => this.#prepareClosed(segment.first, kept),
       () => this.pool.release(),
     );
-    await neverFull(publish(this.#disk, shorter.name));
+    await fullDiskIsFatal(publish(this.#disk, shorter.name));
     // The original segment and its truncated copy both exist now. After a crash, startup would keep the original.
     this.closed.splice(-1, 1, shorter);
-    await neverFull(removeDurably(this.#disk, [segment.name]));
+    await fullDiskIsFatal(removeDurably(this.#disk, [segment.name]));
   }
 
   async #prepareClosed(first: number, entries: readonly Entry[]): Promise<ClosedSegment> {

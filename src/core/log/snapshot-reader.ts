@@ -53,24 +53,24 @@ export async function loadSnapshotInfo(
 ): Promise<StoredSnapshot> {
   const name = snapshotMetaName(file.name);
   const metaBytes = sizes.get(name) ?? 0;
-  const place = { directory: disk.path, file: name };
+  const location = { directory: disk.path, file: name };
   const affected = `the snapshot at entry ${file.index}`;
   if (metaBytes > META_BYTES_MAX)
     throw logDamaged(
-      place,
+      location,
       `it has ${metaBytes} bytes, more than the maximum of ${META_BYTES_MAX}`,
       affected,
     );
   const bytes = await readWhole(disk, { name, sizeBytes: metaBytes });
-  const meta = decodeFile(place, bytes, decodeSnapshotMeta, affected);
+  const meta = decodeFile(location, bytes, decodeSnapshotMeta, affected);
   return { ...meta, index: logIndex(file.index), term: term(file.term), file };
 }
 
 /** Returns LOG_DAMAGED for a DecodeError in the content of a snapshot, and any other error as it is. */
 function asDamage(error: unknown, disk: Disk, { file, index }: StoredSnapshot): unknown {
   if (!(error instanceof DecodeError)) return error;
-  const place = { directory: disk.path, file: file.name };
-  return logDamaged(place, error.message, `the snapshot at entry ${index}`);
+  const location = { directory: disk.path, file: file.name };
+  return logDamaged(location, error.message, `the snapshot at entry ${index}`);
 }
 
 /** Allocates memory for a chunk of this length. The receiver of the chunk owns it. */

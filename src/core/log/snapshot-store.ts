@@ -23,7 +23,7 @@ import {
   type TakeMemory,
   verifySnapshot,
 } from './snapshot-reader.ts';
-import { publish, withRoom, writeTemporary } from './whole-file.ts';
+import { publish, retryWhileFull, writeTemporary } from './whole-file.ts';
 
 /** Bytes compressed at a time, at most one LZ4 block, so that other work can run in between. */
 const PIECE_BYTES = 128 * 1024;
@@ -42,14 +42,14 @@ export class SnapshotStore {
   /** Names of the snapshots that are being read, one for each reader. */
   readonly #readers: string[] = [];
   /** Cached results of verifying snapshots: true = intact. */
-  readonly #isSound = new WeakMap<StoredSnapshot, boolean>();
+  readonly #isIntact = new WeakMap<StoredSnapshot, boolean>();
 
   constructor(disk: Disk, loaded: LoadedDirectory, removeOld: RemoveOld) {
     this.#disk = disk;
     this.#removeOld = removeOld;
     this.stored = [...loaded.snapshots];
     this.#unusable = [...loaded.unusableSnapshots];
-    if (loaded.isSnapshotRead && this.newest !== undefined) this.#isSound.set(this.newest, true);
+    if (loaded.isSnapshotRead && this.newest !== undefined) this.#isIntact.set(this.newest, true);
   }
 
   get newest(): StoredSnapshot | undefined {
@@ -57,14 +57,14 @@ export class SnapshotStore {
   }
 
   get newestVerified(): boolean {
-    return this.newest !== undefined && this.#isSound.get(this.newest) === true;
+    return this.newest !== undefined && this.#isIntact.get(this.newest) === true;
   }
 
   /** Verifies the newest snapshot, once. Returns false if it is damaged or was replaced meanwhile (L10). */
   async verifyNewest(): Promise<boolean> {
     const { newest } = this;
     if (newest === undefined) return false;
-    if (!this.#isSound.has(newest)) this.#isSound.set(newest, await this.#verify(newest));
+    if (!this.#isIntact.has(newest)) this.#isIntact.set(newest, await this.#verify(newest));
     return this.newestVerified;
   }
 
@@ -80,11 +80,11 @@ export class SnapshotStore {
     }
   }
 
-  /** Starts writing a snapshot under a temporary name. `makeRoom` is called to free space if the disk is full. */
+  /** Starts writing a snapshot under a temporary name. `freeSpace` is called to free space if the disk is full. */
   async begin(
     info: SnapshotInfo,
     contentBytes: number,
-    makeRoom: () => Promise<boolean>,
+    freeSpace: () => Promise<boolean>,
   ): Promise<SnapshotFileWriter> {
     // The timestamp only breaks ties between snapshots of the same entry (disk-format.md §1).
     let timestamp = 1n;
@@ -95,14 +95,14 @@ export class SnapshotStore {
     const temporary = TEMPORARY_PREFIX + name;
     const disk = this.#disk;
     await disk.remove(temporary);
-    const output = await withRoom(() => disk.open(temporary, 'create'), makeRoom);
+    const output = await retryWhileFull(() => disk.open(temporary, 'create'), freeSpace);
     const file = { name, term: info.term, index: info.index, timestamp, sizeBytes: 0 };
     return new SnapshotFileWriter(
       disk,
       { ...info, file },
       output,
       contentBytes,
-      makeRoom,
+      freeSpace,
       this.#removeOld,
     );
   }
@@ -166,26 +166,26 @@ export class SnapshotFileWriter {
   readonly #disk: Disk;
   readonly #file: DiskFile;
   readonly #encoder: Lz4FrameEncoder;
-  readonly #makeRoom: () => Promise<boolean>;
+  readonly #freeSpace: () => Promise<boolean>;
   readonly #removeOld: RemoveOld;
   sizeBytes = 0;
   #syncedBytes = 0;
   #state: 'writing' | 'finished' | 'ended' = 'writing';
 
-  /** `makeRoom` is called to free space on a full disk. It returns false if there is nothing left to remove. */
+  /** `freeSpace` is called to free space on a full disk. It returns false if there is nothing left to remove. */
   constructor(
     disk: Disk,
     snapshot: StoredSnapshot,
     file: DiskFile,
     contentBytes: number,
-    makeRoom: () => Promise<boolean>,
+    freeSpace: () => Promise<boolean>,
     removeOld: RemoveOld,
   ) {
     this.#disk = disk;
     this.snapshot = snapshot;
     this.#file = file;
     this.#encoder = new Lz4FrameEncoder(contentBytes);
-    this.#makeRoom = makeRoom;
+    this.#freeSpace = freeSpace;
     this.#removeOld = removeOld;
   }
 
@@ -205,7 +205,7 @@ export class SnapshotFileWriter {
     await this.#file.close();
     const meta = [encodeSnapshotMeta(this.snapshot)];
     const name = snapshotMetaName(this.snapshot.file.name);
-    await withRoom(() => writeTemporary(this.#disk, name, meta), this.#makeRoom);
+    await retryWhileFull(() => writeTemporary(this.#disk, name, meta), this.#freeSpace);
   }
 
   /** Removes the temporary files. Has no effect once the snapshot has been stored. */
@@ -220,7 +220,8 @@ export class SnapshotFileWriter {
   async #put(chunks: readonly Uint8Array[]): Promise<void> {
     const at = this.sizeBytes;
     for (const chunk of chunks) this.sizeBytes += chunk.length;
-    if (chunks.length > 0) await withRoom(() => this.#file.write(at, chunks), this.#makeRoom);
+    if (chunks.length > 0)
+      await retryWhileFull(() => this.#file.write(at, chunks), this.#freeSpace);
     if (this.sizeBytes - this.#syncedBytes < SYNC_BYTES) return;
     this.#syncedBytes = this.sizeBytes;
     await this.#file.sync();

@@ -9,7 +9,7 @@ import {
   U64,
   type Values,
 } from '../../common/wire/index.ts';
-import { ignoreFull, reported } from './errors.ts';
+import { ignoreFull, withDiskErrors } from './errors.ts';
 import { RecordFile } from './record-file.ts';
 
 /** Number of recent starts of the node that the file remembers, each by a random id (a mark). */
@@ -30,9 +30,9 @@ const HISTORY = {
   /** Id of a member whose records show that this directory is outdated, like a restored copy; 0 = none. */
   contradictedBy: U64,
   /** After this node lost entries and was readmitted, its old acknowledgements up to this index no longer count. */
-  forgiven: INTEGER,
+  waivedUpTo: INTEGER,
   /** Highest term and log position among the peers when this node rejoined after a data loss; zeros = no loss. */
-  debt: struct({ term: TERM, lastTerm: TERM, lastIndex: INDEX }),
+  restriction: struct({ term: TERM, lastTerm: TERM, lastIndex: INDEX }),
   /** A random id for each of the node's most recent starts (at most 32), newest last. */
   marks: MARKS,
 };
@@ -55,11 +55,11 @@ export async function loadStarts(disk: Disk, id: NodeId): Promise<StartHistory |
 }
 
 export function loadAnyStarts(disk: Disk): Promise<StoredStarts | undefined> {
-  return reported(START_FILE.load(disk), "reading the node's restart history");
+  return withDiskErrors(START_FILE.load(disk), "reading the node's restart history");
 }
 
 /** Stores the node's start history durably. Returns false if the disk is full. Throws DISK_FAILED. */
 export async function storeStarts(disk: Disk, id: NodeId, starts: StartHistory): Promise<boolean> {
   const writing = START_FILE.store(disk, { ...starts, owner: id }).then(() => true, ignoreFull);
-  return (await reported(writing, "writing the node's restart history")) ?? false;
+  return (await withDiskErrors(writing, "writing the node's restart history")) ?? false;
 }

@@ -119,16 +119,16 @@ export async function writeTemporary(
   }
 }
 
-/** Calls `run`, and retries after a full disk as long as `makeRoom` can free space. */
-export async function withRoom<T>(
+/** Calls `run`, and retries after a full disk as long as `freeSpace` can free space. */
+export async function retryWhileFull<T>(
   run: () => Promise<T>,
-  makeRoom: () => Promise<boolean>,
+  freeSpace: () => Promise<boolean>,
 ): Promise<T> {
   for (;;) {
     try {
       return await run();
     } catch (error) {
-      if (!isFull(error) || !(await makeRoom())) throw error;
+      if (!isFull(error) || !(await freeSpace())) throw error;
     }
   }
 }

@@ -67,7 +67,7 @@ export async function readCommittedLog(
   const last = logIndex(Math.min(marked, applied, after + RUN_ENTRIES_MAX));
   const previousTerm = raft.log.termOf(logIndex(after)) ?? 0;
   const entries =
-    first >= raft.log.hotIndex
+    first >= raft.log.firstCachedIndex
       ? raft.entries(first, last, PIECE_BYTES)
       : await log.readEntries(first, Math.min(last, raft.durability.stored), PIECE_BYTES);
   if (entries.length === 0) return undefined;

@@ -100,8 +100,8 @@ async function votesGranted(
 /** The node had voted for another one in this term, and has forgotten it. */
 function doubt(consensus: Consensus): void {
   consensus.step({ kind: 'quarantine' });
-  const debt = { term: term(5), lastTerm: term(1), lastIndex: logIndex(1) };
-  consensus.step({ kind: 'readmit', debt });
+  const restriction = { term: term(5), lastTerm: term(1), lastIndex: logIndex(1) };
+  consensus.step({ kind: 'readmit', restriction });
 }
 
 test('a vote is sent once it is durable', async () => {

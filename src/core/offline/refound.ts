@@ -10,7 +10,7 @@ import {
   encodeSnapshotHeader,
   snapshotContentBytes,
 } from '../../common/wire/index.ts';
-import { announceRecovery, DirectoryPicture, finishRecovery, openLog } from '../log/index.ts';
+import { DirectoryPicture, finishRecovery, openLog, recordRecovery } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 import { refused } from './survivors.ts';
@@ -68,7 +68,7 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
           donePages += images.length / PAGE_SIZE_BYTES;
           progress(donePages, totalPages);
         }
-        await announceRecovery(disk, index);
+        await recordRecovery(disk, index);
       } catch (error) {
         await writer.abort();
         throw error;

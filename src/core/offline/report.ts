@@ -77,7 +77,7 @@ export async function inspectDirectory(
   const snapshots = await examineSnapshots(disk, listing, loaded?.snapshot?.file.name);
   const segments = isDamaged
     ? await examineSegments(disk, listing, replay.snapshot?.index ?? 0)
-    : soundSegments(content);
+    : intactSegments(content);
   const members = replay.configurations.at(-1)?.members ?? [];
   const problems = isDamaged
     ? [content.damage.message]
@@ -110,7 +110,7 @@ export async function inspectDirectory(
   };
 }
 
-function soundSegments({ loaded }: DirectoryContent): ExaminedFile[] {
+function intactSegments({ loaded }: DirectoryContent): ExaminedFile[] {
   const names = new Map(loaded.cleanup.close.map(({ name, closed }) => [closed.name, name]));
   return loaded.closed.map(({ name, first, last, sizeBytes }) => ({
     name: names.get(name) ?? name,
@@ -136,8 +136,8 @@ async function problemsOf(
         `${REST_ADVICE}`,
     );
   }
-  const newBeginning = await loadRecovery(disk);
-  if (newBeginning > 0 && newBeginning === loaded.snapshot?.index) return [INTERRUPTED];
+  const recoveryIndex = await loadRecovery(disk);
+  if (recoveryIndex > 0 && recoveryIndex === loaded.snapshot?.index) return [INTERRUPTED];
   if (owner === undefined) return problems;
   if (loaded.lastIndex === 0) {
     if (!owner.isWaiting) problems.push(`${LOST}. ${REPLACEMENT_ADVICE}`);

@@ -37,13 +37,13 @@ export function newestSurvivor(
       `${name} has the newest log: run quorate recover on that host, with its data directory`,
     );
   }
-  const able = survivors.filter(({ id, ok }) => ok && id !== undefined && voters.includes(id));
+  const intact = survivors.filter(({ id, ok }) => ok && id !== undefined && voters.includes(id));
   // Remote survivors of which only the last term and index are known. They are assumed to be voters.
-  const told = survivors.filter((each) => each.id === undefined && each.dir === undefined);
+  const remote = survivors.filter((each) => each.id === undefined && each.dir === undefined);
   const majority = Math.floor(voters.length / 2) + 1;
-  const left = able.length + told.length;
+  const left = intact.length + remote.length;
   if (left >= majority) {
-    const names = told.map((each) => each.name).join(', ');
+    const names = remote.map((each) => each.name).join(', ');
     const unless =
       names === ''
         ? ''

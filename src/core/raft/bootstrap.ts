@@ -13,5 +13,5 @@ export function bootstrap(raft: RaftState): void {
   if (raft.term < FIRST_TERM) raft.setTerm(FIRST_TERM, 0n);
   const data = encodeConfiguration({ members: [{ id, address, role: 'voter' }] });
   raft.append({ term: FIRST_TERM, type: 'configuration', data });
-  raft.hurryElection();
+  raft.shortenElectionTimeout();
 }

@@ -45,7 +45,7 @@ class Lagging {
     for (let i = 0; i < entries; i++) this.propose();
     this.pass(100);
     expect(leader.raft?.commit).toBe(leader.raft?.log.lastIndex);
-    expect(leader.raft?.log.hotIndex).toBe((leader.raft?.log.lastIndex ?? 0) - 19);
+    expect(leader.raft?.log.firstCachedIndex).toBe((leader.raft?.log.lastIndex ?? 0) - 19);
   }
 
   propose(): void {
@@ -106,7 +106,7 @@ test('a follower that lags behind gets entries that are only on disk, and then c
   run.return();
   const [fetch] = leader.fetches;
   expect(fetch).toMatchObject({ to: behind.id, first: behind.disk.entries.length + 1 });
-  expect(fetch.last).toBe((leader.raft?.log.hotIndex ?? 0) - 1);
+  expect(fetch.last).toBe((leader.raft?.log.firstCachedIndex ?? 0) - 1);
   // While the disk reads, the other follower is served, and no second read is requested.
   run.propose();
   run.pass(500);
@@ -218,7 +218,7 @@ test('entries that a leader commits before its disk has them leave memory when t
   run.pass(200);
   expect(leader.raft?.commit).toBe(leader.raft?.log.lastIndex);
   while (cluster.persist(leader));
-  expect(leader.raft?.log.hotIndex).toBe(leader.raft?.log.lastIndex);
+  expect(leader.raft?.log.firstCachedIndex).toBe(leader.raft?.log.lastIndex);
 });
 
 test('the next tick after a promotion starts is not in the past', () => {

@@ -6,7 +6,7 @@ import {
   type NodeId,
 } from '../../common/base/index.ts';
 
-interface Known {
+interface IndexedConfiguration {
   readonly index: LogIndex;
   readonly configuration: Configuration;
 }
@@ -23,9 +23,9 @@ export function hasQuorum(voters: readonly NodeId[], has: (id: NodeId) => boolea
  * `#known` is sorted by log index, and only its first configuration is committed.
  */
 export class ConfigurationHistory {
-  #known: Known[] = [];
+  #known: IndexedConfiguration[] = [];
   /** Committed configurations that others have replaced since the last snapshot. */
-  #replaced: Known[] = [];
+  #replaced: IndexedConfiguration[] = [];
   /** Ids of the voters in the current configuration. Only this class may change `voters` and `committed`. */
   voters: readonly NodeId[] = [];
   committed = true;
@@ -55,7 +55,7 @@ export class ConfigurationHistory {
   }
 
   /** Returns the configuration that was in force at a committed index; undefined if it is no longer remembered. */
-  at(index: LogIndex): Known | undefined {
+  at(index: LogIndex): IndexedConfiguration | undefined {
     return [...this.#replaced, ...this.#known].findLast((known) => known.index <= index);
   }
 
@@ -80,7 +80,7 @@ export class ConfigurationHistory {
    * Whether a node may stand for election: a voter, or one whose demotion or removal is not committed yet. Such a node
    * may have the only log that can win an election (thesis §4.2.2).
    */
-  mayStand(id: NodeId): boolean {
+  mayBeCandidate(id: NodeId): boolean {
     const members = this.#known.flatMap(({ configuration }) => configuration.members);
     return members.some((member) => member.id === id && member.role === 'voter');
   }

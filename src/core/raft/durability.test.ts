@@ -6,9 +6,9 @@ const index = (value: number): LogIndex => value as LogIndex;
 
 test('completing a write also completes all earlier ones', () => {
   const durability = new Durability(index(2));
-  durability.handOut(3, false);
-  durability.handOut(0, true);
-  const third = durability.handOut(7, false);
+  durability.issue(3, false);
+  durability.issue(0, true);
+  const third = durability.issue(7, false);
   expect(durability.metadataDurable).toBe(false);
   expect(durability.completed(third)).toBe(true);
   expect([durability.stored, durability.metadataDurable]).toEqual([7, true]);
@@ -16,10 +16,10 @@ test('completing a write also completes all earlier ones', () => {
 
 test('completing a truncated write does not complete its replacement (R5)', () => {
   const durability = new Durability(index(2));
-  const old = durability.handOut(5, false);
+  const old = durability.issue(5, false);
   durability.truncate(index(4));
   expect(durability.truncateFrom).toBe(4);
-  const replacement = durability.handOut(6, false);
+  const replacement = durability.issue(6, false);
   durability.completed(old);
   expect(durability.stored).toBe(3);
   durability.completed(replacement);
@@ -29,23 +29,23 @@ test('completing a truncated write does not complete its replacement (R5)', () =
 test('truncating durable entries makes them no longer durable', () => {
   const durability = new Durability(index(9));
   durability.truncate(index(5));
-  expect([durability.stored, durability.handedOut, durability.truncateFrom]).toEqual([4, 4, 5]);
+  expect([durability.stored, durability.issued, durability.truncateFrom]).toEqual([4, 4, 5]);
 });
 
 test('a write of term and vote alone leaves a truncation pending', () => {
   const durability = new Durability(index(9));
   durability.truncate(index(5));
-  durability.handOut(0, true);
+  durability.issue(0, true);
   expect(durability.truncateFrom).toBe(5);
 });
 
 test('a failed write and all later ones must be repeated, earlier ones still complete', () => {
   const durability = new Durability(index(2));
-  const first = durability.handOut(3, false);
-  const second = durability.handOut(4, true);
-  durability.handOut(5, false);
+  const first = durability.issue(3, false);
+  const second = durability.issue(4, true);
+  durability.issue(5, false);
   durability.failed(second);
-  expect([durability.handedOut, durability.truncateFrom]).toEqual([3, 4]);
+  expect([durability.issued, durability.truncateFrom]).toEqual([3, 4]);
   expect(durability.metadataDirty).toBe(true);
   durability.completed(first);
   expect(durability.stored).toBe(3);
@@ -53,14 +53,14 @@ test('a failed write and all later ones must be repeated, earlier ones still com
 
 test('a write that completes after a snapshot was installed does not change the durable index', () => {
   const durability = new Durability(index(2));
-  const ticket = durability.handOut(50, false);
+  const ticket = durability.issue(50, false);
   durability.reset(index(20));
   durability.completed(ticket);
-  expect([durability.stored, durability.handedOut]).toEqual([20, 20]);
+  expect([durability.stored, durability.issued]).toEqual([20, 20]);
 });
 
 test('writing entries twice, or completing an unknown ticket, fails an assertion', () => {
   const durability = new Durability(index(2));
-  expect(() => durability.handOut(2, false)).toThrow('twice');
+  expect(() => durability.issue(2, false)).toThrow('twice');
   expect(() => durability.completed(1)).toThrow('never started');
 });

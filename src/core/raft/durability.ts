@@ -1,7 +1,7 @@
 import { assert, type LogIndex } from '../../common/base/index.ts';
 
 /** A batch of disk writes (log entries, term and vote) that was issued and has not finished. */
-interface Batch {
+interface PendingWrite {
   readonly ticket: number;
   /** Last log index that the batch appends; 0 = it appends nothing. A truncation of the log lowers this index. */
   end: number;
@@ -10,15 +10,15 @@ interface Batch {
 /**
  * Tracks which log entries, term and vote are durable, and which are being written. Truncating the log also shortens
  * the writes in flight, so that finishing one does not mark the replacement entries as durable. Invariant: stored ≤
- * handedOut ≤ last index of the log.
+ * issued ≤ last index of the log.
  */
 export class Durability {
-  /** Highest log index that is durable on this node. Only this class may change `stored` and `handedOut`. */
+  /** Highest log index that is durable on this node. Only this class may change `stored` and `issued`. */
   stored: LogIndex;
   /** Highest index that is durable or being written. */
-  handedOut: LogIndex;
+  issued: LogIndex;
   #ticket = 0;
-  #inFlight: Batch[] = [];
+  #inFlight: PendingWrite[] = [];
   /** Id of the newest unfinished disk write that includes the term and vote; 0 = none. */
   #metadataTicket = 0;
   /** True if the term or vote has changed and no write has been issued for it yet. */
@@ -28,7 +28,7 @@ export class Durability {
 
   constructor(stored: LogIndex) {
     this.stored = stored;
-    this.handedOut = stored;
+    this.issued = stored;
   }
 
   get metadataDurable(): boolean {
@@ -36,12 +36,12 @@ export class Durability {
   }
 
   /** Registers a disk write of the entries up to index `end` (0 = no entries). Returns the write's id, its ticket. */
-  handOut(end: number, metadata: boolean): number {
-    assert(end === 0 || end > this.handedOut, 'the same log entries were queued for writing twice');
+  issue(end: number, metadata: boolean): number {
+    assert(end === 0 || end > this.issued, 'the same log entries were queued for writing twice');
     this.#ticket++;
     this.#inFlight.push({ ticket: this.#ticket, end });
     if (end > 0) {
-      this.handedOut = end as LogIndex;
+      this.issued = end as LogIndex;
       this.truncateFrom = undefined;
     }
     if (metadata) {
@@ -75,16 +75,16 @@ export class Durability {
       this.metadataDirty = true;
     }
     this.#inFlight = kept;
-    this.handedOut = Math.max(this.stored, ...kept.map(({ end }) => end)) as LogIndex;
+    this.issued = Math.max(this.stored, ...kept.map(({ end }) => end)) as LogIndex;
     // The failed write may have been carried out in part, so the next write first truncates what it left.
-    this.truncateFrom = (this.handedOut + 1) as LogIndex;
+    this.truncateFrom = (this.issued + 1) as LogIndex;
   }
 
   /** Called when the log in memory is truncated from index `from` on (R5). */
   truncate(from: LogIndex): void {
     const end = (from - 1) as LogIndex;
-    if (end >= this.handedOut) return;
-    this.handedOut = end;
+    if (end >= this.issued) return;
+    this.issued = end;
     if (this.stored > end) this.stored = end;
     for (const batch of this.#inFlight) if (batch.end > end) batch.end = end;
     if (this.truncateFrom === undefined || from < this.truncateFrom) this.truncateFrom = from;
@@ -94,7 +94,7 @@ export class Durability {
   reset(index: LogIndex): void {
     for (const batch of this.#inFlight) batch.end = 0;
     this.stored = index;
-    this.handedOut = index;
+    this.issued = index;
     this.truncateFrom = undefined;
   }
 }

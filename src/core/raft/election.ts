@@ -14,16 +14,16 @@ import { type Candidacy, NOBODY, type RaftState } from './state.ts';
 /** A node does not campaign during a log write or snapshot install: its disk is slow, or its log about to change. */
 export function mayCampaign(raft: RaftState): boolean {
   return (
-    raft.configurations.mayStand(raft.id) &&
+    raft.configurations.mayBeCandidate(raft.id) &&
     !raft.quarantined &&
     raft.installation === undefined &&
     raft.durability.stored === raft.log.lastIndex &&
-    raft.settlesDebt(raft.log.lastTerm, raft.log.lastIndex)
+    raft.meetsRestriction(raft.log.lastTerm, raft.log.lastIndex)
   );
 }
 
 export function onElectionTimeout(raft: RaftState): void {
-  raft.redrawElection();
+  raft.randomizeElectionTimer();
   // A candidate votes for itself, which a lease from before the restart may forbid.
   if (raft.now >= raft.noVoteUntil && mayCampaign(raft)) campaign(raft, false);
 }
@@ -32,7 +32,7 @@ export function onElectionTimeout(raft: RaftState): void {
 export function campaign(raft: RaftState, disrupt: boolean): void {
   const wasCandidate = raft.role === 'candidate';
   raft.role = 'candidate';
-  raft.redrawElection();
+  raft.randomizeElectionTimer();
   raft.setLeader(NOBODY);
   const phase = disrupt || raft.isOnlyVoter ? 'vote' : 'pre-vote';
   startPhase(raft, phase, disrupt, new Set());
@@ -70,7 +70,7 @@ function countVotes(raft: RaftState, candidacy: Candidacy): void {
   const { voters } = raft.configurations;
   if (!hasQuorum(voters, (id) => candidacy.granted.has(id))) return;
   if (candidacy.phase === 'pre-vote') {
-    raft.redrawElection();
+    raft.randomizeElectionTimer();
     startPhase(raft, 'vote', candidacy.disrupt, candidacy.answeredPreVote);
   } else if (candidacy.granted.has(raft.id)) becomeLeader(raft);
 }
@@ -90,15 +90,15 @@ export function countOwnVote(raft: RaftState, candidacy: Candidacy): void {
 function leaderIsAlive(raft: RaftState): boolean {
   if (raft.role === 'leader') return true;
   if (raft.now < raft.noVoteUntil) return true;
-  return raft.now - raft.leaderHeardAt < raft.leaderCountsMs;
+  return raft.now - raft.leaderHeardAt < raft.leaderAliveMs;
 }
 
 /** Whether to grant a vote (thesis §3.4, §3.6.1). The caller has already ruled out reasons to ignore the request. */
-function deservesVote(raft: RaftState, request: RequestVote): boolean {
+function shouldGrantVote(raft: RaftState, request: RequestVote): boolean {
   if (request.term < raft.term) return false;
-  // A node that lost data may have forgotten its votes in terms up to `debt.term`, so it must not vote in them.
-  const isForgone = request.term <= raft.debt.term;
-  const votedForOther = isForgone || (raft.vote !== 0n && raft.vote !== request.candidate);
+  // A node that lost data may have forgotten its votes in terms up to `restriction.term`, so it must not vote in them.
+  const mayHaveVoted = request.term <= raft.restriction.term;
+  const votedForOther = mayHaveVoted || (raft.vote !== 0n && raft.vote !== request.candidate);
   if (!request.preVote && (votedForOther || raft.role === 'leader')) return false;
   // This node votes even if its own configuration does not make it a voter (thesis §4.1). The candidate counts by its
   // own configuration, which may be newer, and might otherwise never find a majority.
@@ -106,11 +106,11 @@ function deservesVote(raft: RaftState, request: RequestVote): boolean {
   // Never vote with an empty log. Nodes catch up before they become voters, so this one has lost its log, perhaps with
   // entries that it had acknowledged (M15).
   if (lastIndex === 0) return false;
-  if (!raft.settlesDebt(request.lastTerm, request.lastIndex)) return false;
-  return hasOwnLog(raft, request);
+  if (!raft.meetsRestriction(request.lastTerm, request.lastIndex)) return false;
+  return isCandidateUpToDate(raft, request);
 }
 
-function hasOwnLog(raft: RaftState, request: RequestVote): boolean {
+function isCandidateUpToDate(raft: RaftState, request: RequestVote): boolean {
   const { lastIndex, lastTerm } = raft.log;
   if (request.lastTerm !== lastTerm) return request.lastTerm > lastTerm;
   return request.lastIndex >= lastIndex;
@@ -120,10 +120,10 @@ function hasOwnLog(raft: RaftState, request: RequestVote): boolean {
  * Called when a peer's address refuses connections, so its process has ended. If the peer was the leader, this node
  * stands for election early, but only after the lease has expired, in case the leader is alive after all (M7).
  */
-export function onGone(raft: RaftState, peer: NodeId): void {
+export function onPeerGone(raft: RaftState, peer: NodeId): void {
   if (raft.role !== 'follower' || raft.leader !== peer) return;
-  raft.leaderCountsMs = raft.hurriedMs;
-  raft.hurryElection();
+  raft.leaderAliveMs = raft.shortTimeoutMs;
+  raft.shortenElectionTimeout();
 }
 
 export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote): void {
@@ -132,11 +132,12 @@ export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote)
   const ordered = request.disrupt && raft.configurations.isMember(from.id);
   if (!raft.quarantined && (ordered || !leaderIsAlive(raft))) {
     if (!request.preVote && request.term > raft.term) becomeFollower(raft, request.term);
-    granted = raft.installation === undefined && deservesVote(raft, request);
+    granted = raft.installation === undefined && shouldGrantVote(raft, request);
     // The candidate's log is behind this node's, so this node campaigns soon: it might win instead. That also holds if
     // its own pre-vote has come too early, and was refused. An election that is under way keeps its time.
     const mayHurry = raft.role === 'follower' || raft.candidacy?.phase === 'pre-vote';
-    if (request.preVote && mayHurry && !hasOwnLog(raft, request)) raft.hurryElection();
+    if (request.preVote && mayHurry && !isCandidateUpToDate(raft, request))
+      raft.shortenElectionTimeout();
   }
   if (granted && !request.preVote) {
     // The candidate seldom has to wait: the same request ends the holder's lease, and the holder's vote is enough.
@@ -146,7 +147,7 @@ export function onRequestVote(raft: RaftState, from: Peer, request: RequestVote)
       return;
     }
     if (raft.vote !== request.candidate) raft.setTerm(raft.term, request.candidate);
-    raft.calmElection();
+    raft.resetElectionTimer();
   }
   // The refusal of a pre-vote with an old term carries the current term, so that the candidate catches up.
   const term = request.preVote && request.term >= raft.term ? request.term : raft.term;

@@ -16,11 +16,12 @@ export const WRITES_LOST =
   'Keep the directory, and save its databases with quorate dump';
 
 /** Terms at or above this value are rejected: a forged term near the largest safe integer would block all elections. */
-export const TERM_END: number = Number.MAX_SAFE_INTEGER - 2 ** 32;
+export const TERM_LIMIT: number = Number.MAX_SAFE_INTEGER - 2 ** 32;
 
 /** Validates a peer's message. Throws DecodeError for a huge term, entry terms out of order, or a bad configuration. */
 export function checkMessage(message: PlainMessage): void {
-  if (message.term >= TERM_END) throw new DecodeError(`the Raft term ${message.term} is too large`);
+  if (message.term >= TERM_LIMIT)
+    throw new DecodeError(`the Raft term ${message.term} is too large`);
   if (message.type !== 'append-entries') return;
   let previous: number = message.previousTerm;
   for (const entry of message.entries) {
@@ -106,7 +107,7 @@ export function onArriving(raft: RaftState, input: EventOf<'arriving'>): void {
   const { from, term, previousIndex } = input;
   if (raft.quarantined || raft.role !== 'follower') return;
   if (term !== raft.term || from.id !== raft.leader) return;
-  raft.calmElection();
+  raft.resetElectionTimer();
   raft.leaderHeardAt = raft.now;
   if (previousIndex !== 1) respond(raft, from, 1);
 }
@@ -132,7 +133,7 @@ function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): 
 }
 
 /** Advances a follower's commit index to one that a local client has learned from the leader and passed on. */
-export function onTold(raft: RaftState, { term, commit }: EventOf<'told'>): void {
+export function onCommitLearned(raft: RaftState, { term, commit }: EventOf<'told'>): void {
   if (raft.role !== 'follower' || term !== raft.term) return;
   if (commit > raft.leaderCommit) raft.leaderCommit = commit;
   followCommit(raft);

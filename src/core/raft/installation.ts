@@ -38,7 +38,7 @@ export function onInstallFinished(raft: RaftState, ok: boolean): void {
   const { installation } = raft;
   if (installation === undefined) return;
   raft.installation = undefined;
-  raft.calmElection();
+  raft.resetElectionTimer();
   const { from, snapshot } = installation;
   if (ok) adopt(raft, snapshot);
   const current = raft.role === 'follower' && raft.leader === from.id;
@@ -58,7 +58,7 @@ function adopt(raft: RaftState, snapshot: SnapshotInfo): void {
   raft.configurations.reset(configurationIndex, configuration);
   raft.commit = index;
   raft.verified = 0 as LogIndex;
-  raft.tellConfiguration();
+  raft.emitConfiguration();
 }
 
 /** Records a new local snapshot, and drops the entries that it covers from memory, except for the last `trailing`. */

@@ -10,13 +10,13 @@ export class Leadership {
   /** Index of this leader's first entry. Older entries are committed only together with it (thesis §3.6.2). */
   readonly firstIndex: LogIndex;
   /** When this node was elected, or last resumed from a process pause. Followers' silence counts only from then. */
-  listensSince: number;
+  silenceCountsFrom: number;
   /** When this node last checked that it still reaches a majority, and when it does so again. */
   checkedAt: number;
   checkAt: number;
   /** Deadline for sending a new commit index to idle followers. Infinity = no separate message is needed for it. */
   noticeAt = Number.POSITIVE_INFINITY;
-  readonly reads = new ReadRounds();
+  readonly reads = new PendingReads();
   /** The leader lease: no other node can lead before `until`, as long as the configuration stays the same. */
   lease: { readonly until: number; readonly configurationIndex: LogIndex } | undefined;
   /** The caller's id for the membership change that is in the log but not committed yet. */
@@ -25,11 +25,11 @@ export class Leadership {
   /** Nodes that a TimeoutNow may still reach, with the log index it names. No lease is valid while any exist (M7). */
   readonly timeoutNow = new Map<NodeId, LogIndex>();
 
-  constructor(firstIndex: LogIndex, now: number, patienceMs: number) {
+  constructor(firstIndex: LogIndex, now: number, backedOffTimeoutMs: number) {
     this.firstIndex = firstIndex;
-    this.listensSince = now;
+    this.silenceCountsFrom = now;
     this.checkedAt = now;
-    this.checkAt = now + patienceMs;
+    this.checkAt = now + backedOffTimeoutMs;
   }
 }
 
@@ -45,7 +45,7 @@ export function extendLease(
 }
 
 /** A read round: asks the voters whether this node still leads. It serves all reads waiting when it was sent. */
-export interface Round {
+export interface ReadRound {
   readonly number: number;
   /** The commit index when this leadership check began. The reads that wait for the check must see at least this. */
   readonly index: LogIndex;
@@ -57,17 +57,17 @@ export interface Round {
 }
 
 /** Reads that wait for a proof that this node still leads (M6). */
-export class ReadRounds {
+export class PendingReads {
   waiting: number[] = [];
   askedAt = Number.NEGATIVE_INFINITY;
-  readonly inFlight: Round[] = [];
+  readonly inFlight: ReadRound[] = [];
   /** When a leadership check was last sent. Starts at −∞, so that a new leader sends its first check at once. */
   sentAt = Number.NEGATIVE_INFINITY;
   /** Number and time of the last leadership check that went to all voters. Most checks go to just a quorum. */
   sentToAll = 0;
   sentToAllAt = Number.NEGATIVE_INFINITY;
   /** The quorum of voters that answered the last full leadership check first. The next checks go only to them. */
-  quick: ReadonlySet<NodeId> = new Set();
+  fastestQuorum: ReadonlySet<NodeId> = new Set();
 }
 
 /** A member that is catching up with the log before it becomes a voter (thesis §4.2.1). */

@@ -71,7 +71,7 @@ test('the log tail behaves like an array whose first elements were dropped', () 
         } else if (step.kind === 'cool') {
           const committed = Math.max(snapshot, model.length - 2);
           while (bytesFrom(hot) > step.at && hot <= committed) hot++;
-          tail.cool(step.at, committed);
+          tail.evict(step.at, committed);
         } else if (step.kind === 'reset') {
           const term = ((model.at(-1)?.term ?? 1) + 1) as Term;
           for (let i = 0; i < 3; i++) model.push(entry(term));
@@ -81,13 +81,13 @@ test('the log tail behaves like an array whose first elements were dropped', () 
           tail.reset(index(snapshot), term);
         }
         expect(tail.lastIndex).toBe(model.length);
-        expect([tail.firstIndex, tail.hotIndex]).toEqual([first, hot]);
+        expect([tail.firstIndex, tail.firstCachedIndex]).toEqual([first, hot]);
       }
       for (let i = first; i <= model.length; i++) {
         expect(tail.termOf(index(i))).toBe(model[i - 1].term);
       }
       expect(tail.lastTerm).toBe(model.at(-1)?.term ?? 0);
-      expect(tail.slice(tail.hotIndex, tail.lastIndex)).toEqual(model.slice(hot - 1));
+      expect(tail.slice(tail.firstCachedIndex, tail.lastIndex)).toEqual(model.slice(hot - 1));
       expect(tail.bytes).toBe(bytesFrom(hot));
       expect(tail.termOf(index(snapshot))).toBe(snapshot === 0 ? 0 : model[snapshot - 1].term);
       expect(tail.termOf(index(model.length + 1))).toBeUndefined();

@@ -9,7 +9,7 @@ import {
 const NO_DATA = new Uint8Array(0);
 
 /**
- * The newest part of the log, held in memory. Entries before `hotIndex` keep only their type and term, not their data.
+ * The newest part of the log, held in memory. Entries before `firstCachedIndex` keep only their type and term, not their data.
  *
  * Invariants: no gap from `firstIndex` to `lastIndex`. Terms never decrease, except after dqlite's recovery tool (see
  * `mayFollow`). The term at the last snapshot's index is known even if its entry is not here.
@@ -19,7 +19,7 @@ export class LogTail {
   /** Index of the oldest entry; lastIndex + 1 if there is none. Only this class may change its public fields. */
   firstIndex: LogIndex;
   /** Index of the first entry whose data is in memory; lastIndex + 1 if there is none. */
-  hotIndex: LogIndex;
+  firstCachedIndex: LogIndex;
   lastIndex: LogIndex;
   /** Bytes of entry data in memory. */
   bytes = 0;
@@ -31,14 +31,14 @@ export class LogTail {
     entries: readonly Entry[],
     snapshotIndex: LogIndex,
     snapshotTerm: Term,
-    hotIndex = firstIndex,
+    firstCachedIndex = firstIndex,
   ) {
     assert(
       firstIndex >= 1 && firstIndex <= snapshotIndex + 1,
       'there is a gap between the snapshot and the log',
     );
     this.firstIndex = firstIndex;
-    this.hotIndex = hotIndex;
+    this.firstCachedIndex = firstCachedIndex;
     this.lastIndex = (firstIndex + entries.length - 1) as LogIndex;
     this.#entries = [...entries];
     this.#snapshotIndex = snapshotIndex;
@@ -57,9 +57,9 @@ export class LogTail {
     for (const [i, entry] of this.#entries.entries()) {
       // The type of an entry whose data was never loaded is unknown. With term 1 it may be a configuration written by
       // dqlite's recovery tool, the one case in which terms may fall (see `mayFollow`).
-      const isNamed = this.firstIndex + i < this.hotIndex && entry.term === 1;
+      const mayBeRecovery = this.firstIndex + i < this.firstCachedIndex && entry.term === 1;
       assert(
-        (isNamed || mayFollow(entry, previous)) && entry.term > 0,
+        (mayBeRecovery || mayFollow(entry, previous)) && entry.term > 0,
         'the terms of log entries must not decrease',
       );
       previous = entry.term;
@@ -81,7 +81,7 @@ export class LogTail {
 
   /** Entries `from` to `to`, both included, whose data must be in memory (R10). */
   slice(from: LogIndex, to: LogIndex): Entry[] {
-    assert(from >= this.hotIndex, () => `log entry ${from} is not in memory`);
+    assert(from >= this.firstCachedIndex, () => `log entry ${from} is not in memory`);
     return this.known(from, to);
   }
 
@@ -96,7 +96,7 @@ export class LogTail {
 
   /** Returns entries starting at `from`, up to `bytesMax` and `countMax` but at least one. They must be in memory. */
   batch(from: LogIndex, bytesMax: number, countMax: number): Entry[] {
-    assert(from >= this.hotIndex, () => `log entry ${from} is not in memory`);
+    assert(from >= this.firstCachedIndex, () => `log entry ${from} is not in memory`);
     const first = from - this.firstIndex;
     const last = Math.min(this.#entries.length, first + countMax) - 1;
     let end = first;
@@ -117,7 +117,7 @@ export class LogTail {
 
   truncate(from: LogIndex): void {
     assert(
-      from >= this.hotIndex && from <= this.lastIndex + 1,
+      from >= this.firstCachedIndex && from <= this.lastIndex + 1,
       () => `the log cannot be truncated from entry ${from}`,
     );
     const keep = from - this.firstIndex;
@@ -146,19 +146,20 @@ export class LogTail {
     const count = Math.max(0, Math.min(index, this.lastIndex) + 1 - this.firstIndex);
     for (const { data } of this.#entries.splice(0, count)) this.bytes -= data.length;
     this.firstIndex = (this.firstIndex + count) as LogIndex;
-    if (this.hotIndex < this.firstIndex) this.hotIndex = this.firstIndex;
+    if (this.firstCachedIndex < this.firstIndex) this.firstCachedIndex = this.firstIndex;
   }
 
   /** Evicts payloads from memory, oldest first, until `bytesMax` bytes remain. Stops at `index`, which is on disk. */
-  cool(bytesMax: number, index: number): void {
-    while (this.bytes > bytesMax && this.hotIndex <= index) {
-      const position = this.hotIndex - this.firstIndex;
+  evict(bytesMax: number, index: number): void {
+    while (this.bytes > bytesMax && this.firstCachedIndex <= index) {
+      const position = this.firstCachedIndex - this.firstIndex;
       const { term, type, data } = this.#entries[position];
       this.bytes -= data.length;
       const before = this.#entries[position - 1];
-      const isLike = before?.data === NO_DATA && before.term === term && before.type === type;
-      this.#entries[position] = isLike ? before : { term, type, data: NO_DATA };
-      this.hotIndex++;
+      const isSamePlaceholder =
+        before?.data === NO_DATA && before.term === term && before.type === type;
+      this.#entries[position] = isSamePlaceholder ? before : { term, type, data: NO_DATA };
+      this.firstCachedIndex++;
     }
   }
 
@@ -167,7 +168,7 @@ export class LogTail {
     this.bytes = 0;
     this.lastIndex = snapshotIndex;
     this.firstIndex = (snapshotIndex + 1) as LogIndex;
-    this.hotIndex = this.firstIndex;
+    this.firstCachedIndex = this.firstIndex;
     this.#snapshotIndex = snapshotIndex;
     this.#snapshotTerm = snapshotTerm;
   }

@@ -41,11 +41,11 @@ export function startChange(
   if (typeof next === 'string') return next;
   if (change.kind === 'assign' && change.role === 'voter' && mustCatchUp(raft, change.id)) {
     startPromotion(raft, leadership, change, tag);
-  } else if (hasLivingMajority(raft, leadership, next)) {
+  } else if (hasActiveQuorum(raft, leadership, next)) {
     appendConfiguration(raft, leadership, next, tag);
   } else {
     // A new leader may not have heard from all live members yet, so return an error that callers retry.
-    const isEarly = raft.now - leadership.listensSince <= raft.patienceMs;
+    const isEarly = raft.now - leadership.silenceCountsFrom <= raft.backedOffTimeoutMs;
     return isEarly ? 'cannot-change' : 'no-majority';
   }
   return undefined;
@@ -55,11 +55,11 @@ export function startChange(
  * Whether a majority of the configuration's voters has responded since `since`. A change that fails this test, such as
  * removing a live voter of three while another is down, would leave the cluster unable to commit or to undo it.
  */
-export function hasLivingMajority(
+export function hasActiveQuorum(
   raft: RaftState,
   { progress }: Leadership,
   { members }: Configuration,
-  since: number = raft.now - raft.patienceMs,
+  since: number = raft.now - raft.backedOffTimeoutMs,
 ): boolean {
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);
   return hasQuorum(voters, (id) => {
@@ -148,7 +148,7 @@ function isPromotionSilent(raft: RaftState, { promotion, progress }: Leadership)
   // A C node may not answer while it installs a snapshot, so its silence then means nothing.
   if (promoted?.state === 'snapshot') return false;
   const heardAt = Math.max(promotion.since, promoted?.heardAt ?? 0);
-  return raft.now - heardAt > SILENT_TIMEOUTS * raft.patienceMs;
+  return raft.now - heardAt > SILENT_TIMEOUTS * raft.backedOffTimeoutMs;
 }
 
 export function abandonPromotion(raft: RaftState, leadership: Leadership): void {

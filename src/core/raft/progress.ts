@@ -31,7 +31,7 @@ export class Progress implements Follower {
   /** When the newest probe was sent; −∞ = it may be repeated at once. */
   probeSentAt = Number.NEGATIVE_INFINITY;
   /** True once the follower has accepted entries up to the first of this term, which removes any conflicting ones. */
-  clean = false;
+  isConflictFree = false;
   /**
    * Last log index of each unanswered probe, ascending, while the follower may have conflicting entries. Dropping one
    * would credit its answer to a later probe. The list grows by one per election timeout or reconnection.
@@ -48,7 +48,7 @@ export class Progress implements Follower {
   /** Index of the snapshot that is being sent. The transfer is complete once the member acknowledges this index. */
   snapshotIndex = 0 as LogIndex;
   /** When the snapshot was sent completely; undefined while it is being sent. */
-  snapshotHandedAt: number | undefined;
+  snapshotSentAt: number | undefined;
   /** After sending a snapshot to this member has failed, the earliest time for the next attempt. */
   snapshotRetryAt = Number.NEGATIVE_INFINITY;
   /** Last log index, size and send time of each pipelined AppendEntries that the member has not acknowledged yet. */
@@ -82,13 +82,13 @@ export class Progress implements Follower {
     return this.match === lastIndex ? now : this.#inFlight[0]?.at;
   }
 
-  /** Records that a leadership check is sent to the member, so that its answer can reveal lost entries (`isCutAt`). */
-  asks(round: number): void {
+  /** Records that a leadership check is sent to the member, so that its answer can reveal lost entries (`hasLostEntries`). */
+  recordReadRound(round: number): void {
     if (round > this.#asked.round) this.#asked = { round, match: this.match };
   }
 
   /** Whether the member lost entries: it answers a leadership check with a `lastIndex` below what it acknowledged. */
-  isCutAt(lastIndex: LogIndex, round: number): boolean {
+  hasLostEntries(lastIndex: LogIndex, round: number): boolean {
     const { round: asked, match } = this.#asked;
     return round === asked && lastIndex < match && this.state !== 'snapshot';
   }
@@ -97,7 +97,7 @@ export class Progress implements Follower {
   probed(last: LogIndex, now: number): void {
     this.probeEnd = last;
     this.probeSentAt = now;
-    if (this.clean) return;
+    if (this.isConflictFree) return;
     this.#probes.push(last);
     this.#probes.sort((a, b) => a - b);
   }
@@ -156,7 +156,7 @@ export class Progress implements Follower {
     assert(this.next > this.match, "a follower's next index must be above its match index");
     this.state = 'pipeline';
     this.waiting = false;
-    this.clean = true;
+    this.isConflictFree = true;
     this.#probes.length = 0;
     this.#clearWindow();
   }
@@ -168,7 +168,7 @@ export class Progress implements Follower {
     );
     this.state = 'snapshot';
     this.snapshotIndex = index;
-    this.snapshotHandedAt = undefined;
+    this.snapshotSentAt = undefined;
     this.fetching = undefined;
     this.next = (Math.max(this.match, index) + 1) as LogIndex;
     this.#clearWindow();

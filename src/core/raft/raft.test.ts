@@ -176,11 +176,11 @@ test('the tail drops what the snapshot covers, and keeps the data of few entries
   for (let i = 0; i < 98; i++) propose();
   expect([node.raft?.log.firstIndex, node.raft?.commit]).toEqual([1, 100]);
   // No follower lags, so a sixteenth stays: 160 bytes, or 20 entries.
-  expect(node.raft?.log.hotIndex).toBe(81);
+  expect(node.raft?.log.firstCachedIndex).toBe(81);
   cluster.takeSnapshot(node, 30);
   expect(node.raft?.log.firstIndex).toBe(71);
   for (let i = 0; i < 50; i++) propose();
-  expect([node.raft?.log.firstIndex, node.raft?.log.hotIndex]).toEqual([71, 131]);
+  expect([node.raft?.log.firstIndex, node.raft?.log.firstCachedIndex]).toEqual([71, 131]);
   expect(addressOf(1n)).toBe('n1');
 });
 

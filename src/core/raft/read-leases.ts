@@ -12,7 +12,7 @@ const NONE: readonly Member[] = [];
  * Whether this node's state lets it confirm reads together with one other voter. Of three voters, the leader and any
  * follower are a majority. It is the leader's configuration that counts: a demoted follower may not know it yet.
  */
-export function canPair(raft: RaftState): boolean {
+export function canConfirmWithPartner(raft: RaftState): boolean {
   const { configurations, leadership } = raft;
   if (configurations.voters.length !== 3 || raft.quarantined) return false;
   if (leadership === undefined) return raft.leader !== 0n;
@@ -21,7 +21,7 @@ export function canPair(raft: RaftState): boolean {
 
 /** Returns the voters of which any one makes a majority with this node that includes the leader (M25). */
 export function partners(raft: RaftState): readonly Member[] {
-  if (!canPair(raft) || !raft.isVoter) return NONE;
+  if (!canConfirmWithPartner(raft) || !raft.isVoter) return NONE;
   return raft.configurations.current.members.filter(
     ({ id, role }) =>
       role === 'voter' && id !== raft.id && (raft.role === 'leader' || id === raft.leader),
@@ -36,7 +36,7 @@ export function onLeaseRequested(raft: RaftState, peer: NodeId): void {
   if (!partners(raft).some(({ id }) => id === peer)) return;
   const { leadership, leaseHolders } = raft;
   if (leadership === undefined) {
-    raft.calmElection();
+    raft.resetElectionTimer();
     raft.leaderHeardAt = raft.now;
     return;
   }
@@ -51,7 +51,7 @@ export function onLeaseRequested(raft: RaftState, peer: NodeId): void {
 /** Returns when this node's promise to a partner ends. */
 export function promisedUntil(raft: RaftState, peer: NodeId): number {
   if (raft.role === 'leader') return raft.leaseHolders.get(peer) ?? Number.NEGATIVE_INFINITY;
-  return raft.leaderHeardAt + Math.min(raft.hurriedMs, raft.promiseMs);
+  return raft.leaderHeardAt + Math.min(raft.shortTimeoutMs, raft.promiseMs);
 }
 
 /** Takes the lease that a partner has granted. Term and configuration must be the same as when it was requested. */

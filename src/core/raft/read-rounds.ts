@@ -1,13 +1,13 @@
 import { assert } from '../../common/base/index.ts';
 import { hasQuorum } from './configuration-history.ts';
-import { extendLease, type Leadership, type ReadRounds, type Round } from './leader-state.ts';
+import { extendLease, type Leadership, type PendingReads, type ReadRound } from './leader-state.ts';
 import { NONCE_BASE } from './nonce.ts';
 import type { Progress } from './progress.ts';
-import { pushCommit, sendQuestion } from './replication.ts';
+import { pushCommit, sendPing } from './replication.ts';
 import type { RaftState } from './state.ts';
 
-/** A leadership check goes to a quorum first, and to all voters if still unanswered after `heartbeatMs / SOONER`. */
-const SOONER = 10;
+/** A leadership check goes to a quorum first, and to all voters if still unanswered after `heartbeatMs / RESEND_DIVISOR`. */
+const RESEND_DIVISOR = 10;
 
 /** Maximum number of leadership checks in flight. Further reads wait, so that more of them share the next check. */
 const ROUNDS_IN_FLIGHT_MAX = 2;
@@ -27,20 +27,20 @@ export function addRead(raft: RaftState, tag: number): void {
  * quorum that answered fastest last time. It goes to all voters once per heartbeat interval, and when it is resent
  * (`again`).
  */
-function ask(raft: RaftState, leadership: Leadership, again: boolean): void {
+function sendRound(raft: RaftState, leadership: Leadership, again: boolean): void {
   const { reads } = leadership;
   reads.sentAt = raft.now;
   const all = again || raft.now - reads.sentToAllAt >= raft.heartbeatMs;
   if (all) {
     reads.sentToAll = raft.roundsSent;
     reads.sentToAllAt = raft.now;
-    reads.quick = new Set();
+    reads.fastestQuorum = new Set();
   }
   for (const progress of leadership.followers) {
     if (progress.round >= raft.roundsSent || !raft.configurations.isVoter(progress.id)) continue;
-    if (!all && reads.quick.size > 0 && !reads.quick.has(progress.id)) continue;
-    progress.asks(raft.roundsSent);
-    sendQuestion(raft, progress, NONCE_BASE + raft.roundsSent);
+    if (!all && reads.fastestQuorum.size > 0 && !reads.fastestQuorum.has(progress.id)) continue;
+    progress.recordReadRound(raft.roundsSent);
+    sendPing(raft, progress, NONCE_BASE + raft.roundsSent);
   }
 }
 
@@ -68,7 +68,7 @@ export function startRounds(raft: RaftState, leadership: Leadership): void {
     tags,
   });
   if (raft.isOnlyVoter) finishRounds(raft, leadership);
-  else ask(raft, leadership, false);
+  else sendRound(raft, leadership, false);
   // Send the commit index now, since a read on a follower waits until the follower knows it.
   pushCommit(raft, leadership, false);
 }
@@ -87,8 +87,8 @@ export function finishRounds(raft: RaftState, leadership: Leadership): void {
     if (!answered) return;
     reads.inFlight.shift();
     if (round.number === reads.sentToAll) {
-      const quick = leadership.followers.filter((follower) => hasAnswered(follower, round));
-      reads.quick = new Set(quick.map(({ id }) => id));
+      const fastestQuorum = leadership.followers.filter((follower) => hasAnswered(follower, round));
+      reads.fastestQuorum = new Set(fastestQuorum.map(({ id }) => id));
     }
     const { begunAt, configurationIndex } = round;
     extendLease(leadership, begunAt + raft.leaseMs, configurationIndex);
@@ -103,7 +103,7 @@ export function finishRounds(raft: RaftState, leadership: Leadership): void {
   }
 }
 
-function hasAnswered(follower: Progress, round: Round): boolean {
+function hasAnswered(follower: Progress, round: ReadRound): boolean {
   return follower.round >= round.number || follower.match > round.lastIndex;
 }
 
@@ -116,16 +116,16 @@ export function nextRoundAt(raft: RaftState, leadership: Leadership): number {
       : reads.sentAt + raft.heartbeatMs;
   }
   const toAll = reads.sentToAll === raft.roundsSent;
-  return reads.sentAt + (toAll ? raft.heartbeatMs : raft.heartbeatMs / SOONER);
+  return reads.sentAt + (toAll ? raft.heartbeatMs : raft.heartbeatMs / RESEND_DIVISOR);
 }
 
 export function continueRounds(raft: RaftState, leadership: Leadership): void {
   if (raft.now < nextRoundAt(raft, leadership)) return;
-  if (leadership.reads.inFlight.length > 0) ask(raft, leadership, true);
+  if (leadership.reads.inFlight.length > 0) sendRound(raft, leadership, true);
   else startRounds(raft, leadership);
 }
 
-export function failReads(raft: RaftState, reads: ReadRounds): void {
+export function failReads(raft: RaftState, reads: PendingReads): void {
   const tags = [...reads.inFlight.flatMap((round) => round.tags), ...reads.waiting];
   for (const tag of tags) raft.effect({ kind: 'read-failed', tag });
 }

@@ -1,21 +1,21 @@
 import { type AppendEntriesResult, type NodeId, unreachable } from '../../common/base/index.ts';
 import type { EventOf } from './contract.ts';
 import { onRequestVote, onRequestVoteResult, onTimeoutNow } from './election.ts';
-import { onAppendEntries, TERM_END } from './follower.ts';
+import { onAppendEntries, TERM_LIMIT } from './follower.ts';
 import { considerInstall } from './installation.ts';
 import type { Leadership } from './leader-state.ts';
-import { becomeFollower, commitByCounting, hearLeader } from './leadership.ts';
+import { acceptLeader, becomeFollower, commitByCounting } from './leadership.ts';
 import { changeCommitted, promotionProgressed } from './membership.ts';
 import { NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
 import { finishRounds } from './read-rounds.ts';
 import {
-  noticeCommit,
-  onAlive,
   onMatched,
+  onPingResponse,
   onRejected,
   pushCommit,
   replicate,
   restartFollower,
+  scheduleCommitNotice,
 } from './replication.ts';
 import type { RaftState } from './state.ts';
 import { forgetTimeoutNow, transferProgressed } from './transfer.ts';
@@ -31,7 +31,7 @@ export function onReceive(raft: RaftState, event: EventOf<'receive'>): void {
       onRequestVoteResult(raft, from.id, message);
       break;
     case 'append-entries':
-      if (hearLeader(raft, from, message.term, message.previousIndex)) {
+      if (acceptLeader(raft, from, message.term, message.previousIndex)) {
         onAppendEntries(raft, from, message);
       }
       break;
@@ -50,8 +50,8 @@ export function onReceive(raft: RaftState, event: EventOf<'receive'>): void {
 export function onInstallOffered(raft: RaftState, event: EventOf<'install-offered'>): void {
   const { from, message } = event;
   const { term, lastIndex } = message;
-  const isCredible = from.id !== raft.id && term < TERM_END;
-  if (isCredible && hearLeader(raft, from, term, lastIndex)) {
+  const isCredible = from.id !== raft.id && term < TERM_LIMIT;
+  if (isCredible && acceptLeader(raft, from, term, lastIndex)) {
     considerInstall(raft, from, message);
   } else raft.effect({ kind: 'skip-install' });
 }
@@ -69,7 +69,7 @@ function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntrie
   progress.heardAt = raft.now;
   if (result.rejected > NONCE_BASE) {
     const round = result.rejected - NONCE_BASE;
-    if (progress.isCutAt(result.lastIndex, round)) {
+    if (progress.hasLostEntries(result.lastIndex, round)) {
       const { match } = progress;
       raft.effect({ kind: 'forgotten', member: from, lastIndex: result.lastIndex, match });
       restartFollower(raft, leadership, from);
@@ -79,13 +79,13 @@ function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntrie
       progress.round = round;
       finishRounds(raft, leadership);
     }
-    onAlive(raft, progress, result.lastIndex);
+    onPingResponse(raft, progress, result.lastIndex);
   } else if (result.rejected > 0) onRejected(raft, progress, result);
   else {
     if (onMatched(raft, leadership, progress, result.lastIndex)) progressed(raft, leadership);
     if (raft.leadership !== leadership) return;
     replicate(raft, progress);
-    if (progress.commitSent < raft.commit) noticeCommit(raft, leadership);
+    if (progress.commitSent < raft.commit) scheduleCommitNotice(raft, leadership);
   }
 }
 

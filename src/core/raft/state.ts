@@ -10,7 +10,6 @@ import {
 } from '../../common/base/index.ts';
 import { ConfigurationHistory } from './configuration-history.ts';
 import type {
-  Debt,
   Envelope,
   Follower,
   Peer,
@@ -21,6 +20,7 @@ import type {
   RaftRole,
   RaftStart,
   SnapshotInfo,
+  VoteRestriction,
 } from './contract.ts';
 import { Durability } from './durability.ts';
 import type { Leadership } from './leader-state.ts';
@@ -65,12 +65,16 @@ export const NOBODY: Peer = { id: 0n, address: '' };
 /** Payload of a leader's no-op (barrier) entry when it carries no cluster name: 8 zero bytes, as C nodes write. */
 export const PLAIN_BARRIER: Uint8Array = new Uint8Array(8);
 /** When the leader seems dead, the election timeout is shortened, but to no less than this many heartbeat intervals. */
-const HURRIED_HEARTBEATS = 2;
+const SHORT_TIMEOUT_HEARTBEATS = 2;
 /** A shortened election timeout lasts at least this many leader leases, to allow for clocks with different rates. */
-const HURRIED_LEASES = 2;
+const SHORT_TIMEOUT_LEASES = 2;
 /** Maximum factor by which election timeouts grow while elections fail. */
-const PATIENCE_MAX = 8;
-const NO_DEBT: Debt = { term: 0 as Term, lastTerm: 0 as Term, lastIndex: 0 as LogIndex };
+const BACKOFF_MAX = 8;
+const NO_RESTRICTION: VoteRestriction = {
+  term: 0 as Term,
+  lastTerm: 0 as Term,
+  lastIndex: 0 as LogIndex,
+};
 
 /** The Raft state of one node, and the basic operations on it. The protocol's rules are in the neighbouring modules. */
 export class RaftState {
@@ -83,7 +87,7 @@ export class RaftState {
   readonly tailBytes: number;
   readonly #recentBytes: number;
   quarantined: boolean;
-  debt: Debt;
+  restriction: VoteRestriction;
   readonly random: Random;
 
   now: number;
@@ -95,7 +99,7 @@ export class RaftState {
   leaderAddress = '';
   leaderHeardAt = Number.NEGATIVE_INFINITY;
   /** How long the leader counts as alive after it was last heard. */
-  leaderCountsMs: number;
+  leaderAliveMs: number;
 
   readonly log: LogTail;
   readonly configurations: ConfigurationHistory;
@@ -105,10 +109,10 @@ export class RaftState {
 
   readonly #startTerm: Term;
   /** Time from which the election timeout is counted. */
-  electionClock: number;
-  electionTimeout: number;
+  electionTimerStart: number;
+  randomizedTimeoutMs: number;
   /** Shorter election timeout for when the leader is probably dead. Longer than any remaining lease (M7). */
-  readonly hurriedMs: number;
+  readonly shortTimeoutMs: number;
   /** No vote is granted before this time: another node may hold a lease that this one backed before restarting (M7). */
   readonly noVoteUntil: number;
   /**
@@ -181,35 +185,37 @@ export class RaftState {
     this.commit = state?.index ?? (0 as LogIndex);
     this.durability = new Durability(this.log.lastIndex);
     this.configurations = this.#loadConfigurations(state);
-    this.leaderCountsMs = start.electionTimeoutMs;
-    this.hurriedMs = Math.min(
+    this.leaderAliveMs = start.electionTimeoutMs;
+    this.shortTimeoutMs = Math.min(
       start.electionTimeoutMs,
-      Math.max(HURRIED_HEARTBEATS * start.heartbeatMs, HURRIED_LEASES * start.leaseMs),
+      Math.max(SHORT_TIMEOUT_HEARTBEATS * start.heartbeatMs, SHORT_TIMEOUT_LEASES * start.leaseMs),
     );
     const mayHaveAnswered = this.log.lastIndex > 0 && !this.isOnlyVoter;
     // The last process may have run with other timers, so wait for the longest promise that it can have made.
-    const noVoteMs = mayHaveAnswered ? Math.max(this.hurriedMs, this.promiseMs) : 0;
+    const noVoteMs = mayHaveAnswered ? Math.max(this.shortTimeoutMs, this.promiseMs) : 0;
     this.noVoteUntil = start.now + noVoteMs;
     // The first timeout is short, since all members may have started at once. If a leader is alive, it reaches this
     // node before the timeout, or the other nodes refuse the vote.
-    this.electionClock = start.now;
-    this.electionTimeout =
-      Math.max(this.hurriedMs, noVoteMs) + this.hurriedMs * this.random.float();
-    this.debt = start.debt ?? NO_DEBT;
-    this.forgoVote(this.debt.term);
+    this.electionTimerStart = start.now;
+    this.randomizedTimeoutMs =
+      Math.max(this.shortTimeoutMs, noVoteMs) + this.shortTimeoutMs * this.random.float();
+    this.restriction = start.restriction ?? NO_RESTRICTION;
+    this.forfeitVote(this.restriction.term);
   }
 
   /** Uses up this node's vote in `term` on itself, since it may have voted for another and lost the record of it. */
-  forgoVote(term: Term): void {
+  forfeitVote(term: Term): void {
     if (term > this.term || (term === this.term && term > 0 && this.vote === 0n)) {
       this.setTerm(term, this.id);
     }
   }
 
   /** Whether a log with this last entry contains all that this node acknowledged before it lost data (M19). */
-  settlesDebt(lastTerm: Term, lastIndex: LogIndex): boolean {
-    const { debt } = this;
-    return lastTerm === debt.lastTerm ? lastIndex >= debt.lastIndex : lastTerm > debt.lastTerm;
+  meetsRestriction(lastTerm: Term, lastIndex: LogIndex): boolean {
+    const { restriction } = this;
+    return lastTerm === restriction.lastTerm
+      ? lastIndex >= restriction.lastIndex
+      : lastTerm > restriction.lastTerm;
   }
 
   #loadConfigurations(state: SnapshotInfo | undefined): ConfigurationHistory {
@@ -243,36 +249,37 @@ export class RaftState {
    * The current election timeout, which is also how long a leader may go without a majority. It doubles with each term
    * that commits nothing, so slow nodes can elect a leader. Failed pre-votes start no term, so they do not increase it.
    */
-  get patienceMs(): number {
+  get backedOffTimeoutMs(): number {
     // Count failed terms from the last term that committed an entry, or from the term at startup if that is later.
-    const led = Math.max(this.#startTerm, this.log.termOf(this.commit) ?? 0);
-    const factor = 2 ** Math.max(0, this.term - led - 1);
-    return this.electionTimeoutMs * Math.min(PATIENCE_MAX, factor);
+    const lastWorkingTerm = Math.max(this.#startTerm, this.log.termOf(this.commit) ?? 0);
+    const factor = 2 ** Math.max(0, this.term - lastWorkingTerm - 1);
+    return this.electionTimeoutMs * Math.min(BACKOFF_MAX, factor);
   }
 
   #drawElectionTimeout(): number {
-    return this.patienceMs * (1 + this.random.float());
+    return this.backedOffTimeoutMs * (1 + this.random.float());
   }
 
-  redrawElection(): void {
-    this.electionClock = this.now;
-    this.electionTimeout = this.#drawElectionTimeout();
+  randomizeElectionTimer(): void {
+    this.electionTimerStart = this.now;
+    this.randomizedTimeoutMs = this.#drawElectionTimeout();
   }
 
   /** Restarts the election timeout at full length, because there is a leader or another node may become one. */
-  calmElection(): void {
-    this.electionClock = this.now;
-    this.leaderCountsMs = this.electionTimeoutMs;
-    const { electionTimeout, electionTimeoutMs, patienceMs } = this;
-    const isFull = electionTimeout >= electionTimeoutMs && electionTimeout <= 2 * patienceMs;
-    if (!isFull) this.electionTimeout = this.#drawElectionTimeout();
+  resetElectionTimer(): void {
+    this.electionTimerStart = this.now;
+    this.leaderAliveMs = this.electionTimeoutMs;
+    const { randomizedTimeoutMs, electionTimeoutMs, backedOffTimeoutMs } = this;
+    const isFull =
+      randomizedTimeoutMs >= electionTimeoutMs && randomizedTimeoutMs <= 2 * backedOffTimeoutMs;
+    if (!isFull) this.randomizedTimeoutMs = this.#drawElectionTimeout();
   }
 
   /** Shortens the election timeout. Hearing from a leader or granting a vote restores its full length. */
-  hurryElection(): void {
-    const from = Math.max(this.now, this.leaderHeardAt + this.leaderCountsMs, this.noVoteUntil);
-    const timeout = from - this.electionClock + this.random.float() * this.hurriedMs;
-    this.electionTimeout = Math.min(this.electionTimeout, timeout);
+  shortenElectionTimeout(): void {
+    const from = Math.max(this.now, this.leaderHeardAt + this.leaderAliveMs, this.noVoteUntil);
+    const timeout = from - this.electionTimerStart + this.random.float() * this.shortTimeoutMs;
+    this.randomizedTimeoutMs = Math.min(this.randomizedTimeoutMs, timeout);
   }
 
   effect(effect: RaftEffect): void {
@@ -321,7 +328,7 @@ export class RaftState {
     const index = this.log.append(entry);
     if (entry.type === 'configuration') {
       this.configurations.append(index, decodeConfiguration(entry.data));
-      this.tellConfiguration();
+      this.emitConfiguration();
     }
     return index;
   }
@@ -335,10 +342,10 @@ export class RaftState {
     assert(this.role !== 'leader', 'a leader must not truncate its log');
     this.log.truncate(from);
     this.durability.truncate(from);
-    if (this.configurations.truncate(from)) this.tellConfiguration();
+    if (this.configurations.truncate(from)) this.emitConfiguration();
   }
 
-  tellConfiguration(): void {
+  emitConfiguration(): void {
     const { current: configuration, index, committed } = this.configurations;
     this.effect({ kind: 'configuration', configuration, index, committed });
   }
@@ -354,46 +361,46 @@ export class RaftState {
     this.commit = index;
     this.effect({ kind: 'commit', first, entries: this.log.known(first, index) });
     if (!this.configurations.committed && this.configurations.commit(index)) {
-      this.tellConfiguration();
+      this.emitConfiguration();
     }
   }
 
   /** Adds this step's disk writes to `operations`. Returns the id (ticket) of that batch, or 0 if it is empty. */
-  #handOut(operations: PersistOperation[]): number {
+  #issueWrites(operations: PersistOperation[]): number {
     const { durability, log } = this;
     // Append no entries while a snapshot is being installed, because the log on disk is about to be replaced.
-    const appends = log.lastIndex > durability.handedOut && this.installation === undefined;
+    const appends = log.lastIndex > durability.issued && this.installation === undefined;
     // Write term and vote only if they changed, not for each answer that waits for them. Otherwise heartbeats would
     // queue writes faster than a slow disk finishes them, and no answer would ever be sent.
     const metadata = durability.metadataDirty;
     if (metadata) operations.push({ kind: 'metadata', term: this.term, vote: this.vote });
     if (appends) {
-      const first = (durability.handedOut + 1) as LogIndex;
+      const first = (durability.issued + 1) as LogIndex;
       const from = durability.truncateFrom;
       if (from !== undefined) operations.push({ kind: 'truncate', from });
       operations.push({ kind: 'append', first, entries: log.slice(first, log.lastIndex) });
     }
     if (operations.length === 0) return 0;
-    return durability.handOut(appends ? log.lastIndex : 0, metadata);
+    return durability.issue(appends ? log.lastIndex : 0, metadata);
   }
 
   /**
    * Frees the data of committed entries, which only lagging followers need and which can be reread from disk. If no
    * follower lags, only a small amount is kept, for use after the next election.
    */
-  #coolLog(): void {
+  #evictEntries(): void {
     const index = Math.min(this.commit, this.durability.stored);
     let everywhere = index;
     for (const { match } of this.leadership?.followers ?? NONE) {
       everywhere = Math.min(everywhere, match);
     }
-    this.log.cool(this.#recentBytes, everywhere);
-    this.log.cool(this.tailBytes, index);
+    this.log.evict(this.#recentBytes, everywhere);
+    this.log.evict(this.tailBytes, index);
   }
 
   /** Ends a step and returns what the caller must do (R4). */
   takeOutput(nextTick: number): RaftOutput {
-    if (this.log.bytes > this.#recentBytes) this.#coolLog();
+    if (this.log.bytes > this.#recentBytes) this.#evictEntries();
     let persist: readonly PersistOperation[] = NONE;
     let ticket = 0;
     if (this.failure !== undefined) {
@@ -401,9 +408,9 @@ export class RaftState {
       this.#sendAfter = [];
     } else if (this.persistRetryAt > this.now) {
       this.#sendAfter = [];
-    } else if (this.durability.metadataDirty || this.log.lastIndex > this.durability.handedOut) {
+    } else if (this.durability.metadataDirty || this.log.lastIndex > this.durability.issued) {
       const operations: PersistOperation[] = [];
-      ticket = this.#handOut(operations);
+      ticket = this.#issueWrites(operations);
       if (ticket > 0) persist = operations;
     }
     const [send, sendAfter, effects] = [this.#send, this.#sendAfter, this.#effects];

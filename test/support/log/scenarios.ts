@@ -226,7 +226,7 @@ const FULL_DISKS: readonly Scenario[] = [
     run: async (driver) => {
       await driver.snapshot(driver.lastIndex, 100);
       await driver.persist([8]);
-      await driver.log.makeRoom();
+      await driver.log.freeSpace();
       await driver.persist([16]);
     },
   },

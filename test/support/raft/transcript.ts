@@ -142,12 +142,12 @@ export class Transcript {
     },
     readmit: ({ plain: [id], named }) => {
       const [lastIndex, lastTerm] = (named.get('last') ?? '').split('/').map(Number);
-      const debt = {
+      const restriction = {
         term: Number(named.get('term')) as Term,
         lastIndex: lastIndex as LogIndex,
         lastTerm: lastTerm as Term,
       };
-      this.#cluster.step(this.#node(id), { kind: 'readmit', debt });
+      this.#cluster.step(this.#node(id), { kind: 'readmit', restriction });
     },
     snapshot: ({ plain: [id], named }) => {
       const trailing = Number(named.get('trailing') ?? 0);

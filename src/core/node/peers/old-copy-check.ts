@@ -6,7 +6,7 @@ import {
   type Timer,
 } from '../../../common/base/index.ts';
 import { ABILITIES, type WhoAnswer, type WhoQuestion } from '../../../common/wire/index.ts';
-import type { Debt } from '../../raft/index.ts';
+import type { VoteRestriction } from '../../raft/index.ts';
 import { FIRST_RESTORED_INDEX } from '../founded-directory.ts';
 import type { DiallingNode } from './dialler.ts';
 import type { OwnStarts } from './own-starts.ts';
@@ -299,14 +299,14 @@ export class OldCopyCheck {
     const told = others.flatMap((member) => this.#answers.get(member.id) ?? []);
     const voters = others.filter(({ role }) => role === 'voter').map((member) => member.id);
     const newest = told.filter((answer) => voters.includes(answer.id)).reduce(newerLog, told[0]);
-    const debt: Debt = {
+    const restriction: VoteRestriction = {
       term: told.reduce((highest, { term }) => (term > highest ? term : highest), raft.term),
       lastTerm: newest.lastTerm,
       lastIndex: newest.lastIndex,
     };
     this.#settling = true;
     const remembered = told.flatMap((answer) => answer.remembered ?? []);
-    const settled = this.#starts.settle(remembered, debt).then((isStored) => {
+    const settled = this.#starts.settle(remembered, restriction).then((isStored) => {
       this.#settling = false;
       if (!isStored || this.#node.stopping) return;
       this.#isInDoubt = false;
@@ -315,7 +315,7 @@ export class OldCopyCheck {
       logger('info', 'this node has heard from all other members and is no longer quarantined', {
         id,
       });
-      consensus.step({ kind: 'readmit', debt });
+      consensus.step({ kind: 'readmit', restriction });
       // Readmission counts as a restart of this node, so contact all members to let them update their records of it.
       this.#askers.clear();
       this.#askAll();

@@ -1,12 +1,12 @@
 import { type LogIndex, type NodeId, randomId } from '../../../common/base/index.ts';
 import type { Remembered, StartRecord } from '../../../common/wire/index.ts';
 import { loadAnyStarts, type StartHistory, storeStarts } from '../../log/index.ts';
-import type { Debt } from '../../raft/index.ts';
+import type { VoteRestriction } from '../../raft/index.ts';
 import type { NodeContext } from '../context.ts';
 
 type StartingNode = Pick<NodeContext['options'], 'disk' | 'id' | 'random'>;
 
-const NO_DEBT = { term: 0, lastTerm: 0, lastIndex: 0 } as Debt;
+const NO_RESTRICTION = { term: 0, lastTerm: 0, lastIndex: 0 } as VoteRestriction;
 
 /** This node's stored history of starts. Comparing it with peers' records reveals an old copy of the directory. */
 export class OwnStarts {
@@ -36,8 +36,8 @@ export class OwnStarts {
       starts: 0,
       marks: [],
       contradictedBy: isAlone ? 0n : (stored?.owner ?? 0n),
-      forgiven: 0,
-      debt: NO_DEBT,
+      waivedUpTo: 0,
+      restriction: NO_RESTRICTION,
     };
     const starts = before.starts + 1;
     const history = { ...before, starts, marks: [...before.marks, randomId(random)] };
@@ -57,13 +57,13 @@ export class OwnStarts {
     return this.#history.contradictedBy;
   }
 
-  get debt(): Debt {
-    return this.#history.debt;
+  get restriction(): VoteRestriction {
+    return this.#history.restriction;
   }
 
   /** Returns why a member's record of this node shows this directory to be outdated; undefined = it does not (M19). */
   contradiction({ start, acknowledged }: Remembered, lastIndex: LogIndex): string | undefined {
-    const { birth, starts, marks, forgiven } = this.#history;
+    const { birth, starts, marks, waivedUpTo } = this.#history;
     // The record is of another directory with the same node id, so it says nothing about this directory.
     if (start.birth !== birth) return undefined;
     if (start.starts > starts) {
@@ -73,7 +73,7 @@ export class OwnStarts {
     if (mark !== undefined && mark !== start.mark) {
       return `start number ${start.starts} of this node was not the one that its directory records`;
     }
-    if (acknowledged > lastIndex && acknowledged > forgiven) {
+    if (acknowledged > lastIndex && acknowledged > waivedUpTo) {
       return `this node acknowledged entry ${acknowledged}, but its log ends at entry ${lastIndex}`;
     }
     return undefined;
@@ -89,16 +89,16 @@ export class OwnStarts {
    * Clears the suspicion that this directory is outdated, by recording a new start of this node with a higher number
    * than any that its peers remember. Returns false if the disk is full.
    */
-  async settle(told: readonly Remembered[], debt: Debt): Promise<boolean> {
-    const { birth, starts, forgiven } = this.#history;
+  async settle(told: readonly Remembered[], restriction: VoteRestriction): Promise<boolean> {
+    const { birth, starts, waivedUpTo } = this.#history;
     const own = told.filter(({ start }) => start.birth === birth);
     const history: StartHistory = {
       birth,
       starts: Math.max(starts, ...own.map(({ start }) => start.starts)) + 1,
       marks: [randomId(this.#node.random)],
       contradictedBy: 0n,
-      forgiven: Math.max(forgiven, ...own.map(({ acknowledged }) => acknowledged)),
-      debt,
+      waivedUpTo: Math.max(waivedUpTo, ...own.map(({ acknowledged }) => acknowledged)),
+      restriction,
     };
     if (!(await this.#store(history))) return false;
     this.#history = history;

@@ -23,7 +23,7 @@ function acknowledge(entries: readonly Entry[], leaderTerm = 1) {
     configurations: {},
     leasedUntil: 100,
     leasedIndex: 0,
-    log: { hotIndex: 1, termOf: (index: number) => entries[index - 1]?.term },
+    log: { firstCachedIndex: 1, termOf: (index: number) => entries[index - 1]?.term },
     entries: (first: number, last: number) => entries.slice(first - 1, last),
   };
   const node = {

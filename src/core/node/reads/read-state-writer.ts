@@ -33,7 +33,7 @@ export class ReadStateWriter {
   #term = 0;
   #leader: NodeId = 0n;
   #configuration: Configuration | undefined;
-  #canPair = false;
+  #canConfirmWithPartner = false;
   #cluster = '';
   /** False if a member may be a C node, which votes immediately after a restart and so breaks a lease (M7). */
   #mayLease = false;
@@ -53,7 +53,7 @@ export class ReadStateWriter {
       raft.term === this.#term &&
       raft.leader === this.#leader &&
       raft.configurations.current === this.#configuration &&
-      raft.canPair === this.#canPair &&
+      raft.canConfirmWithPartner === this.#canConfirmWithPartner &&
       cluster.name === this.#cluster;
     if (!isSame) this.reset();
     const until = isRead && this.#mayLease ? raft.leasedUntil : NEVER;
@@ -70,7 +70,7 @@ export class ReadStateWriter {
     this.#term = raft.term;
     this.#leader = raft.leader;
     this.#configuration = raft.configurations.current;
-    this.#canPair = raft.canPair;
+    this.#canConfirmWithPartner = raft.canConfirmWithPartner;
     this.#cluster = cluster.name;
     this.#mayLease = !stopping && (raft.role !== 'leader' || otherMembers.allQuorate);
     this.#index = raft.leasedIndex;
@@ -97,7 +97,7 @@ export class ReadStateWriter {
     const isListed =
       this.#until !== NEVER &&
       index > this.#index &&
-      this.#index + 1 >= this.#node.raft.log.hotIndex;
+      this.#index + 1 >= this.#node.raft.log.firstCachedIndex;
     if (isListed) this.#list(logIndex(this.#index + 1), index);
     else this.#listedAfter = index;
     this.#index = index;

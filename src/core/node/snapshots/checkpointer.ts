@@ -80,7 +80,7 @@ export class Checkpointer extends CutTask {
     return this.exclusively(async () => {
       if (!(await this.#run(true))) return false;
       // An idle cluster may never get the entry that a new checkpoint needs, so do without one.
-      if (pages.isUnnamed) await pages.dropCheckpoint();
+      if (pages.hasUnpublishedPages) await pages.dropCheckpoint();
       return true;
     });
   }
@@ -158,7 +158,7 @@ export class Checkpointer extends CutTask {
    */
   #stands(committed: number, index: LogIndex, isScrubbing: boolean): boolean {
     const { log, raft } = this.node;
-    const mayBeEmpty = log.pages.isUnnamed || isScrubbing;
+    const mayBeEmpty = log.pages.hasUnpublishedPages || isScrubbing;
     const isInLog = !mayBeEmpty || committed > (log.snapshot?.index ?? 0);
     return committed >= index && isInLog && raft.durability.stored >= committed;
   }

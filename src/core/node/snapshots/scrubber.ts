@@ -130,7 +130,7 @@ export class Scrubber {
     if (this.#isArchiving(boundary)) return 'is copying its log to the backups';
     // Drop the entries from memory too, or a leader would send them to the next member that joins.
     consensus.step({ kind: 'snapshot-taken', snapshot, trailing: snapshot.index - boundary });
-    if ((await log.filesPredating(job.index)).length > 0) await log.makeRoom(boundary);
+    if ((await log.filesPredating(job.index)).length > 0) await log.freeSpace(boundary);
     const left = await log.filesPredating(job.index);
     return left.length === 0 ? DONE : stillHas(left);
   }

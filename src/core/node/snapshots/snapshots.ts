@@ -50,7 +50,7 @@ export class Snapshots {
 
   /** Call this after loading the databases at startup or from the leader's snapshot. `bytes` is their total size. */
   restored(bytes: number, logBytes: number): void {
-    if (this.#node.log.pages.isUnnamed) this.#checkpointer.hurry();
+    if (this.#node.log.pages.hasUnpublishedPages) this.#checkpointer.hurry();
     this.#taker.restored(bytes, logBytes);
   }
 

@@ -93,7 +93,7 @@ export class SnapshotTaker extends CutTask {
   #giveUp(): void {
     this.#relieving = true;
     void this.node.log
-      .makeRoom()
+      .freeSpace()
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
         this.#relieving = false;
