@@ -140,7 +140,7 @@ test('a clone of a computer does not vote beside the original, also when its add
   const start = ['start', '--dir', directory, '--address', address, '--join', all];
   const refused = await quorate(start);
   expect(refused).toMatchObject({ code: 1, stdout: '' });
-  expect(refused.stderr).toContain(`which runs at ${original}`);
+  expect(refused.stderr).toContain(`which is running at ${original}`);
   rmSync(directory, { recursive: true });
   await startInProcess(directory, { address, join: all.split(',') });
   expect(await listMembers(all)).toHaveLength(4);

@@ -187,7 +187,7 @@ describe('errors say what is wrong and what to do', () => {
     const empty = await inspect(file('empty'), quorate);
     expect(empty).toMatchObject({
       code: 1,
-      problems: [expect.stringContaining('no data of a node')],
+      problems: [expect.stringContaining('not the data directory of a node')],
     });
     expect(readdirSync(file('empty'))).toEqual([]);
   });
@@ -197,7 +197,7 @@ describe('errors say what is wrong and what to do', () => {
     cpSync(dead, copy, { recursive: true, filter: (path) => !path.endsWith('.live') });
     const [, , ...later] = readdirSync(copy).filter((name) => /^(\d{16}-|open-)/.test(name));
     for (const name of later) rmSync(join(copy, name));
-    expect((await inspect(copy)).problems[0]).toContain('a part of the log may be lost');
+    expect((await inspect(copy)).problems[0]).toContain('part of the log may be lost');
     const saved = await quorateInProcess(['dump', copy, 'app', file('cut.sqlite')]);
     expect(saved.stdout).toContain('newer writes may be missing');
   });

@@ -95,7 +95,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
   await insert(20, addresses.slice(0, 2));
   await nodes[0].stop('SIGKILL');
   await nodes[1].stop('SIGKILL');
-  await refused([dir(0), dir(1)], '2 of 3 voters are here');
+  await refused([dir(0), dir(1)], '2 of 3 voters have survived');
   // As if the directory were a copy, and the node ran on the original.
   const listener = createServer().listen(Number(addresses[2].split(':')[1]), '127.0.0.1');
   await once(listener, 'listening');
@@ -104,7 +104,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
 
   const { stdout } = await quorateInProcess(['inspect', dir(0)]);
   const end = /ends at (\d+:\d+) /.exec(stdout)?.[1] ?? '';
-  await refused([dir(2), `n1=${end}`], 'n1 has the newest log: run this on that computer');
+  await refused([dir(2), `n1=${end}`], 'n1 has the newest log: run quorate recover on that host');
   const report = await quorateInProcess(['inspect', dir(1), '--json']);
   writeFileSync(join(root, 'n2.json'), report.stdout);
   await refused([dir(2), join(root, 'n2.json')], 'n2.json has the newest log');
@@ -119,7 +119,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
   const recovered = await quorate(['recover', dir(0)]);
   expect(recovered).toMatchObject({ code: 0, stderr: '' });
   expect((await quorateInProcess(['inspect', dir(0)])).code).toBe(0);
-  await refused([dir(0)], '1 of 1 voters are here');
+  await refused([dir(0)], '1 of 1 voters have survived');
 
   await start(0);
   expect(await count(addresses[0])).toBe(rows);
@@ -127,7 +127,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
   // With their old directories the others would have a majority.
   const old = [start(1), start(2)];
   await Promise.all(old);
-  for (const i of [1, 2]) await nodes[i].says(`${addresses[0]} goes on without this node`);
+  for (const i of [1, 2]) await nodes[i].says(`${addresses[0]} has continued without this node`);
   const alone = await quorateInProcess(['status', '-s', addresses[1], '--json']);
   expect(JSON.parse(alone.stdout)).toMatchObject({ ok: false });
   const write = connect({ servers: addresses.slice(1), database: 'app', timeoutMs: 3_000 });
@@ -138,7 +138,7 @@ test('a majority that is gone: recovered from what is left, and the lost members
   for (const i of [1, 2]) {
     await nodes[i].stop();
     const report = await quorateInProcess(['inspect', dir(i)]);
-    expect(report.stdout).toContain('the cluster goes on without this node');
+    expect(report.stdout).toContain('the cluster was recovered or restored without this node');
     renameSync(dir(i), dir(`${i}.old`));
     await startInProcess(dir(i), { address: addresses[i], join: addresses });
   }
